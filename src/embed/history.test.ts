@@ -4,6 +4,7 @@
 import {
   createWriteStream,
   existsSync,
+  mkdirSync,
   mkdtempSync,
   renameSync,
   rmSync,
@@ -124,6 +125,41 @@ test("volumes that return after an empty bootstrap are not mixed with it", async
   expect(await keysOf(await start("empty", 2, { forceNewCluster: true }))).toEqual(["new"]);
 });
 
+/** Moves the database and the WAL between two directories of `root`, and leaves `history.json` behind. */
+function moveData(from: string, to: string) {
+  mkdirSync(join(root, to), { recursive: true });
+  for (const name of ["snap", "wal"]) renameSync(join(root, from, name), join(root, to, name));
+}
+
+test("members that bootstrap again beside their former history file reject the former history", async () => {
+  const first = await startAll("d");
+  const old = await historyOf(first);
+  const oldClaim = first[2]["server"].history.claim;
+  await stop(first);
+  for (const i of [0, 1]) moveData(`d${i}/member`, `aside${i}`);
+  const pair = await startAll("d", [0, 1]);
+  expect(pair.map((member) => member["server"].history.rejects(oldClaim))).toEqual([true, true]);
+  await stop(pair);
+
+  for (const i of [0, 1]) moveData(`d${i}/member`, `second${i}`);
+  for (const i of [0, 1]) moveData(`aside${i}`, `d${i}/member`);
+  expect(await historyOf(await startAll("d"))).toEqual(old);
+});
+
+test("data that is put back beside the file of a later bootstrap keeps its own history", async () => {
+  initialCluster = `m0=${urls[0]}`;
+  const run = async () => {
+    const member = await start("d", 0);
+    return historyOf([member]).finally(() => stop([member]));
+  };
+  const old = await run();
+  moveData("d0/member", "old");
+  expect((await run()).id).not.toBe(old.id);
+  moveData("d0/member", "new");
+  moveData("old", "d0/member");
+  expect(await run()).toEqual(old);
+});
+
 test("members that are restored one by one get one new ID, and one with another backup stays out", async () => {
   const first = await startAll("old");
   const old = await historyOf(first);
@@ -220,6 +256,34 @@ test("a --wal-dir from another bootstrap, or from before a restore, is not appli
   await expect(on("old", "restored")).rejects.toThrow(
     /has history \w+ \(restore .* has history \w+ \(bootstrap /,
   );
+});
+
+test("a database and its --wal-dir may be put back beside the file of a later bootstrap", async () => {
+  initialCluster = `m0=${urls[0]}`;
+  const on = (data: string, wal: string) => start(data, 0, { walDir: join(root, `${wal}-wal`) });
+  const histories = [];
+  for (const volumes of ["old", "new"]) {
+    histories.push(await historyOf([await on(volumes, volumes)]));
+    await stop([...running]);
+  }
+  renameSync(join(root, "new0/member/history.json"), join(root, "old0/member/history.json"));
+  expect(await historyOf([await on("old", "old")])).toEqual(histories[0]);
+});
+
+test("a restored WAL may replace the segments in a --wal-dir", async () => {
+  initialCluster = `m0=${urls[0]}`;
+  const walDir = join(root, "wal");
+  const first = await start("old", 0, { walDir });
+  const old = await historyOf([first]);
+  const backup = await save(first, "backup.db");
+  await first.client().kv.put("later", "v");
+  await stop([first]);
+  await restore(backup, "restored", 0, join(root, "staged"));
+  const segment = "0000000000000000-0000000000000000.wal";
+  renameSync(join(root, "staged", segment), join(walDir, segment));
+  const restored = await start("restored", 0, { walDir });
+  expect(await keysOf(restored)).toEqual([]);
+  expect(await historyOf([restored])).toMatchObject({ cause: "restore", ancestors: [old.id] });
 });
 
 test("a WAL may move between its data directory and a --wal-dir around a --force-new-cluster", async () => {

@@ -14,8 +14,8 @@ import { Membership } from "#cluster";
 import type { MemberId, Snapshot } from "#proto";
 import { membersChanged, readApplied } from "#replica";
 import { type DataDir, type StorageBackend, verifyWal, type WalContents, WalSnapshot } from "#storage";
-import { isOtherLog } from "../history/decide.js";
-import { historyOfDatabase } from "../history/record.js";
+import { isOtherDatabase, isOtherLog } from "../history/decide.js";
+import { type HistoryRecord, historyOfDatabase } from "../history/record.js";
 import { describeHistory, describeRecord } from "../history/texts.js";
 import { type Named, replacementOf } from "../lost-data.js";
 import { mayBeOf34, termAt } from "./complete-database.js";
@@ -82,9 +82,14 @@ export async function checkRestoredLog(
  * Two histories of one cluster ID have the same members, and often the same terms, so the other checks accept
  * a WAL volume from another time. A WAL without a record is never rejected here.
  */
-export async function checkHistoryOfLog({ dataDir, backend, historyFile }: BootContext): Promise<void> {
+export async function checkHistoryOfLog(
+  { dataDir, backend, historyFile }: BootContext,
+  { hardState }: WalContents,
+): Promise<void> {
   const copy = await historyFile.readCopy();
   if (copy === undefined) return;
+  // A log with an ID has seen an election, so this copy is left over from segments that a restore has replaced.
+  if (copy.history !== null && hardState.term === RESTORED_TERM) return;
   const stored = await historyFile.read();
   const refuse = (origin: string): never => {
     throw new MismatchedFilesError(
@@ -93,15 +98,17 @@ export async function checkHistoryOfLog({ dataDir, backend, historyFile }: BootC
         "To restore a backup, move both away first",
     );
   };
+  const ofDatabase = historyOfDatabase(backend);
+  // Both were put back, and only the file in the data directory is of other data.
+  const isPutBack = (file: HistoryRecord): boolean =>
+    ofDatabase?.id === copy.history?.id && isOtherDatabase(file, ofDatabase);
   // The database from before a restore has an ancestor of the WAL's history, so its ID does not tell.
-  if (typeof stored === "object" && isOtherLog(stored, copy)) refuse(`has ${describeRecord(stored)}`);
-  const [ofLog, ofDatabase] = [copy.history, historyOfDatabase(backend)];
-  if (ofLog === null) return;
+  if (typeof stored === "object" && isOtherLog(stored, copy) && !isPutBack(stored))
+    refuse(`has ${describeRecord(stored)}`);
+  if (copy.history === null) return;
   // A restored database has the ID of its backup, and no member has written the file beside it yet.
   if (readApplied(backend).term === RESTORED_TERM && stored === "missing") refuse("has just been restored");
-  // The database gets a new ID with its next commit, so after a crash it may still have an ancestor's.
-  if (ofDatabase !== null && ![ofLog.id, ...ofLog.ancestors].includes(ofDatabase.id))
-    refuse(`has ${describeHistory(ofDatabase)}`);
+  if (ofDatabase !== null && isOtherDatabase(copy, ofDatabase)) refuse(`has ${describeHistory(ofDatabase)}`);
 }
 
 export function checkDataMatchesLog(

@@ -50,7 +50,7 @@ export async function restart(parts: BootContext, log: MemberLog): Promise<Local
   const { backend, config, dataDir, logger } = parts;
   const { snapshot, contents, localId, clusterId } = log;
   await checkRestoredLog(parts, contents);
-  await checkHistoryOfLog(parts);
+  await checkHistoryOfLog(parts, contents);
   checkNoV2Keys(parts, log);
   if (snapshot !== undefined) await finishSnapshotInstall(parts, snapshot.index);
   const self = { id: localId, name: config.name, peerUrls: config.initialAdvertisePeerUrls };

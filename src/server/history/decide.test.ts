@@ -64,7 +64,23 @@ describe("at startup", () => {
   });
 
   test("a member that restarts before its first election keeps the ID of its directory", () => {
-    expect(start({ blankBase: EMPTY_BASE }).record.directory).toBe("d1");
+    const blank = { stored: { ...stored, history: null }, blankBase: EMPTY_BASE };
+    expect(start(blank).record.directory).toBe("d1");
+  });
+
+  test.each([EMPTY_BASE, BACKUP])("a log that begins again with %s is in another directory", (base) => {
+    const { record } = start({ stored: { ...stored, base }, blankBase: base });
+    expect(record).toMatchObject({ history: null, directory: idOf(0x100) });
+  });
+
+  test.each([
+    ["an ancestor's ID", {}, 9, stored.history],
+    ["an unrelated ID", {}, 5, historyOf(5)],
+    ["an ID, beside the file of a bootstrap without one", { history: null }, 5, historyOf(5)],
+    ["the ID of its backup", { history: null, base: BACKUP }, 5, null],
+  ])("the history of a database with %s", (_, more, id, history) => {
+    const { record } = start({ stored: { ...stored, ...more }, inDatabase: historyOf(id) });
+    expect(record.history).toEqual(history);
   });
 
   test.each([

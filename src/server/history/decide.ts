@@ -29,8 +29,7 @@ export interface StartFacts {
 /** Returns the record with which a member starts, and whether it must be written first. */
 export function decideAtStart(facts: StartFacts, fresh: Fresh): { record: HistoryRecord; isNew: boolean } {
   const { clusterId, memberId, stored, inDatabase, blankBase } = facts;
-  const isOwn = typeof stored === "object" && stored.clusterId === clusterId && stored.memberId === memberId;
-  const own = isOwn ? stored : undefined;
+  const own = recordOfData(facts);
   const none = { clusterId, memberId, base: "", history: null, directories: [] };
   if (facts.isForced) {
     const history = newHistory("force-new-cluster", own?.history ?? inDatabase, fresh);
@@ -41,16 +40,35 @@ export function decideAtStart(facts: StartFacts, fresh: Fresh): { record: Histor
     return { record: { ...log, directory: fresh.randomId(), history }, isNew: true };
   }
   if (blankBase !== null) {
-    // A history is dropped here, because the file may be left over from data that was replaced around it.
     const directory = own?.base === blankBase ? own.directory : fresh.randomId();
     // Without the ID of its cluster, a member that joins would accept the snapshot of any history.
     const { history, directories } = facts.joined ?? none;
     return { record: { ...none, directory, base: blankBase, history, directories }, isNew: true };
   }
-  if (own !== undefined) return { record: own, isNew: false };
+  if (own !== undefined) return { record: own, isNew: own !== stored };
   // A directory that may have lost its file proves nothing about itself.
   const isUpgraded = stored === "missing" && inDatabase === null;
   return { record: { ...none, directory: isUpgraded ? UPGRADED : "" }, isNew: false };
+}
+
+/** Returns what is known about the data. An operator may have replaced `snap` and `wal`, and left the file. */
+function recordOfData(facts: StartFacts): HistoryRecord | undefined {
+  const { clusterId, memberId, stored, inDatabase, blankBase } = facts;
+  if (typeof stored !== "object" || stored.clusterId !== clusterId || stored.memberId !== memberId)
+    return undefined;
+  // A member takes an ID only when its log is no longer blank.
+  if (blankBase !== null) return stored.history === null ? stored : undefined;
+  if (!isOtherDatabase(stored, inDatabase)) return stored;
+  return { clusterId, memberId, directory: "", base: "", history: inDatabase, directories: [] };
+}
+
+/** Returns true if the history that a database carries proves that the record does not describe it. */
+export function isOtherDatabase({ base, history }: HistoryRecord, inDatabase: History | null): boolean {
+  if (inDatabase === null) return false;
+  // A restored database has the ID of its backup, but one that began empty has none.
+  if (history === null) return base === EMPTY_BASE;
+  // The database gets a new ID with its next commit, so after a crash it may still have an ancestor's.
+  return ![history.id, ...history.ancestors].includes(inDatabase.id);
 }
 
 /** Returns the proof that two members of one cluster ID have different data, or undefined if there is none. */

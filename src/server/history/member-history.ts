@@ -159,6 +159,8 @@ export class MemberHistory implements BackgroundTask {
   private async poll(): Promise<void> {
     const { replica, members, record: own } = this;
     const { term, leader, hasLeader, isLeader, localId } = replica;
+    // Entries are applied before they are durable, and a blank log beside an ID counts as replaced.
+    if (hasLeader) await replica.whenDurable(replica.appliedIndex);
     const listed = otherMembers(members, localId);
     const asked = hasLeader && !isLeader ? listed.filter(({ id }) => id === leader) : listed;
     const responses = await Promise.all(asked.map((member) => this.askMember(member)));
