@@ -76,7 +76,6 @@ export class BucketStore implements BackupStore {
     do {
       const input = { Bucket: this.Bucket, Prefix: parent + prefix, Delimiter: "/", ContinuationToken };
       const page = await this.send(new this.library.ListObjectsV2Command(input));
-      checkIsListing(page);
       for (const { Key, Size } of (page["Contents"] ?? []) as { Key: string; Size: number }[])
         add(Key, Size, false);
       for (const { Prefix } of (page["CommonPrefixes"] ?? []) as { Prefix: string }[])
@@ -236,14 +235,6 @@ function confirms({ ETag, ServerSideEncryption }: S3Fields, md5: Buffer | undefi
   if (typeof ETag !== "string") return false;
   if (md5 === undefined || String(ServerSideEncryption).startsWith("aws:kms")) return true;
   return ETag.toLowerCase().includes(md5.toString("hex"));
-}
-
-/** The SDK takes any successful response for a listing, such as a web page or an empty object. */
-function checkIsListing(page: S3Fields): void {
-  if (Object.entries(page).some(([name, value]) => name !== "$metadata" && value !== undefined)) return;
-  throw new Error(
-    "the server's response is not an S3 listing: AWS_ENDPOINT_URL must name the S3 API, without the bucket",
-  );
 }
 
 /**

@@ -4,6 +4,10 @@ import { ReloadingClient } from "./s3-client.js";
 
 afterEach(() => vi.unstubAllEnvs());
 
+class ListObjectsV2Command {}
+
+const NO_LISTING = {};
+
 /** Returns a client whose profile asks for virtual hosts, and the styles in which it sends its requests. */
 function clientOf(errorOf: (style: string) => object | undefined) {
   for (const name of ["AWS_ACCESS_KEY_ID", "AWS_S3_ADDRESSING_STYLE", "AWS_PROFILE"]) vi.stubEnv(name, "");
@@ -16,25 +20,39 @@ function clientOf(errorOf: (style: string) => object | undefined) {
       const style = this.settings.forcePathStyle ? "path" : "virtual";
       styles.push(style);
       const error = errorOf(style);
+      // A list of buckets can have this field too.
+      if (error === NO_LISTING) return { Prefix: "etcd/", $metadata: { httpStatusCode: 200 } };
       if (error !== undefined) throw Object.assign(new Error(`${style} failed`), error);
-      return {};
+      return { IsTruncated: false };
     }
   }
   const parseKnownFiles = async () => ({ default: { "s3.addressing_style": "virtual" } });
-  const library = { S3Client, DeleteObjectCommand: class {}, parseKnownFiles };
+  const library = {
+    S3Client,
+    ListObjectsV2Command,
+    GetObjectCommand: class {},
+    DeleteObjectCommand: class {},
+    parseKnownFiles,
+  };
   const client = new ReloadingClient(library as never, new ManualClock());
-  return { styles, send: () => client.send({}, { abortSignal: new AbortController().signal }) };
+  const send = (command: object = new ListObjectsV2Command()): Promise<unknown> =>
+    client.send(command, { abortSignal: new AbortController().signal });
+  return { styles, send };
 }
 
-test.each([{ code: "ENOTFOUND" }, { code: "ERR_TLS_CERT_ALTNAME_INVALID" }, { name: "NoSuchBucket" }])(
-  "a server without host names for buckets gets the path style, as it did from 0.5.0: %o",
-  async (error) => {
-    const { styles, send } = clientOf((style) => (style === "virtual" ? error : undefined));
-    await send();
-    await send();
-    expect(styles).toEqual(["virtual", "path", "path"]);
-  },
-);
+test.each([
+  { code: "ENOTFOUND" },
+  { code: "ERR_TLS_CERT_ALTNAME_INVALID" },
+  { name: "NoSuchBucket" },
+  { code: "ECONNREFUSED" },
+  { name: "AccessDenied", $metadata: { httpStatusCode: 403 } },
+  NO_LISTING,
+])("a server without host names for buckets gets the path style, as it did from 0.5.0: %o", async (error) => {
+  const { styles, send } = clientOf((style) => (style === "virtual" ? error : undefined));
+  await send();
+  await send();
+  expect(styles).toEqual(["virtual", "path", "path"]);
+});
 
 test("an outage of DNS does not change the style for a server that needs virtual hosts", async () => {
   let hasDns = false;
@@ -46,6 +64,28 @@ test("an outage of DNS does not change the style for a server that needs virtual
   hasDns = true;
   await send();
   expect(styles).toEqual(["virtual", "path", "virtual"]);
+});
+
+test("an upload never changes the style, in which it could reach another bucket", async () => {
+  let error: object | undefined;
+  const { styles, send } = clientOf((style) => (style === "virtual" ? NO_LISTING : error));
+  await send();
+  for (error of [{ code: "EAI_AGAIN" }, { name: "NoSuchBucket" }])
+    await expect(send({})).rejects.toThrow("path failed");
+  expect(styles).toEqual(["virtual", "path", "path", "path"]);
+});
+
+test("a rejected key is reported, although the first style does not reach the bucket", async () => {
+  const rejection = { name: "InvalidAccessKeyId", $metadata: { httpStatusCode: 403 } };
+  const { send } = clientOf((style) => (style === "virtual" ? NO_LISTING : rejection));
+  await expect(send()).rejects.toMatchObject(rejection);
+});
+
+test("a style from the variable has the same fallback", async () => {
+  const { styles, send } = clientOf((style) => (style === "virtual" ? NO_LISTING : undefined));
+  vi.stubEnv("AWS_S3_ADDRESSING_STYLE", "virtual");
+  await send();
+  expect(styles).toEqual(["virtual", "path"]);
 });
 
 test("a bucket that neither style finds is reported with the error of the configured one", async () => {

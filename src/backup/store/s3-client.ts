@@ -20,20 +20,16 @@ const REJECTIONS = [400, 401, 403];
 
 const FORBIDDEN = 403;
 
-/**
- * The errors of a request for another region than the server's, or for a host name that it does not have. The
- * region is part of the signature, so some servers report it like a wrong secret.
- */
-const MISADDRESSED = [
+/** The region is part of the signature, so some servers report a wrong one like a wrong secret. */
+const WRONG_REGION = [
   "AuthorizationHeaderMalformed",
   "InvalidRegion",
   "InvalidRegionName",
   "SignatureDoesNotMatch",
-  "NoSuchBucket",
-  "ENOTFOUND",
-  "EAI_AGAIN",
-  "ERR_TLS_CERT_ALTNAME_INVALID",
 ];
+
+/** The fields that do not show that a response lists objects. A list of buckets can have them too. */
+const NO_SIGN_OF_LISTING = ["$metadata", "Prefix", "ContinuationToken"];
 
 /** The UTF-8 byte order mark, read as Latin-1. It would hide the first certificate of a bundle. */
 const BYTE_ORDER_MARK = /^\xef\xbb\xbf/;
@@ -88,7 +84,7 @@ export function parseBucketUrl(url: string): { Bucket: string; prefix: string } 
 }
 
 export class ReloadingClient implements S3Client {
-  private readonly connections = new S3Connections(process.env);
+  private readonly connections: S3Connections;
   private current: { readonly clients: Promise<S3Client[]>; readonly sinceMs: number } | undefined;
   /** Why the CA bundle cannot be read. That matters only if the system's CAs do not suffice. */
   private bundleError: unknown;
@@ -100,7 +96,9 @@ export class ReloadingClient implements S3Client {
   constructor(
     private readonly library: S3Library,
     private readonly clock: Clock,
-  ) {}
+  ) {
+    this.connections = new S3Connections(process.env, clock);
+  }
 
   /** Tries the other route if the request is rejected on this one, and returns to this one if that does not help. */
   async send(command: object, options: { abortSignal: AbortSignal }): Promise<S3Fields> {
@@ -119,7 +117,7 @@ export class ReloadingClient implements S3Client {
   private mayBeRoute(command: object, error: unknown): boolean {
     const status = statusOf(error);
     if (status === undefined || command instanceof this.library.DeleteObjectCommand) return false;
-    return status === FORBIDDEN || NO_S3_ERROR.test(errorText(error));
+    return status === FORBIDDEN || isForeign(error);
   }
 
   private async sendWithCurrentKey(
@@ -153,19 +151,30 @@ export class ReloadingClient implements S3Client {
     }
   }
 
+  /**
+   * A read tries the other client after any failure, because a bucket's host name may lead anywhere. A write does
+   * so only for the region: a server without such host names would take the start of the key for the bucket.
+   */
   private async sendByEither(
     clients: S3Client[],
     command: object,
     abortSignal: AbortSignal,
   ): Promise<S3Fields> {
-    const options = { abortSignal, requestTimeout: 0 };
+    const isListing = command instanceof this.library.ListObjectsV2Command;
+    const sendBy = async (client: S3Client): Promise<S3Fields> => {
+      const response = await client.send(command, { abortSignal, requestTimeout: 0 });
+      if (isListing && !listsObjects(response)) throw new NoListingError(response.$metadata);
+      return response;
+    };
     const first = this.preferred % clients.length;
     try {
-      return await clients[first].send(command, options);
+      return await sendBy(clients[first]);
     } catch (error) {
-      if (clients.length === 1 || !isMisaddressed(error)) throw error;
-      const response = await clients[1 - first].send(command, options).catch((other: unknown) => {
-        throw isMisaddressed(other) ? error : other;
+      const mayHelp =
+        isListing || command instanceof this.library.GetObjectCommand || hasName(error, WRONG_REGION);
+      if (clients.length === 1 || abortSignal.aborted || !mayHelp) throw error;
+      const response = await sendBy(clients[1 - first]).catch((other: unknown) => {
+        throw isMisaddressed(error) && !isMisaddressed(other) ? other : error;
       });
       this.preferred = 1 - first;
       return response;
@@ -188,18 +197,21 @@ export class ReloadingClient implements S3Client {
   }
 
   /**
-   * Returns a client with the profile's region and addressing style, and one without them if that differs.
+   * Returns a client with the profile's region and the addressing style, and one without them if that differs.
    * They may be meant for another provider, and 0.5.0 ignored them for a server that a variable names.
    */
   private async load(): Promise<S3Client[]> {
     const profiles = await this.library.parseKnownFiles?.({ ignoreCache: true });
     const profile = profiles?.[process.env.AWS_PROFILE || "default"] ?? {};
     const settings = s3Settings(process.env, profile);
-    const plain = s3Settings(process.env, {
-      ...profile,
-      region: undefined,
-      "s3.addressing_style": undefined,
-    });
+    const plain = s3Settings(
+      { ...process.env, AWS_S3_ADDRESSING_STYLE: undefined },
+      {
+        ...profile,
+        region: undefined,
+        "s3.addressing_style": undefined,
+      },
+    );
     const { caBundle } = settings;
     this.bundleError = undefined;
     try {
@@ -257,10 +269,35 @@ export class ReloadingClient implements S3Client {
   }
 }
 
+class NoListingError extends Error {
+  constructor(readonly $metadata: unknown) {
+    super(
+      "the server's response is not an S3 listing: AWS_ENDPOINT_URL must name the S3 API, without the bucket",
+    );
+  }
+}
+
+/** The SDK takes any successful response for a listing, such as a web page or an empty object. */
+function listsObjects(page: S3Fields): boolean {
+  return Object.entries(page).some(
+    ([name, value]) => !NO_SIGN_OF_LISTING.includes(name) && value !== undefined,
+  );
+}
+
+/** Whether the response is not one that S3 gives to this request. */
+function isForeign(error: unknown): boolean {
+  return error instanceof NoListingError || NO_S3_ERROR.test(errorText(error));
+}
+
+/** Whether the request has not reached the bucket. */
 function isMisaddressed(error: unknown): boolean {
   return (
-    error instanceof Error && MISADDRESSED.some((kind) => kind === error.name || kind === errorCode(error))
+    statusOf(error) === undefined || isForeign(error) || hasName(error, [...WRONG_REGION, "NoSuchBucket"])
   );
+}
+
+function hasName(error: unknown, names: readonly string[]): boolean {
+  return error instanceof Error && names.includes(error.name);
 }
 
 /** Replaces the SDK's message where it omits what the response says. The error keeps its name and status. */

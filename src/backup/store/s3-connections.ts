@@ -19,13 +19,16 @@ import { connect, isIP, isIPv6, type Socket } from "node:net";
 import { unescape as percentDecoded } from "node:querystring";
 import type { Duplex } from "node:stream";
 import { connect as connectTls, createSecureContext, rootCertificates, type SecureContext } from "node:tls";
-import { errorCode, errorText } from "#base";
+import { type Clock, errorCode, errorText } from "#base";
 import { trustOptions } from "#rpc";
 import { SILENCE_MS } from "./deadlines.js";
 import { proxyFor, type Settings } from "./s3-settings.js";
 
 /** How long the first of the two routes may take to provide a connection. */
 const TUNNEL_MS = 10_000;
+
+/** How long a server may take for its first response in a tunnel. It leaves time for the other route. */
+const FIRST_RESPONSE_MS = SILENCE_MS / 3;
 
 export class S3Connections {
   /** Given only options, the SDK would send large bodies through an agent of its own, without them. */
@@ -38,12 +41,17 @@ export class S3Connections {
   /** Whether a connection is direct. It has only the connections to which a proxy applies. */
   private readonly routes = new WeakMap<Duplex, boolean>();
   private hasTwoRoutes = false;
+  /** The servers that have responded in a tunnel. */
+  private readonly reached = new Set<string>();
   private readonly connecting = new Set<{ destroy(error: Error): void }>();
   private extraCa: string | undefined;
   private context: SecureContext | undefined;
   private isClosed = false;
 
-  constructor(private readonly env: Settings) {}
+  constructor(
+    private readonly env: Settings,
+    private readonly clock: Clock,
+  ) {}
 
   /** Makes new connections trust these CAs, in PEM, in addition to the system's. */
   trust(extraCa: string | undefined): void {
@@ -121,7 +129,7 @@ export class S3Connections {
     }
     try {
       const target = `${isIPv6(host) ? `[${host}]` : host}:${port}`;
-      return this.watched(secured(await this.tunnel(proxy, target)), true);
+      return this.watched(this.withFirstDeadline(secured(await this.tunnel(proxy, target)), target), true);
     } catch (proxyError) {
       if (this.isClosed) throw proxyError;
       const socket = await this.direct(host, port).catch((error: unknown) => {
@@ -130,12 +138,26 @@ export class S3Connections {
           `cannot reach ${host} through the proxy of ${isTls ? "HTTPS" : "HTTP"}_PROXY ` +
             `(${errorText(proxyError)}), nor directly (${errorText(error)})`,
         );
-        // The client needs the code to recognize a bucket that has no host name.
+        // The SDK decides by the code whether to retry.
         throw Object.assign(failure, { code: errorCode(error) });
       });
       this.prefer(true);
       return this.watched(secured(socket), false);
     }
+  }
+
+  /**
+   * Ends a tunnel to a server that has never responded in one. A command would otherwise spend its only deadline
+   * there. Once a tunnel has been given up, later ones get the whole deadline, because the server may just be slow.
+   */
+  private withFirstDeadline(socket: Socket, target: string): Socket {
+    if (this.deadTunnels > 0 || this.reached.has(target)) return socket;
+    const timer = this.clock.setTimer(FIRST_RESPONSE_MS, () => {
+      if (!this.reached.has(target)) socket.destroy(new Error(`${target} did not respond through the proxy`));
+    });
+    return socket
+      .once("data", () => this.reached.add(target))
+      .once("close", () => this.clock.clearTimer(timer));
   }
 
   /** Makes the next connection take the other route first, if this one ends before the server has responded. */

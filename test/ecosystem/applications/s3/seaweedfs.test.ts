@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
-import { type AddressInfo, connect } from "node:net";
+import { type AddressInfo, connect, createServer as createTcpServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
@@ -275,6 +275,18 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     expect(targets).toHaveLength(1);
   });
 
+  test("if the first tunnel stays silent, the server is tried directly within the deadline", async () => {
+    const silent = createTcpServer((socket) => socket.on("error", () => {}));
+    await once(silent.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void silent.close());
+    await useProxy(undefined, (silent.address() as AddressInfo).port);
+    const listing = open().list("", "first");
+    const [socket] = await once(silent, "connection");
+    await once(socket, "data");
+    clock.advance(SILENCE_MS / 2);
+    expect(await listing).toHaveLength(1);
+  });
+
   /** Starts a server that responds to listings with this status and body, or with an empty listing. */
   async function serve(rejection: () => readonly [number, string] | undefined): Promise<number> {
     const other = createServer((_, response) => {
@@ -289,6 +301,7 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
   test.each([
     [403, "<Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error>"],
     [502, "<html><body>Bad gateway<hr></body></html>"],
+    [200, "<html><body>Sign in</body></html>"],
   ])("after the response %d the other route is tried, and kept only if it works", async (status, body) => {
     let admitted: string[] = [];
     const seen: string[] = [];
@@ -311,7 +324,7 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
       return [...seen.splice(0), outcome].join(" ");
     };
     expect(await routesOf([])).toBe("proxy direct rejected");
-    expect(await routesOf(["direct"], () => store.delete("a"))).toBe("proxy rejected");
+    if (status !== 200) expect(await routesOf(["direct"], () => store.delete("a"))).toBe("proxy rejected");
     expect(await routesOf(["direct"])).toBe("proxy direct ok");
     expect(await routesOf(["direct", "proxy"])).toBe("direct ok");
     expect(await routesOf(["proxy"])).toBe("direct proxy ok");
