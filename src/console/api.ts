@@ -68,6 +68,10 @@ export class ApiError extends Error {
     return this.code === PERMISSION_DENIED;
   }
 
+  get needsUser(): boolean {
+    return SESSION_OVER.test(this.message);
+  }
+
   /** Whether a retry may succeed. */
   get isTransient(): boolean {
     return this.code === UNAVAILABLE || this.code === DEADLINE_EXCEEDED;
@@ -125,7 +129,7 @@ export async function signInByCertificate(signal: AbortSignal): Promise<string> 
 
 /** Whether authentication is enabled. This asks for the member list, which works without a leader. */
 export async function isUserWanted(signal: AbortSignal): Promise<boolean> {
-  return SESSION_OVER.test((await ask("cluster/member/list", {}, signal))?.message ?? "");
+  return (await ask("cluster/member/list", {}, signal))?.needsUser === true;
 }
 
 /** Sends a request without a token. @returns the error, or undefined if it succeeded */
@@ -267,7 +271,10 @@ async function send(
     throw new ApiError(UNAVAILABLE, `No connection to ${location.host}.`);
   }
   if (response.ok) return response;
-  raise(failureOf(await response.text()), token);
+  const failure = failureOf(await response.text());
+  // The page asks this when a session has ended, so it must not report the end of another one.
+  if (method === "auth/status" && session === undefined) throw failure;
+  raise(failure, token);
 }
 
 /**
@@ -301,7 +308,7 @@ function post(
  * @param token the token that the request carried
  */
 function raise(error: ApiError, token: string | undefined): never {
-  if (SESSION_OVER.test(error.message) && session?.token === token) {
+  if (error.needsUser && session?.token === token) {
     signOut();
     events.dispatchEvent(new Event("over"));
   }

@@ -107,6 +107,8 @@ async function areUsersOn(signal: AbortSignal): Promise<boolean | undefined> {
       (await call<{ enabled?: boolean }>("auth/status", {}, signal, SHORT_TIMEOUT_SECONDS)).enabled === true
     );
   } catch (error) {
+    // With authentication enabled, etcd 3.5 responds only to root.
+    if (error instanceof ApiError && (error.needsUser || error.isDenied)) return true;
     if (error instanceof ApiError && error.isTransient && cluster.isConnected !== false)
       return (await isUserWanted(signal)) || undefined;
     throw error;

@@ -361,7 +361,7 @@ describe.runIf(have("chromium")).each(["process", "reference"] as const)(
   "etcdctl console for a member: %s",
   (kind) => {
     test.runIf(kind === "process" || have("reference"))(
-      "shows members and keys, and what changes",
+      "shows members, keys and what changes, and lets a user sign in",
       async () => {
         const member = newMember(kind);
         await member.start();
@@ -378,6 +378,18 @@ describe.runIf(have("chromium")).each(["process", "reference"] as const)(
           const foreign = { method: "POST", headers: { Origin: "http://example.com" }, body: "{}" };
           expect((await fetch(`http://${host}/v3/kv/range`, foreign)).status).toBe(403);
           expect(complaints).toEqual([]);
+
+          // etcd 3.5 tells only root whether authentication is enabled.
+          for (const name of ["root", "guest"])
+            await client.must(AUTH.userAdd, { name, password: `${name}-password` });
+          await client.must(AUTH.userGrantRole, { user: "root", role: "root" });
+          await client.must(AUTH.authEnable, {});
+          await page.reload();
+          await signIn(page, "guest");
+          await page.getByRole("button", { name: "Sign out" }).waitFor();
+          await page.goto(`${url}#/members/`);
+          await page.reload();
+          await page.getByRole("row", { name: /default leader/ }).waitFor();
         } finally {
           client.close();
           served.stop();
