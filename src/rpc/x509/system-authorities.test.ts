@@ -3,6 +3,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { rootCertificates } from "node:tls";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { readAuthorities } from "./system-authorities.js";
 
@@ -29,7 +30,11 @@ test("CAs are read from a file, a list of directories and NODE_EXTRA_CA_CERTS", 
   expect(readAuthorities({ ...file, NODE_EXTRA_CA_CERTS: join(root, "extra.pem") })).toContain(pem("DD"));
 });
 
-test("without files there are no system CAs", () => {
+test("without files there are no system CAs, and the extra ones are added to those of Node", () => {
   const none = { SSL_CERT_FILE: join(root, "none"), SSL_CERT_DIR: join(root, "none") };
-  expect(readAuthorities({ ...none, NODE_EXTRA_CA_CERTS: join(root, "extra.pem") })).toEqual([]);
+  expect(readAuthorities(none)).toEqual([]);
+  expect(readAuthorities({ ...none, NODE_EXTRA_CA_CERTS: join(root, "extra.pem") })).toEqual([
+    ...new Set(rootCertificates),
+    pem("DD"),
+  ]);
 });

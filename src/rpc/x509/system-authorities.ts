@@ -3,6 +3,7 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { rootCertificates } from "node:tls";
 import { errorCode } from "#base";
 
 /** The CA bundles of Linux distributions and BSDs. The first one that exists is read. */
@@ -43,8 +44,11 @@ export function readAuthorities(env: NodeJS.ProcessEnv): string[] {
       for (const name of namesIn(directory)) add(join(directory, name));
     }
   }
-  // Without system CAs, Node's bundled list is used, and Node adds the extra ones to it itself.
-  if (found.size > 0 && NODE_EXTRA_CA_CERTS) add(NODE_EXTRA_CA_CERTS);
+  if (NODE_EXTRA_CA_CERTS) {
+    // Node 20 does not add them to its bundled list in the contexts that `trustOptions` configures.
+    if (found.size === 0) for (const certificate of rootCertificates) found.add(certificate);
+    add(NODE_EXTRA_CA_CERTS);
+  }
   return [...found];
 }
 
