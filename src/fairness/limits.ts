@@ -34,7 +34,7 @@ export const HOLDING_MIN = 16 * KIB;
 /**
  * The window on top of what the measured latency calls for. It keeps the pipeline busy between two batches.
  */
-export const WINDOW_MIN = 128 * KIB;
+export const WINDOW_MIN = 80 * KIB;
 export const WINDOW_MAX = 64 * MIB;
 /**
  * The window holds this many times what is completed in one unloaded round trip. The fixed part of a round

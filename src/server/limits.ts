@@ -18,6 +18,11 @@ export const LATE_MESSAGES_MAX = 1000;
 export const READ_COST = REQUEST_COST / 2;
 export const RANGE_COST = 32 * REQUEST_COST;
 /**
+ * What a write costs in addition if it goes through the generated codecs. A lease grant takes two to three
+ * times the CPU time of a small put.
+ */
+export const GENERATED_CODEC_COST = 2 * REQUEST_COST;
+/**
  * The cost of each key that a transaction visits. Transactions that commit together are executed in one
  * event-loop iteration, so the largest one fills the largest window.
  */

@@ -8,7 +8,7 @@ import type { Store } from "#mvcc";
 import type { EntryOutcome, LogOperation, RpcError } from "#proto";
 import { ReadWaiter, type Replica, Waiter } from "#replica";
 import type { Scheduler } from "../clients/scheduler.js";
-import { READ_COST } from "../limits.js";
+import { GENERATED_CODEC_COST, READ_COST } from "../limits.js";
 import type { Authorizer } from "./authorizer.js";
 import { failWith, type UnaryCall, type Unauthorized } from "./call.js";
 import { metadataOf } from "./client-metadata.js";
@@ -96,7 +96,7 @@ export class Responder {
     reply: Waiter = new WriteReply(call, this),
   ): void {
     const body = toBinary(operation.schema, request, { writeUnknownFields: false });
-    this.authorizer.propose(call, operation, body, reply);
+    this.authorizer.propose(call, operation, body, reply, GENERATED_CODEC_COST);
   }
 }
 
