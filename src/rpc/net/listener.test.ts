@@ -201,7 +201,7 @@ test("with TLS, HTTP/2 requests other than gRPC reach the HTTP server", async ()
 });
 
 test.each(["HTTP/1.1", "HTTP/2"])(
-  "a body that nobody reads yet stays with its %s client",
+  "a body that has no reader yet stays with its %s client",
   async (protocol) => {
     const rpc = rpcServer();
     const web = http.createServer();

@@ -76,8 +76,8 @@ test.each<[string, Other[], MemberId[]]>([
   ["a voter without a problem", [lacking("5"), {}, lacking("5"), lacking("2", "4")], [3n]],
   ["a voter that reaches a quorum", [lacking("5"), lacking("5"), lacking("5"), lacking("2", "3", "4")], [2n]],
   ["a voter with a full disk", [{ isDiskFull: true }, { isDiskFull: true }], [2n]],
-  ["nobody if no voter reaches a quorum", [lacking("3"), lacking("2")], []],
-  ["nobody if all disks hang", [{ isDiskHung: true }, { isDiskHung: true }], []],
+  ["no member if no voter reaches a quorum", [lacking("3"), lacking("2")], []],
+  ["no member if all disks hang", [{ isDiskHung: true }, { isDiskHung: true }], []],
 ])("a leader whose disk blocks all writes chooses %s", async (_, others, expected) => {
   const { offered, run } = leaderOf(others, { stopsLeader: true, hasStalled: true });
   await run(3500);
