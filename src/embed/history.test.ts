@@ -415,6 +415,14 @@ test("of the members that start with --force-new-cluster together, at most one s
   for (const error of errors) expect(error).toContain("these still answer");
 });
 
+test("--force-new-cluster at the address of a lost member does not take itself for that member", async () => {
+  const members = await startAll("d");
+  await members[0].client().kv.put("k", "v");
+  await stop(members);
+  const forced = await start("d", 1, { dataDir: join(root, "d0"), forceNewCluster: true });
+  expect(await keysOf(forced)).toEqual(["k"]);
+});
+
 test("--force-new-cluster also asks the members that only the WAL names", async () => {
   const members = await startAll("d");
   await stop([members[0]]);

@@ -27,7 +27,7 @@ const MEBIBYTE = 1024 * 1024;
 export interface BootOptions
   extends ClusterSources,
     Pick<BootContext, "onForcing">,
-    Pick<Environment, "config" | "clock" | "logger" | "failure" | "bounds"> {
+    Pick<Environment, "config" | "clock" | "logger" | "failure" | "bounds" | "random"> {
   readonly disk: Disk;
   readonly openBackend: (snapDirectory: string) => Promise<StorageBackend>;
   readonly ask: BootQuestions;
@@ -80,11 +80,11 @@ async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<
     writeTimes: statistics.walWrite,
     onFailure: (panic: Panic) => failure.report(panic),
   };
-  const { ask, onForcing } = options;
+  const { ask, onForcing, random } = options;
   const { memberDirectory, walDirectory, snapDirectory } = dataDir;
   const historyFile = new HistoryFile(disk, { member: memberDirectory, wal: walDirectory }, logger);
   const parts = { config, clock, disk, files, dataDir, snapshotter, backend, walOptions, logger, ask };
-  const log = await openOrCreateLog({ ...parts, historyFile, onForcing }, options);
+  const log = await openOrCreateLog({ ...parts, historyFile, onForcing, random }, options);
   await dataDir.pinWal();
   const { clusterId, localId, learned } = log;
   const { bbolt } = databasePaths(snapDirectory);

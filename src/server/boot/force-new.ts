@@ -34,21 +34,24 @@ const RESPONSE_TIMEOUT_MS = 3000;
  * @throws ConfigError
  */
 async function rejectBesideOthers(
-  { ask, clock, onForcing }: BootContext,
+  { ask, clock, onForcing, random }: BootContext,
   { clusterId, localId }: MemberLog,
   members: readonly Member[],
   mark: ForceMark,
 ): Promise<void> {
   const others = members.filter(({ id }) => id !== localId);
+  // Another member's address leads to this process if the data has moved to that member's machine. The process
+  // recognizes its own response by a random field, which others ignore. A clone would have the same member ID.
+  const ownJson = membersJson(members).replace("{", `{"nonce":${random.uint32()},`);
   // Each member responds before it asks. Of two that start with the flag, at least one therefore finds the other.
-  onForcing?.({ clusterId, json: membersJson(members) });
+  onForcing?.({ clusterId, json: ownJson });
   const responses = await Promise.all(
     others.map(({ peerUrls }) => ask.members(peerUrls, RESPONSE_TIMEOUT_MS)),
   );
-  const alive = others.filter((_, i) => {
-    const response = responses[i];
-    return response.ok && response.value.clusterId === clusterId;
-  });
+  const lists = responses.map((one) =>
+    one.ok && one.value.clusterId === clusterId && one.value.json !== ownJson ? one.value.json : undefined,
+  );
+  const alive = others.filter((_, i) => lists[i] !== undefined);
   if (alive.length === 0) {
     if (!(await mark.isLeftOver())) return;
     throw new ConfigError(
@@ -57,10 +60,7 @@ async function rejectBesideOthers(
     );
   }
   const absent = new Set(members.filter((member) => !alive.includes(member)).map(({ id }) => id));
-  const lists = responses.flatMap((one) =>
-    one.ok && one.value.clusterId === clusterId ? [one.value.json] : [],
-  );
-  const isByQuorum = lists.some((json) => hasQuorumWithout(absent, parseMembers(json) ?? []));
+  const isByQuorum = lists.some((json) => json && hasQuorumWithout(absent, parseMembers(json) ?? []));
   await mark.onRejected(isByQuorum, clock.wallTime());
   const names = alive
     .map(({ id, name, peerUrls }) => `${name} (${hexId(id)}, ${peerUrls.join(",")})`)

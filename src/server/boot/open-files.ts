@@ -2,7 +2,7 @@
 // database), their result, and the list of files that have been opened. The files are closed in reverse
 // order, both after a failed start and when the server stops.
 
-import type { Clock, Disk, Logger } from "#base";
+import type { Clock, Disk, Logger, Random } from "#base";
 import type { Member } from "#cluster";
 import type { EtcdConfig } from "#config";
 import type { MembersResponse } from "#peer";
@@ -37,6 +37,7 @@ export type BootQuestions = Pick<Questions, "members" | "version" | "isDowngrade
 export interface BootContext {
   readonly config: EtcdConfig;
   readonly clock: Clock;
+  readonly random: Random;
   readonly disk: Disk;
   /** Each step adds the files that it opens, so that they are closed if the start fails. */
   readonly files: OpenFiles;
