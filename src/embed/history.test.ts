@@ -2,6 +2,7 @@
 // that the data of two histories never mixes.
 
 import {
+  cpSync,
   createWriteStream,
   existsSync,
   mkdirSync,
@@ -158,6 +159,40 @@ test("data that is put back beside the file of a later bootstrap keeps its own h
   moveData("d0/member", "new");
   moveData("old", "d0/member");
   expect(await run()).toEqual(old);
+});
+
+/** Runs a cluster of one that puts `keys` and saves the backup `VOLUMES.db`. Returns its history. */
+async function runAlone(volumes: string, ...keys: string[]) {
+  initialCluster = `m0=${urls[0]}`;
+  const member = await start(volumes, 0);
+  const history = await historyOf([member]);
+  for (const key of keys) await member.client().kv.put(key, "v");
+  await save(member, `${volumes}.db`);
+  await stop([member]);
+  return history;
+}
+
+test("`snap` and `wal` keep their history without the file, and beside that of a later restore", async () => {
+  const old = await runAlone("old");
+  moveData("old0/member", "bare0/member");
+  expect(await runAlone("bare")).toEqual(old);
+  await restore(join(root, "old.db"), "restored", 0);
+  await runAlone("restored");
+  moveData("restored0/member", "aside");
+  moveData("bare0/member", "restored0/member");
+  expect(await runAlone("restored")).toEqual(old);
+});
+
+test.each([
+  { what: "a backup of another bootstrap", from: "old.db", into: "new", part: "snap/db" },
+  { what: "the WAL of another bootstrap", from: "new0/member/wal", into: "old", part: "wal" },
+  { what: "a restored database", from: "restored0/member/snap", into: "new", part: "snap" },
+])("$what is not mixed with the rest of a data directory", async ({ from, into, part }) => {
+  await runAlone("old", "a");
+  await runAlone("new", "p", "q", "r");
+  await restore(join(root, "new.db"), "restored", 0);
+  cpSync(join(root, from), join(root, `${into}0/member`, part), { recursive: true });
+  await expect(start(into, 0)).rejects.toThrow(/do not belong together: the log in .* has history/);
 });
 
 test("members that are restored one by one get one new ID, and one with another backup stays out", async () => {
@@ -317,6 +352,7 @@ test("a member whose file is lost or corrupt takes the ID of its cluster again",
   await stop(members);
   rmSync(join(root, "d0/member/history.json"));
   writeFileSync(join(root, "d1/member/history.json"), "{");
+  for (const i of [0, 1]) rmSync(join(root, `d${i}/member/wal/history.json`));
   expect(await historyOf(await startAll("d"))).toEqual(history);
 });
 

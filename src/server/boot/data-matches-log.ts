@@ -8,7 +8,7 @@
 // - the terms of that entry differ, so that the WAL is from another member or cluster;
 // - the database knows none of the members that the WAL names, so that the WAL is from another cluster;
 // - the database was restored from a backup, but the WAL is from before the restore;
-// - a --wal-dir has the WAL of another history.
+// - the WAL is of another history.
 
 import { Membership } from "#cluster";
 import type { MemberId, Snapshot } from "#proto";
@@ -80,11 +80,11 @@ export async function checkRestoredLog(
 
 /**
  * Two histories of one cluster ID have the same members, and often the same terms, so the other checks accept
- * a WAL volume from another time. A WAL without a record is never rejected here.
+ * a WAL from another time. A WAL without a record is never rejected here.
  */
 export async function checkHistoryOfLog(
   { dataDir, backend, historyFile }: BootContext,
-  { hardState }: WalContents,
+  { entries, hardState }: WalContents,
 ): Promise<void> {
   const copy = await historyFile.readCopy();
   if (copy === undefined) return;
@@ -94,21 +94,36 @@ export async function checkHistoryOfLog(
   const refuse = (origin: string): never => {
     throw new MismatchedFilesError(
       `database and log do not belong together: the log in ${dataDir.walDirectory} has ${describeRecord(copy)}, but the database in ` +
-        `${dataDir.snapDirectory} ${origin}. Remedy: check that both volumes are mounted, and that they are from the same time. ` +
-        "To restore a backup, move both away first",
+        `${dataDir.snapDirectory} ${origin}. Remedy: check that both directories are mounted, and that each is complete and ` +
+        "from the same time. To restore a backup, move both away, and run `etcdutl snapshot restore`",
     );
   };
   const ofDatabase = historyOfDatabase(backend);
   // Both were put back, and only the file in the data directory is of other data.
   const isPutBack = (file: HistoryRecord): boolean =>
     ofDatabase?.id === copy.history?.id && isOtherDatabase(file, ofDatabase);
-  // The database from before a restore has an ancestor of the WAL's history, so its ID does not tell.
-  if (typeof stored === "object" && isOtherLog(stored, copy) && !isPutBack(stored))
+  // The database from before a restore has an ancestor of the WAL's history, so its ID does not tell. The file
+  // does if the WAL is elsewhere. Otherwise the file may be all that is left of other data.
+  const isApart = dataDir.walDirectory !== `${dataDir.memberDirectory}/wal`;
+  if (isApart && typeof stored === "object" && isOtherLog(stored, copy) && !isPutBack(stored))
     refuse(`has ${describeRecord(stored)}`);
   if (copy.history === null) return;
-  // A restored database has the ID of its backup, and no member has written the file beside it yet.
-  if (readApplied(backend).term === RESTORED_TERM && stored === "missing") refuse("has just been restored");
+  // A restored database has the ID of its backup. But no member has written the file beside it yet, and it has
+  // keys, which the first entries of a bootstrap do not create.
+  const isRestored =
+    readApplied(backend).term === RESTORED_TERM &&
+    ((isApart && stored === "missing") || (entries[0]?.index === 1 && hasRevisions(backend)));
+  if (isRestored) refuse("has just been restored");
   if (ofDatabase !== null && isOtherDatabase(copy, ofDatabase)) refuse(`has ${describeHistory(ofDatabase)}`);
+}
+
+function hasRevisions(backend: StorageBackend): boolean {
+  let isFound = false;
+  backend.scanRevisions(0, 0, () => {
+    isFound = true;
+    return false;
+  });
+  return isFound;
 }
 
 export function checkDataMatchesLog(

@@ -15,7 +15,7 @@ export interface Fresh {
 export interface StartFacts {
   readonly clusterId: bigint;
   readonly memberId: MemberId;
-  /** The content of `member/history.json`. */
+  /** The record beside the WAL, or else that in `member/history.json`. */
   readonly stored: HistoryRecord | "missing" | "unreadable";
   /** The history that the database carries. */
   readonly inDatabase: History | null;

@@ -1,6 +1,6 @@
 // The file `member/history.json`. It is kept outside the database, so that it stays with the data directory:
-// neither a backup nor a leader's snapshot carries it elsewhere. A --wal-dir may be on another volume, so it has
-// a copy, which shows whether the WAL belongs to the database.
+// neither a backup nor a leader's snapshot carries it elsewhere. The WAL may be on another volume, or be put back
+// without the file, so it has a copy, which shows whether it belongs to the database.
 
 import { type Disk, DiskError, type Logger, utf8 } from "#base";
 import { type DataDirPaths, HISTORY_FILE, parentOf, readText, replaceFile } from "#storage";
@@ -11,7 +11,6 @@ type Stored = HistoryRecord | "missing" | "unreadable";
 export class HistoryFile {
   private readonly path: string;
   private readonly copyPath: string;
-  private readonly hasCopy: boolean;
   /** What the files contained before `withdraw` removed them. */
   private withdrawn: { readonly stored: Stored; readonly copy: HistoryRecord | undefined } | undefined;
 
@@ -22,7 +21,6 @@ export class HistoryFile {
   ) {
     this.path = `${member}/${HISTORY_FILE}`;
     this.copyPath = `${wal}/${HISTORY_FILE}`;
-    this.hasCopy = wal !== `${member}/wal`;
   }
 
   /** A member can run without the file, so one that cannot be read is only logged. */
@@ -37,7 +35,7 @@ export class HistoryFile {
       if (!(cause instanceof DiskError)) throw cause;
       error = cause;
     }
-    this.logger.warn("cannot read the history ID; the member takes that of its cluster", {
+    this.logger.warn("cannot read the history ID; the member takes that of its WAL or its cluster", {
       path: this.path,
       error,
     });
@@ -51,7 +49,7 @@ export class HistoryFile {
    */
   async withdraw(): Promise<void> {
     const [stored, copy] = [await this.read(), await this.readCopy()];
-    if (!(typeof stored === "object" ? stored : copy)?.history) return;
+    if (![stored, copy].some((one) => typeof one === "object" && one.history !== null)) return;
     // A copy without the file would look like the WAL of another database.
     for (const path of [this.copyPath, this.path]) {
       await this.disk.remove(path);
@@ -63,15 +61,11 @@ export class HistoryFile {
   async write(record: HistoryRecord): Promise<void> {
     this.withdrawn = undefined;
     await replaceFile(this.disk, this.path, bytesOf(record));
-    // A WAL that was moved back from a --wal-dir has brought a copy, which is outdated now.
-    await (this.hasCopy
-      ? replaceFile(this.disk, this.copyPath, bytesOf(record))
-      : this.disk.remove(this.copyPath));
+    await replaceFile(this.disk, this.copyPath, bytesOf(record));
   }
 
-  /** Returns the copy in a --wal-dir, or undefined if there is none that can be read. */
+  /** Returns the copy beside the WAL, or undefined if there is none that can be read. */
   async readCopy(): Promise<HistoryRecord | undefined> {
-    if (!this.hasCopy) return undefined;
     if (this.withdrawn !== undefined) return this.withdrawn.copy;
     try {
       return parseRecord((await readText(this.disk, this.copyPath)) ?? "");
@@ -82,13 +76,13 @@ export class HistoryFile {
     }
   }
 
-  /** Brings the copy up to date, as after a move of the WAL. A full disk does not prevent the start. */
-  async refreshCopy(record: HistoryRecord): Promise<void> {
-    const copy = await this.readCopy();
-    if (!this.hasCopy || (copy && recordJson(copy)) === recordJson(record)) return;
-    await replaceFile(this.disk, this.copyPath, bytesOf(record)).catch((error: unknown) => {
+  /** Writes a known record again, if one of the files lacks it. A full disk does not prevent the start. */
+  async repair(record: HistoryRecord): Promise<void> {
+    // Files that cannot be read at the moment may know more than this record.
+    if (record.directory === "" && record.history === null) return;
+    await this.write(record).catch((error: unknown) => {
       if (!(error instanceof DiskError)) throw error;
-      this.logger.warn("failed to save the history ID of the WAL; the next start retries", { error });
+      this.logger.warn("failed to save a copy of the history ID; the next start retries", { error });
     });
   }
 }

@@ -8,7 +8,7 @@ import type { Environment } from "#config";
 import type { PeerStatus } from "#peer";
 import type { MemberId } from "#proto";
 import { BOOTSTRAP_TERM } from "#raft";
-import { type Replica, readApplied } from "#replica";
+import type { Replica } from "#replica";
 import type { State } from "#state";
 import type { Booted } from "../boot/boot.js";
 import type { Questions } from "../peers.js";
@@ -67,21 +67,24 @@ export class MemberHistory implements BackgroundTask {
   /** Must have resolved before the member exchanges any message. */
   async open(): Promise<void> {
     const { clusterId, localId: memberId, historyFile, origin } = this.booted;
-    const stored = await historyFile.read();
-    // If only the data volume was lost, the log in a --wal-dir is all the data, and keeps its history.
-    const hasOnlyLog = stored === "missing" && readApplied(origin.backend).index === 0;
+    const [file, copy] = [await historyFile.read(), await historyFile.readCopy()];
     const facts = {
       clusterId,
       memberId,
-      stored: (hasOnlyLog ? await historyFile.readCopy() : undefined) ?? stored,
+      // A history is that of a log, so the record that has come with the WAL counts.
+      stored: copy ?? file,
       inDatabase: historyOfDatabase(origin.backend),
       blankBase: this.blankBase(),
       isForced: this.environment.config.forceNewCluster && origin.contents !== undefined,
       joined: this.booted.joined?.clusterRecord,
     };
     const { record, isNew } = decideAtStart(facts, this.fresh());
+    const isSaved = [file, copy].every(
+      (one) => typeof one === "object" && recordJson(one) === recordJson(record),
+    );
     try {
-      await (isNew || facts.stored !== stored ? historyFile.write(record) : historyFile.refreshCopy(record));
+      if (isNew) await historyFile.write(record);
+      else if (!isSaved) await historyFile.repair(record);
     } catch (error) {
       if (!(facts.isForced && error instanceof DiskError && error.isFull)) throw error;
       // A full disk must not prevent a recovery. The member runs without an ID until a retry succeeds.

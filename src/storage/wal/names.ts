@@ -8,7 +8,7 @@ import { WalError } from "./wal-error.js";
 
 const NAME = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/;
 
-/** The file with the data's history ID. It is in `member`, and a --wal-dir has a copy beside its segments. */
+/** The file with the data's history ID. It is in `member`, and the WAL has a copy beside its segments. */
 export const HISTORY_FILE = "history.json";
 
 export interface SegmentName {
