@@ -117,7 +117,8 @@ async function copyTo(path: string, source: string, identities: Identities): Pro
   }
 }
 
-function splitSource(source: string): [place: string, name: string] {
+/** Splits the path or URL of a file into its location and its name. */
+export function splitSource(source: string): [place: string, name: string] {
   if (!source.startsWith("s3://")) return [dirname(source), basename(source)];
   const [, place, name] = S3_OBJECT_URL.exec(source) ?? [];
   if (name === undefined)

@@ -52,6 +52,7 @@ import {
   WalSnapshot,
 } from "#storage";
 import { withSnapshotFile } from "./fetch-backup.js";
+import { checkBump } from "./replay/check-bump.js";
 import { type RestoredPoint, withDatabaseAt } from "./replay/database-at.js";
 import { isLocation, type RestorePoint, type SourceOptions } from "./replay/index.js";
 import { freeDiskBytes } from "./replay/scratch.js";
@@ -105,9 +106,9 @@ export async function restoreBackup(
     throw new OfflineError(`wal-dir ${JSON.stringify(options.walDir)} exists`);
   }
   const { snapshotPath, point = "newest", history, clusterId } = options;
+  const ids = members.members.map(({ id }) => id);
+  const request = { ...options, newClusterId: hexId(clusterIdOf(ids, sha1)), memberCount: ids.length };
   if (point !== "newest" || history || clusterId || (await isLocation(snapshotPath))) {
-    const ids = members.members.map(({ id }) => id);
-    const request = { ...options, newClusterId: hexId(clusterIdOf(ids, sha1)), memberCount: ids.length };
     return withDatabaseAt(request, logger, (path, history) =>
       restoreFile({ path, history }, options, members, logger),
     );
@@ -116,9 +117,15 @@ export async function restoreBackup(
   const isInside = existsSync(dataDir) && freeDiskBytes(dataDir) >= freeDiskBytes(dirname(resolve(dataDir)));
   const copy = isInside ? join(dataDir, "snapshot.download") : `${resolve(dataDir)}.download`;
   await new NodeDisk().makeDirectory(dirname(copy));
-  const restore = (database: string): Promise<void> => {
+  const warn = (message: string): void => logger.warn(message);
+  const bumping = { ...request, file: snapshotPath, isPinned: true, scratchParent: dirname(copy), warn };
+  const restore = async (database: string): Promise<void> => {
     if (!options.skipHashCheck && !checkSnapshotHash(database))
       throw new OfflineError("snapshot missing hash but --skip-hash-check=false");
+    if (options.bumpRevision > 0) {
+      const revision = await withDatabase(database, options, logger, revisionOf);
+      await checkBump({ ...bumping, revision });
+    }
     return restoreFile({ path: database, history: undefined }, options, members, logger);
   };
   await withSnapshotFile(snapshotPath, copy, restore, options.identities);
@@ -201,10 +208,7 @@ async function writeDatabase(
   snapDirectory: string,
   logger: Logger,
 ): Promise<void> {
-  const warn = ({ message }: Error): void =>
-    logger.warn("restoring values that may be corrupt", { error: message });
-  const source = openDatabaseFile(snapshotPath, skipHashCheck ? warn : undefined);
-  try {
+  await withDatabase(snapshotPath, { skipHashCheck }, logger, async (source) => {
     warnOfOldIds(source, members, logger);
     warnOfCorruption(source, logger);
     const entries = [...members.map(recordOf), ...metaOf(members)];
@@ -218,6 +222,20 @@ async function writeDatabase(
     const bumped = bumpRevision === 0 ? {} : bump(source, bumpRevision, changes, logger);
     const path = databasePaths(snapDirectory).bbolt;
     await rewriteDatabase(new NodeDisk(), source.records(), path, { ...changes, ...bumped });
+  });
+}
+
+async function withDatabase<T>(
+  path: string,
+  { skipHashCheck }: Pick<RestoreOptions, "skipHashCheck">,
+  logger: Logger,
+  use: (source: DatabaseFile) => T | Promise<T>,
+): Promise<T> {
+  const warn = ({ message }: Error): void =>
+    logger.warn("restoring values that may be corrupt", { error: message });
+  const source = openDatabaseFile(path, skipHashCheck ? warn : undefined);
+  try {
+    return await use(source);
   } finally {
     source.close();
   }
@@ -285,11 +303,7 @@ function metaOf(members: readonly Member[]): DatabaseEntry[] {
  * performs when it starts.
  */
 function bump(source: DatabaseFile, amount: number, { entries = [] }: DatabaseChanges, logger: Logger) {
-  // A compaction may have removed the last record, such as the empty one of an earlier restore.
-  let latest = source.lastRevision();
-  source.scan("meta", (key, value) => {
-    if (utf8Text(key).endsWith("CompactRev")) latest = Math.max(latest, readUint64BE(value));
-  });
+  const latest = revisionOf(source);
   const revision = latest + amount;
   logger.info("bumping latest revision", {
     "latest-revision": latest,
@@ -303,6 +317,15 @@ function bump(source: DatabaseFile, amount: number, { entries = [] }: DatabaseCh
     entries: [...entries, { bucket: "meta", key: utf8("scheduledCompactRev"), value }],
     emptyRevision: revision,
   };
+}
+
+function revisionOf(source: DatabaseFile): number {
+  // A compaction may have removed the last record, such as the empty one of an earlier restore.
+  let latest = source.lastRevision();
+  source.scan("meta", (key, value) => {
+    if (utf8Text(key).endsWith("CompactRev")) latest = Math.max(latest, readUint64BE(value));
+  });
+  return latest;
 }
 
 /** Writes the WAL of a new cluster: one entry that adds each member, and a Raft snapshot after the last. */

@@ -3,21 +3,18 @@
 import { existsSync } from "node:fs";
 import { formatTime, isInFuture, type Logger } from "#base";
 import { HISTORY_CAUSES, type History } from "#cluster";
-import { OfflineError } from "#offline";
 import { allOrNothing, NodeDisk } from "#storage";
-import { IDLE_WAIT_MS } from "../archive/schedule.js";
 import { lineageOfArchive, lineageOfBackup } from "../labels.js";
+import { type BumpRequest, checkBump } from "./check-bump.js";
 import { choose } from "./choose.js";
 import type { Inventory } from "./inventory.js";
-import { linesOf, successorsOf } from "./lines.js";
+import { linesOf } from "./lines.js";
 import type { Route } from "./route.js";
 import { BackupSource, type SourceOptions } from "./source.js";
 import type { ResolvedPoint, RestorePoint } from "./types.js";
 
 /** The TTL of a lease that a full backup no longer has. Its owner has this long to renew it. */
 const LOST_LEASE_TTL_SECONDS = 60;
-/** A cluster whose archive has not advanced for this long is taken to have stopped. */
-const STOPPED_MS = 4 * IDLE_WAIT_MS;
 
 export interface RestoredPoint extends Omit<ResolvedPoint, "historyId"> {
   /** For a time: when the archive recorded the next entry, if it has one. */
@@ -26,15 +23,11 @@ export interface RestoredPoint extends Omit<ResolvedPoint, "historyId"> {
   readonly pinned: readonly string[];
 }
 
-interface Request extends SourceOptions {
+interface Request extends SourceOptions, BumpRequest {
   readonly snapshotPath: string;
   readonly point?: RestorePoint;
   readonly dataDir: string;
   readonly skipHashCheck: boolean;
-  readonly bumpRevision: number;
-  /** The ID of the cluster that the restore creates, in hex. */
-  readonly newClusterId: string;
-  readonly memberCount: number;
 }
 
 /**
@@ -49,15 +42,19 @@ export async function withDatabaseAt(
 ): Promise<RestoredPoint> {
   const { snapshotPath, dataDir, point = "newest" } = request;
   const hash = request.skipHashCheck ? "ignored" : "required";
+  const warn = (message: string): void => logger.warn(message);
   const source = await BackupSource.open(
     snapshotPath,
-    { ...request, warn: (message) => logger.warn(message) },
+    { ...request, warn },
     {
       scratchParent: dataDir,
       hash,
       isForKeys: false,
     },
   );
+  const isPinned =
+    source.listed === undefined || (point !== "newest" && "revision" in point && point.index !== undefined);
+  const bump = { ...request, isPinned, scratchParent: dataDir, warn };
   const build = async (): Promise<RestoredPoint> => {
     await new NodeDisk().makeDirectory(dataDir);
     const wanted = await source.routeTo(point);
@@ -65,8 +62,8 @@ export async function withDatabaseAt(
       const route = await source.intact(wanted);
       const labeled = labeledHistory(source, route);
       const isInDatabase = labeled?.id === (await source.startOf(route)).historyId;
-      const { revision, index } = await useEndOf(source, route, logger, (path, reached) => {
-        checkBump(source, route, reached, request);
+      const { revision, index } = await useEndOf(source, route, logger, async (path, reached) => {
+        await checkBump({ ...bump, file: source.pathOf(route.backup), revision: reached }, source.listed);
         return use(path, isInDatabase ? undefined : labeled);
       });
       const { history, backup, nextMs } = route;
@@ -127,37 +124,6 @@ function credibleTime(source: BackupSource, { timeMs }: Route): number | undefin
     `the time of this state is unknown: the backup says ${formatTime(timeMs)}, so a clock is wrong`,
   );
   return undefined;
-}
-
-/**
- * --bump-revision is meant to pass every revision that clients have seen. After an earlier restore with the
- * same flag, the same amount no longer does. The amount is not raised here, because all members must use the
- * same one, whatever their copies of the backups contain.
- */
-function checkBump(source: BackupSource, { backup }: Route, revision: number, request: Request): void {
-  const { bumpRevision, newClusterId, memberCount, point = "newest" } = request;
-  if (bumpRevision === 0 || source.listed === undefined) return;
-  const bumped = revision + bumpRevision;
-  const higher = successorsOf(source.listed, backup)
-    .flatMap(({ clusterId, history }) => history?.spans.map((span) => ({ clusterId, ...span })) ?? [])
-    .filter(({ to }) => to.revision > bumped);
-  if (higher.length === 0) return;
-  const highest = Math.max(...higher.map(({ to }) => to.revision));
-  const problem =
-    `--bump-revision ${bumpRevision} leads to revision ${bumped}, but the archive shows that clients have seen revision ${highest}: ` +
-    `restore every member with --bump-revision ${highest - revision + bumpRevision}`;
-  // The other members of this very restore may be running and archiving already, if they are a quorum.
-  if (
-    memberCount < 3 ||
-    higher.some(({ clusterId, from }) => clusterId !== newClusterId || from.revision < bumped)
-  )
-    throw new OfflineError(problem);
-  const isPinned = point !== "newest" && "revision" in point && point.index !== undefined;
-  if (!isPinned && higher.every(({ to }) => Date.now() - to.timeMs > STOPPED_MS))
-    throw new OfflineError(
-      `${problem}. To join members that are already restored, use the arguments that their restore printed`,
-    );
-  source.warn(`${problem}, unless this member joins others that were restored with the same arguments`);
 }
 
 function pinnedArguments(

@@ -63,7 +63,7 @@ export class BackupFileError extends Error {
 }
 
 /** Returns the path or URL of a file, for messages. */
-export function fileIn({ location }: BackupStore, name: string): string {
+export function fileIn({ location }: Pick<BackupStore, "location">, name: string): string {
   return `${location.replace(/\/+$/, "")}/${name}`;
 }
 

@@ -424,6 +424,69 @@ describe("at a location with several clusters", () => {
     expect((await bump(21)).code).toBe(0);
   });
 
+  const bumpBy = (amount: number): string[] => [`--bump-revision=${amount}`, "--mark-compacted"];
+
+  test("without an archive, --bump-revision must pass the later full backups, unless the file is alone", async () => {
+    const [location, elsewhere] = [newPath(), newPath()];
+    const name = await saveAlone(location, A, 0, 3);
+    await saveAlone(location, B, 1, 14);
+    const file = join(location, name);
+    for (const source of [[file], [file, "--at-revision=3"], [location, "--history", A]]) {
+      const { code, stderr } = await restore(...source, ...bumpBy(10));
+      expect([code, stderr]).toEqual([1, expect.stringMatching(/seen revision 14: .* --bump-revision 21/)]);
+      expect((await restore(...source, ...bumpBy(21))).code).toBe(0);
+    }
+    cpSync(file, join(elsewhere, name));
+    expect((await restore(join(elsewhere, name), ...bumpBy(10))).code).toBe(0);
+  });
+
+  test("--bump-revision passes over a later backup that is corrupt or unrelated", async () => {
+    const location = newPath();
+    const file = join(location, await saveAlone(location, A, 0, 3));
+    await saveAlone(location, B, 1, 14);
+    const corrupt = await saveAlone(location, B, 2, 30);
+    writeFileSync(join(location, corrupt), "corrupt");
+    (await begin(location, later(3, C), 30)).label(C, "bootstrap");
+    expect((await restore(file, ...bumpBy(10))).code).toBe(1);
+    expect(await restore(file, ...bumpBy(21))).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining(corrupt),
+    });
+  });
+
+  test("a file is restored with --bump-revision although its location cannot be listed", async () => {
+    const location = newPath();
+    const file = join(location, await saveAlone(location, A, 0, 3));
+    vi.spyOn(DirectoryStore.prototype, "list").mockRejectedValue(new Error("denied"));
+    expect(await restore(file, ...bumpBy(10))).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining("denied"),
+    });
+  });
+
+  test.each([true, false])(
+    "the last member may repeat a restore until its history ID shows that all have run (archive: %s)",
+    async (isArchived) => {
+      const location = newPath();
+      const args = [
+        join(location, await saveAlone(location, A, 0, 3)),
+        "--initial-cluster=default=http://localhost:2380,b=http://localhost:2381,c=http://localhost:2382",
+        ...bumpBy(10),
+      ];
+      const clusterId = /"cluster-id": "(\w+)"/.exec((await restore(...args)).stderr)![1];
+      const quorum = await Recording.open(location, 1, { ...later(1, B), clusterId });
+      while (quorum.revision < 14) put(quorum);
+      quorum.apply(Operation.Compaction, { revision: 13n });
+      quorum.mark();
+      await (isArchived ? quorum.begin() : quorum.backUp(false));
+      quorum.labelWithoutId();
+      const stderr = expect.stringContaining("have seen revision 14");
+      expect(await restore(...args)).toMatchObject({ code: 0, stderr });
+      quorum.label(B, "restore", A);
+      expect(await restore(...args)).toMatchObject({ code: 1, stderr });
+    },
+  );
+
   test("with the same token, that is only a warning if the member may be joining that restore", async () => {
     const three = [
       "--initial-cluster=default=http://localhost:2380,b=http://localhost:2381,c=http://localhost:2382",

@@ -1,0 +1,115 @@
+// Checks --bump-revision against the archives and the later full backups at a location. The flag is meant to
+// pass every revision that clients have seen, and after an earlier restore the same amount no longer does. The
+// amount is never raised here, because all members must use the same one, whatever their copies of the backups
+// contain.
+
+import { errorText } from "#base";
+import { OfflineError } from "#offline";
+import { IDLE_WAIT_MS } from "../archive/schedule.js";
+import { type Backup, backupOf } from "../backup-files.js";
+import { splitSource } from "../fetch-backup.js";
+import { fileIn, type Identities } from "../store/index.js";
+import { FullBackup } from "./full-backup.js";
+import { type Inventory, inventoryOf } from "./inventory.js";
+import { type Line, successorsOf } from "./lines.js";
+import { Scratch } from "./scratch.js";
+
+/** A cluster whose archive has not advanced for this long is taken to have stopped. */
+const STOPPED_MS = 4 * IDLE_WAIT_MS;
+
+export interface BumpRequest {
+  readonly bumpRevision: number;
+  /** The ID of the cluster that the restore creates, in hex. */
+  readonly newClusterId: string;
+  readonly memberCount: number;
+  readonly identities?: Identities;
+}
+
+interface Bump extends BumpRequest {
+  /** The path or URL of the full backup with which the restore begins. */
+  readonly file: string;
+  /** The revision to which the amount is added. */
+  readonly revision: number;
+  /** Whether the arguments name one state, as those do that a restore prints for the other members. */
+  readonly isPinned: boolean;
+  /** Where later backups are downloaded, one at a time. */
+  readonly scratchParent: string;
+  readonly warn: (message: string) => void;
+}
+
+/** A range of revisions that a cluster has served. */
+interface Served {
+  readonly line: Line;
+  readonly from: number;
+  readonly to: number;
+  readonly hasStopped: boolean;
+}
+
+/**
+ * Evidence that cannot be read only causes a warning, because the restore does not depend on it.
+ * @param listed the location of the file, if the caller has listed it
+ * @throws OfflineError with the amount that is needed
+ */
+export async function checkBump(bump: Bump, listed?: Inventory): Promise<void> {
+  const { bumpRevision, revision, newClusterId } = bump;
+  if (bumpRevision === 0) return;
+  const bumped = revision + bumpRevision;
+  const higher = (await servedRevisions(bump, listed)).filter(({ to }) => to > bumped);
+  if (higher.length === 0) return;
+  const highest = Math.max(...higher.map(({ to }) => to));
+  const problem =
+    `--bump-revision ${bumpRevision} leads to revision ${bumped}, but the backups show that clients have seen revision ${highest}: ` +
+    `restore every member with --bump-revision ${highest - revision + bumpRevision}`;
+  // The other members of this very restore may be saving backups already, if they are a quorum. They get no
+  // history ID before this member has started.
+  const mayAwaitMember = ({ line, from }: Served): boolean =>
+    line.clusterId === newClusterId && line.lineage === undefined && from >= bumped;
+  if (bump.memberCount < 3 || !higher.every(mayAwaitMember)) throw new OfflineError(problem);
+  if (!bump.isPinned && higher.every(({ hasStopped }) => hasStopped))
+    throw new OfflineError(
+      `${problem}. To join members that are already restored, use the arguments that their restore printed`,
+    );
+  bump.warn(`${problem}, unless this member joins others that were restored with the same arguments`);
+}
+
+async function servedRevisions(bump: Bump, listed: Inventory | undefined): Promise<Served[]> {
+  const [location, name] = splitSource(bump.file);
+  if (backupOf(name, 0) === undefined) return [];
+  const inventory = listed ?? (await inventoryOf(location).catch(skipping(location, bump)));
+  const own = inventory?.backups.find((backup) => backup.name === name);
+  if (inventory === undefined || own === undefined) return [];
+  const served: Served[] = [];
+  for (const line of successorsOf(inventory, name)) {
+    for (const { from, to } of line.history?.spans ?? [])
+      served.push({
+        line,
+        from: from.revision,
+        to: to.revision,
+        hasStopped: Date.now() - to.timeMs > STOPPED_MS,
+      });
+    const later = line.backups.filter(({ madeAt }) => madeAt > own.madeAt);
+    const newest = await firstReadable(inventory, later, bump);
+    // Full backups may be days apart, so their age does not show that a cluster has stopped.
+    if (newest !== undefined)
+      served.push({ line, from: newest.oldestRevision, to: newest.revision, hasStopped: false });
+  }
+  return served;
+}
+
+async function firstReadable(
+  inventory: Inventory,
+  backups: readonly Backup[],
+  bump: Bump,
+): Promise<Pick<FullBackup, "oldestRevision" | "revision"> | undefined> {
+  for (const { name } of backups) {
+    const scratch = new Scratch(bump.scratchParent);
+    const opening = FullBackup.open(fileIn(inventory, name), scratch, bump.identities ?? [], "required");
+    const backup = await opening.catch(skipping(name, bump)).finally(scratch.close);
+    if (backup !== undefined) return backup;
+  }
+  return undefined;
+}
+
+function skipping(evidence: string, { warn }: Bump): (error: unknown) => undefined {
+  return (error) => void warn(`--bump-revision is not checked against ${evidence}: ${errorText(error)}`);
+}
