@@ -22,7 +22,14 @@ import { Guard } from "./guard.js";
 import type { Joined } from "./joined.js";
 import { isKin, type Lineage } from "./lineage.js";
 import { type AskReport, isReport, listOf, poll, type Response } from "./poll.js";
-import { type Address, type Listed, type Report, type RunningReport, reportJson } from "./report.js";
+import {
+  type Address,
+  type Listed,
+  type Report,
+  type RunningReport,
+  reportJson,
+  sharesUrl,
+} from "./report.js";
 
 const ROUND_MS = 1000;
 const START_CHECK_MS = 50;
@@ -30,7 +37,7 @@ const START_CHECK_MS = 50;
 const ABSENT_MS = 5000;
 /** How often a follower that is connected to a leader checks whether it has been removed. */
 const REMOVAL_CHECK_MS = 10_000;
-/** How often the leader repeats why it waits. */
+/** How often a member repeats why it waits. */
 const REMINDER_MS = 30_000;
 
 const METHOD_OF_CHANGE = {
@@ -67,6 +74,7 @@ export class Reconciler {
   private readonly heardAt = new Map<MemberId, number>();
   private lastCommit = Number.POSITIVE_INFINITY;
   private removalCheckedAt = Number.NEGATIVE_INFINITY;
+  private nextWarningAt: number;
   private logged = { reason: "", at: 0 };
   private wake = (): void => {};
 
@@ -75,6 +83,7 @@ export class Reconciler {
     private readonly environment: Pick<Environment, "clock" | "config" | "failure" | "logger"> & Audited,
   ) {
     this.list = listOf(environment.config);
+    this.nextWarningAt = environment.clock.now() + ROUND_MS;
     this.guard = new Guard(parts.joined, parts.replica, environment);
   }
 
@@ -140,6 +149,28 @@ export class Reconciler {
     // After a move, the original of this member's data may still be running at the former address.
     const former = joined.hasMoved ? members.member(booted.localId) : undefined;
     await this.check(await this.pollAll(former === undefined ? this.list : [...this.list, former]));
+    this.warnIfStranded();
+  }
+
+  /**
+   * If this member crashes before it has recorded that the removal of the only other voter is committed, it
+   * needs the vote of a member that has exited. Silence does not prove that, so the operator must decide.
+   */
+  private warnIfStranded(): void {
+    const { members, replica } = this.parts;
+    const { clock, logger } = this.environment;
+    const voters = members.list().filter(({ isLearner }) => !isLearner);
+    const [other, ...more] = voters.filter(({ id }) => id !== replica.localId);
+    if (replica.hasLeader || replica.isStopped || voters.length !== 2 || more.length > 0) return;
+    if (this.list.some((entry) => sharesUrl(entry, other))) return;
+    if (replica.links.activeSince(other.id) !== undefined || clock.now() < this.nextWarningAt) return;
+    this.nextWarningAt = clock.now() + REMINDER_MS;
+    logger.warn("auto-join: waiting", {
+      reason: `this member needs the vote of ${other.name}, which is no longer listed and is not connected`,
+      remedy:
+        `start ${other.name}; if it has exited because it was removed, keep it stopped, and start this member once with ` +
+        "--force-new-cluster and again without it",
+    });
   }
 
   private check(responses: Map<string, Response>): Promise<boolean> {

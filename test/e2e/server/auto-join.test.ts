@@ -8,7 +8,10 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
+import { WireWriter } from "#base";
 import { Client } from "#client";
+import { ConfChange, ConfChangeType, Entry, EntryType, encodeConfChange } from "#proto";
+import { NodeDisk, Wal } from "#storage";
 import {
   type EtcdProcess,
   freePort,
@@ -233,4 +236,33 @@ test("with two disks lost the members wait, and with all lost they print a comma
   }
   await Promise.all(THREE.map((n) => start(n).ready()));
   expect(await machines.client(THREE).namespace("").get("key")).toBe("value");
+});
+
+test("a survivor that has lost the commit of the last removal logs a remedy that works", async () => {
+  const machines = await Machines.create();
+  await Promise.all([0, 1].map((n) => machines.start(n, [0, 1]).ready()));
+  const client = machines.client([0]);
+  await client.kv.put("key", "value");
+  const removal = new ConfChange(
+    0n,
+    ConfChangeType.RemoveNode,
+    (await idOf(client, "m1"))!,
+    new Uint8Array(),
+  );
+  await Promise.all(machines.processes.map((member) => member.stop("SIGKILL")));
+  const { wal, contents } = await Wal.open(new NodeDisk(), join(machines.dataDir(0), "member/wal"));
+  const { term, index } = contents.entries.at(-1)!;
+  const out = new WireWriter(256);
+  encodeConfChange(out, removal);
+  await wal.save(undefined, [new Entry(term, index + 1, EntryType.ConfChange, out.finish())]);
+  await wal.close();
+
+  const stranded = machines.start(0, [0]);
+  await expect.poll(() => stranded.stderr).toMatch(/needs the vote of m1.*--force-new-cluster/);
+  await stranded.stop();
+  await machines.start(0, [0], "--force-new-cluster").ready();
+  await machines.restart(0, [0]);
+  const survivor = machines.client([0]);
+  expect(await voters(survivor)).toBe("m0");
+  expect((await survivor.kv.get("key")).kvs).toHaveLength(1);
 });
