@@ -64,6 +64,29 @@ test("a server that reports progress before it has sent the events does not hide
   expect(warn.mock.calls).toEqual([[expect.stringContaining("etcd 3.4.23")]]);
 });
 
+test("a deletion that is too large for a watch under a memory limit leaves no gap", async () => {
+  const settings = { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [] };
+  const memoryLimit = { bytes: 256 << 20, used: () => 0, collect: () => {} };
+  const server = await Etcd.start({ ...settings, logLevel: "error" }, { memory: true, memoryLimit });
+  onTestFinished(() => server.stop());
+  const client = new Client({ endpoints: [`127.0.0.1:${server.clientPort()}`] });
+  onTestFinished(() => client.close());
+  for (let i = 0; i < 19; i++) await client.kv.put(`ab${i}`.padEnd(1 << 20), "");
+  for (const key of ["other", "a"]) await client.kv.put(key, "");
+  await client.kv.delete("ab", { prefix: true });
+  await client.kv.put("a", "");
+  await client.kv.delete("a");
+  const history = new ClusterHistory(client, prefixSelection(utf8("a")), {}, () => {});
+  const changesOf = async (after: number, upTo: number) => {
+    const changes = [];
+    for await (const one of history.changes(after, upTo))
+      changes.push("key" in one ? `${one.after ? "put" : "delete"} ${one.revision}` : one);
+    return changes;
+  };
+  expect(await changesOf(21, 25)).toEqual(["put 22", ...Array(19).fill("delete 23"), "put 24", "delete 25"]);
+  expect(await changesOf(23, 24)).toEqual(["put 24"]);
+});
+
 test("only etcd before 3.4.31 and 3.5.13 is known to report progress early", () => {
   const [early, sound] = [
     ["3.3.27", "3.4.30", "3.5.0", "3.5.12"],

@@ -5,6 +5,7 @@ import { ExitCode, ExitError } from "#base";
 import { type CallOptions, type Client, EtcdError, OPEN_END, WatchCanceledError } from "#client";
 import { ErrCompacted, type KeyValue, type ResponseHeader, StatusCode, timelinepb } from "#proto";
 import { combinedMarks, type Mark, timeOfChange } from "./marks.js";
+import { mapKeyOf } from "./plan.js";
 import type { Selection } from "./selection.js";
 
 const PAGE_KEYS = 1000;
@@ -108,10 +109,28 @@ export class ClusterHistory {
           continue;
         }
         if (!(error instanceof WatchCanceledError) || !isCompacted(error)) throw error;
-        yield { after, upTo: Math.min(error.compactRevision, upTo) };
-        after = error.compactRevision;
+        const end = Math.min(error.compactRevision, upTo);
+        // Under a memory limit, a member also reports a compaction just after a revision that is too large to
+        // watch. It has sent all earlier events by then.
+        if (await this.has(after)) {
+          for (let revision = Math.max(after + 1, error.compactRevision - 1); revision <= end; revision++)
+            yield* this.differencesAt(revision, timeOfChange(marks, revision));
+        } else yield { after, upTo: end };
+        after = end;
       }
     }
+  }
+
+  /** Yields the changes of one revision without a watch, from the keys before and after it. */
+  private async *differencesAt(revision: number, timeMs: number | undefined): AsyncGenerator<Change, void> {
+    const change = { revision, timeMs, user: undefined };
+    const remaining = new Set<string>();
+    for await (const kv of this.keysAt(revision)) {
+      remaining.add(mapKeyOf(kv.key));
+      if (kv.modRevision === revision) yield { ...change, key: kv.key, after: kv };
+    }
+    for await (const { key } of this.keysAt(revision - 1))
+      if (!remaining.has(mapKeyOf(key))) yield { ...change, key, after: undefined };
   }
 
   /** Returns the timeline on which the endpoints agree. The Go etcd has none. */

@@ -140,6 +140,7 @@ export class CatchUp {
     if (groups.length === 0) return true;
     this.revisionBytes += eventBytes(kv);
     if (this.revisionBytes > this.revisionBytesMax) {
+      if (this.endsSliceBefore(main)) return false;
       for (const watcher of groups.flatMap(({ watchers }) => watchers))
         if (this.concerns(main, tombstone, watcher)) this.endAsTooLarge(watcher, main);
       return true;
@@ -147,6 +148,15 @@ export class CatchUp {
     const owned = new Uint8Array(kv);
     this.bytesLeft -= owned.length;
     this.events.push(new SharedEvent(main, tombstone, keyOfRecord(owned), owned));
+    return true;
+  }
+
+  /** Leaves `main` to the next slice if this one has earlier events, so that they precede a cancellation. */
+  private endsSliceBefore(main: number): boolean {
+    const { events } = this;
+    if (events.length === 0 || events[0].revision === main) return false;
+    events.length = events.findLastIndex(({ revision }) => revision < main) + 1;
+    this.through = main - 1;
     return true;
   }
 
