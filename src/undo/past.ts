@@ -209,14 +209,16 @@ export class Past {
     const kv = contradiction(backedUp, revision, live, liveRevision);
     if (kv !== undefined) throw foreign(`they disagree about ${quoteBytes(kv.key)} at revision ${revision}`);
     const generation = ids.indexOf(historyId ?? "");
-    // An ancestor may have gone on after the state that was restored, and older keys do not show that.
+    const hasCopies = await orExit(ExitCode.IO, () => reader.hasCopiesAt({ revision }));
+    // An ancestor or a copy may have gone on after the state that it shares, and older keys do not show that.
     const isWitness = (one: KeyValue): boolean =>
-      generation > 0 && liveRevision > revision
+      (generation > 0 || hasCopies) && liveRevision > revision
         ? one.modRevision === revision
         : one.createRevision <= revision;
-    if (generation === 0 || [...live.values()].some(isWitness)) return;
+    if ((generation === 0 && !hasCopies) || [...live.values()].some(isWitness)) return;
+    const cause = hasCopies ? ", because another copy of the data has written there too" : "";
     this.sources.warn(
-      `neither a history ID nor the selected keys show that revision ${revision} in ${this.location} is one that this cluster had.`,
+      `neither a history ID nor the selected keys show that revision ${revision} in ${this.location} is one that this cluster had${cause}.`,
     );
   }
 }

@@ -9,7 +9,7 @@ import { lineageOfArchive } from "../labels.js";
 import { baseFor, select } from "./choose.js";
 import { type Inventory, periodsOf } from "./inventory.js";
 import { KeyRanges } from "./key-ranges.js";
-import { loneBackups } from "./lines.js";
+import { hasBackup, hasBase, linesOf, loneBackups, mayHaveForked } from "./lines.js";
 import { type Route, rebased, replay } from "./route.js";
 import { BackupSource, type SourceOptions, type WorkingCopy } from "./source.js";
 import type { BackupReader, Beginning, KeyChange, KeyRange, ResolvedPoint, RestorePoint } from "./types.js";
@@ -37,10 +37,8 @@ class Reader implements BackupReader {
   within(name: string): BackupReader {
     const { source, inventory } = this;
     if (inventory === undefined) return this;
-    const backups = inventory.backups.filter((backup) => backup.name === name);
-    const part =
-      backups.length > 0 ? { ...inventory, backups, histories: [] } : select(inventory, { history: name });
-    return new Reader(source, part);
+    const isBackup = inventory.backups.some((backup) => backup.name === name);
+    return new Reader(source, isBackup ? spanFrom(inventory, name) : select(inventory, { history: name }));
   }
 
   async resolve(point: RestorePoint): Promise<ResolvedPoint> {
@@ -74,6 +72,13 @@ class Reader implements BackupReader {
   async historyIdAt(point: RestorePoint): Promise<string | undefined> {
     const route = await this.routeTo(point);
     return this.labelOf(route) ?? (await this.source.startOf(await this.intact(route))).historyId;
+  }
+
+  async hasCopiesAt(point: RestorePoint): Promise<boolean> {
+    const { backup: name } = await this.routeTo(point);
+    const lines = this.source.listed === undefined ? [] : linesOf(this.source.listed);
+    const line = lines.find((one) => hasBackup(one, { name }));
+    return line !== undefined && (line.hasDiverged || lines.some((one) => mayHaveForked(one, line)));
   }
 
   async reaches(revision: number, to: RestorePoint): Promise<boolean> {
@@ -189,4 +194,20 @@ class Reader implements BackupReader {
       );
     }
   }
+}
+
+/** Returns the inventory of a full backup, and of the span that it begins, if there is one. */
+function spanFrom(inventory: Inventory, name: string): Inventory {
+  const histories = inventory.histories.flatMap((history) => {
+    const base = history.bases.find((one) => one.name === name);
+    const span = history.spans.find(({ from }) => from.index === base?.index);
+    if (span === undefined) return [];
+    const bases = history.bases.filter(({ index }) => span.from.index <= index && index <= span.to.index);
+    const segments = history.segments.filter(({ last }) => last <= span.to.index);
+    return { ...history, bases, segments, spans: [span], gaps: [] };
+  });
+  const backups = inventory.backups.filter(
+    (backup) => backup.name === name || histories.some((history) => hasBase(history, backup)),
+  );
+  return { ...inventory, backups, histories };
 }

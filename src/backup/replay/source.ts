@@ -33,6 +33,7 @@ import {
 import { RelevantKeys } from "./relevant-keys.js";
 import { Replayer } from "./replayer.js";
 import { findRoute, type Route, rebased, replay } from "./route.js";
+import { assertNoCopyHas, withoutAncestors } from "./running.js";
 import { Scratch } from "./scratch.js";
 import { BadBackupError, isFileFault, SegmentReader } from "./segment-reader.js";
 import { Spool } from "./spool.js";
@@ -135,8 +136,12 @@ export class BackupSource {
   /** @throws OfflineError if the point cannot be restored, or is ambiguous */
   async routeTo(point: RestorePoint, inventory = this.inventory): Promise<Route> {
     if (inventory === undefined) return this.routeInFile(point);
+    const revision = point !== "newest" && "revision" in point ? point.revision : undefined;
+    if (revision !== undefined) inventory = await withoutAncestors(this, inventory, revision);
     const choice = choose(inventory, point, Date.now());
     if (choice === undefined) return this.routeOutsideSpans(inventory, point as { revision: number });
+    if (revision !== undefined && "history" in choice)
+      await assertNoCopyHas(this, inventory, choice.history, revision);
     try {
       if ("history" in choice) return await this.routeIn(choice, point, point);
       const { name, madeAt } = choice.backup;

@@ -71,11 +71,16 @@ export interface BackupReader {
   changes(range: KeyRange, from?: RestorePoint, to?: RestorePoint): AsyncIterable<KeyChange>;
   /** Returns the history ID from the labels, or else from the full backup. Older backups have none. */
   historyIdAt(point: RestorePoint): Promise<string | undefined>;
+  /** Whether the location shows that several copies of the data have written under that history ID. */
+  hasCopiesAt(point: RestorePoint): Promise<boolean>;
   /** Whether no gap separates a revision from the later point `to`. */
   reaches(revision: number, to: RestorePoint): Promise<boolean>;
   /** Describes the default `from` of `changes`. */
   beginning(to: RestorePoint): Promise<Beginning>;
-  /** Returns a view of one archived history or full backup. It shares this reader's files, and ends with it. */
+  /**
+   * Returns a view of one archived history, or of a full backup and the span that it begins. It shares this
+   * reader's files, and ends with it.
+   */
   within(name: string): BackupReader;
   /** Deletes the temporary files. */
   close(): Promise<void>;

@@ -1,6 +1,6 @@
 // Tests `etcdctl history` and `undo`, and the past in `export` and `diff`, as an operator uses them.
 
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
@@ -398,6 +398,87 @@ describe("from backups", () => {
       "neither a history ID nor the selected keys show that revision 3",
     );
     expect(await warningOf(restored)).toBe("");
+  });
+
+  /** Starts a member on data that has revision 2, with an archive that begins at revision 4. */
+  async function continueOn(dataDir: string, location: string) {
+    const unarchived = await start([], dataDir);
+    await unarchived.kv.txn({ success: [op.put("/app/a", "own"), op.put("/app/token", "")] });
+    await unarchived.kv.put("/other", "");
+    await unarchived.server.stop();
+    const { kv, server } = await startArchiving(dataDir, location, 2);
+    for (const key of ["/app/a", "/app/token"]) await kv.delete(key);
+    await kv.compact(6);
+    await server.stop();
+    return start([], dataDir);
+  }
+
+  async function startArchiving(dataDir: string, location: string, spans: number) {
+    const member = await start([`--backup-dir=${location}`, "--backup-continuous"], dataDir);
+    await expect
+      .poll(async () => (await inventoryOf(location)).histories.flatMap((one) => one.spans).length)
+      .toBe(spans);
+    return member;
+  }
+
+  /** Archives revisions 2 and 3, and keeps a copy of the data from between them. */
+  async function abandonedArchive() {
+    const location = mkdtempSync(join(directory, "abandoned-"));
+    const [dataDir, copy] = [`${location}.data`, `${location}.copy`];
+    for (const value of ["shared", "abandoned"]) {
+      const { kv, server } = await startArchiving(dataDir, location, 1);
+      const { header } = await kv.put("/app/a", value);
+      await expect
+        .poll(async () => (await inventoryOf(location)).histories[0].spans[0].to.revision)
+        .toBe(header.revision);
+      await server.stop();
+      if (value === "shared") cpSync(dataDir, copy, { recursive: true });
+    }
+    return { location, copy };
+  }
+
+  test("a revision in the cluster's own full backup is not taken from its parent's archive", async () => {
+    const { location } = await abandonedArchive();
+    const dataDir = `${location}.restored`;
+    await runOurUtl("snapshot", "restore", location, "--at-revision=2", "--data-dir", dataDir);
+    const { ctl, keys } = await continueOn(dataDir, location);
+    const undone = await ctl(
+      "undo",
+      "/app/",
+      "--from",
+      location,
+      "--to-revision=3",
+      "--until-revision=5",
+      "-y",
+    );
+    // Only the archive after that backup shows that the token was deleted after the mistake.
+    expect([await keys(), undone.stderr]).toEqual([["/app/a=own"], ""]);
+  });
+
+  test("a revision after the cluster's own backups is not taken from its parent's archive", async () => {
+    const { location } = await abandonedArchive();
+    const dataDir = `${location}.restored`;
+    await runOurUtl("snapshot", "restore", location, "--at-revision=2", "--data-dir", dataDir);
+    const { kv, ctl } = await start([`--backup-dir=${location}`], dataDir);
+    await expect.poll(async () => (await inventoryOf(location)).backups.length).toBe(2);
+    await kv.put("/app/a", "own");
+    await kv.delete("/app/a");
+    await kv.compact(4);
+    expect(await ctl("export", "/app/", "--from", location, "--rev=3")).toMatchObject({
+      stdout: "",
+      stderr: expect.stringContaining("does not have revision 3"),
+    });
+  });
+
+  test("after a disk was rolled back, the history ID does not show which archive is the cluster's", async () => {
+    const { location, copy } = await abandonedArchive();
+    const { ctl, keys } = await continueOn(copy, location);
+    const undo = (...args: string[]) => ctl("undo", "/app/a", "--from", location, "--to-revision=3", ...args);
+    const [abandoned, own] = (await inventoryOf(location)).histories;
+    expect((await undo("--yes")).stderr).toContain("revision 3 is ambiguous");
+    expect((await undo("--history", abandoned.id, "--dry-run")).stderr).toContain("another copy of the");
+    await undo("--history", own.id, "--yes");
+    expect(await keys()).toEqual(["/app/a=own"]);
   });
 
   test("--since with a time that only the parent history has omits none of the cluster's changes", async () => {
