@@ -13,9 +13,9 @@ import {
   type S3Client,
   type S3Fields,
   type S3Library,
-  statusOf,
 } from "./s3-client.js";
 import { download } from "./s3-download.js";
+import { statusOf } from "./s3-failures.js";
 import {
   BackupFileError,
   type BackupStore,

@@ -3,7 +3,7 @@
 import { type Clock, errorCode } from "#base";
 import { BucketStore } from "./bucket-store.js";
 import { DirectoryStore } from "./directory-store.js";
-import { statusOf } from "./s3-client.js";
+import { statusOf } from "./s3-failures.js";
 import type { BackupStore } from "./store.js";
 
 /**

@@ -5,43 +5,26 @@
 // configuration may have caused, the SDK's client is replaced by one that reads the files again.
 
 import { readFile } from "node:fs/promises";
-import { STATUS_CODES } from "node:http";
 import { createRequire } from "node:module";
-import { backoffMs, type Clock, errorCode, errorText, unlessAborted } from "#base";
+import { backoffMs, type Clock, errorCode, unlessAborted } from "#base";
 import { SILENCE_MS } from "./deadlines.js";
 import { S3Connections } from "./s3-connections.js";
+import {
+  explained,
+  isMisaddressed,
+  listsObjects,
+  NoListingError,
+  type RequestKind,
+  type Suspects,
+  suspectsOf,
+} from "./s3-failures.js";
 import { type S3Settings, type Settings, s3Settings } from "./s3-settings.js";
 
 /** The configuration is read again at most this often, because that may run a program or call STS. */
 export const RELOAD_MS = 5000;
 
-/** The statuses with which servers reject a key. An expired token gets 400. */
-const REJECTIONS = [400, 401, 403];
-
-const FORBIDDEN = 403;
-
-/** The region is part of the signature, so some servers report a wrong one like a wrong secret. */
-const WRONG_REGION = [
-  "AuthorizationHeaderMalformed",
-  "InvalidRegion",
-  "InvalidRegionName",
-  "SignatureDoesNotMatch",
-];
-
-/** The fields that do not show that a response lists objects. A list of buckets can have them too. */
-const NO_SIGN_OF_LISTING = ["$metadata", "Prefix", "ContinuationToken"];
-
 /** The UTF-8 byte order mark, read as Latin-1. It would hide the first certificate of a bundle. */
 const BYTE_ORDER_MARK = /^\xef\xbb\xbf/;
-
-/** Amazon's status for a request to another region than the bucket's. */
-const MOVED = 301;
-
-/** The SDK's messages for a response that is empty or is not XML. */
-const NO_S3_ERROR = /^UnknownError$|Deserialization error/;
-
-/** The codes of OpenSSL's errors for a certificate whose CA is not trusted. */
-const UNKNOWN_CA = /SELF_SIGNED|^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/;
 
 /** The SDK's parser of `~/.aws/config`, which was a package of its own in older releases. */
 const PROFILE_READERS = ["@smithy/core/config", "@smithy/shared-ini-file-loader"];
@@ -100,35 +83,14 @@ export class ReloadingClient implements S3Client {
     this.connections = new S3Connections(process.env, clock);
   }
 
-  /** Tries the other route if the request is rejected on this one, and returns to this one if that does not help. */
-  async send(command: object, options: { abortSignal: AbortSignal }): Promise<S3Fields> {
-    for (let isRetry = false; ; isRetry = true) {
-      const { rejectedRoutes } = this.connections;
-      try {
-        return await this.sendWithCurrentKey(command, options);
-      } catch (error) {
-        const hasOtherRoute = this.mayBeRoute(command, error) && this.connections.leaveRoute(rejectedRoutes);
-        if (isRetry || !hasOtherRoute) throw this.explained(error);
-      }
-    }
-  }
-
-  /** Whether the bucket's policy or the proxy may have rejected the route. Many buckets deny all deletions. */
-  private mayBeRoute(command: object, error: unknown): boolean {
-    const status = statusOf(error);
-    if (status === undefined || command instanceof this.library.DeleteObjectCommand) return false;
-    return status === FORBIDDEN || isForeign(error);
-  }
-
-  private async sendWithCurrentKey(
-    command: object,
-    options: { abortSignal: AbortSignal },
-  ): Promise<S3Fields> {
-    const { abortSignal } = options;
-    for (let isRetry = false; ; isRetry = true) {
-      this.current ??= { clients: this.load(), sinceMs: this.clock.now() };
+  /** Retries at most once for each suspect that has changed since the request was sent. */
+  async send(command: object, { abortSignal }: { abortSignal: AbortSignal }): Promise<S3Fields> {
+    const { clock, connections } = this;
+    const retried = new Set<keyof Suspects>();
+    for (;;) {
+      this.current ??= { clients: this.load(), sinceMs: clock.now() };
       const used = this.current;
-      const { deadTunnels } = this.connections;
+      const { deadTunnels, rejectedRoutes } = connections;
       try {
         const sent = used.clients.then((clients) => this.sendByEither(clients, command, abortSignal));
         // While the SDK waits for credentials, it ignores the signal.
@@ -140,39 +102,43 @@ export class ReloadingClient implements S3Client {
           if (this.current === used) this.onHung(used.sinceMs);
           throw error;
         }
-        const status = statusOf(error);
-        const isRejected = status !== undefined && REJECTIONS.includes(status);
-        const isDue = this.current === used && this.clock.now() - used.sinceMs >= RELOAD_MS;
-        if (isDue && (isRejected || status === undefined)) this.current = undefined;
-        const hasNewKey = isRejected && this.current !== used;
-        const hasNewRoute = status === undefined && this.connections.deadTunnels > deadTunnels;
-        if (isRetry || !(hasNewKey || hasNewRoute)) throw error;
+        const { files, connection, route } = suspectsOf(this.kindOf(command), error);
+        const isDue = this.current === used && clock.now() - used.sinceMs >= RELOAD_MS;
+        if (isDue && (files || connection)) this.current = undefined;
+        let changed: keyof Suspects | undefined;
+        if (files && this.current !== used && !retried.has("files")) changed = "files";
+        else if (connection && connections.deadTunnels > deadTunnels) changed = "connection";
+        // If the other route has not helped, this returns to the first one.
+        else if (route && connections.leaveRoute(rejectedRoutes)) changed = "route";
+        if (changed === undefined || retried.has(changed)) throw explained(error, this.bundleError);
+        retried.add(changed);
       }
     }
   }
 
-  /**
-   * A read tries the other client after any failure, because a bucket's host name may lead anywhere. A write does
-   * so only for the region: a server without such host names would take the start of the key for the bucket.
-   */
+  private kindOf(command: object): RequestKind {
+    if (command instanceof this.library.ListObjectsV2Command) return "list";
+    if (command instanceof this.library.GetObjectCommand) return "get";
+    return command instanceof this.library.DeleteObjectCommand ? "delete" : "write";
+  }
+
+  /** Tries the client with the other settings if they may help, and prefers it once they have. */
   private async sendByEither(
     clients: S3Client[],
     command: object,
     abortSignal: AbortSignal,
   ): Promise<S3Fields> {
-    const isListing = command instanceof this.library.ListObjectsV2Command;
+    const kind = this.kindOf(command);
     const sendBy = async (client: S3Client): Promise<S3Fields> => {
       const response = await client.send(command, { abortSignal, requestTimeout: 0 });
-      if (isListing && !listsObjects(response)) throw new NoListingError(response.$metadata);
+      if (kind === "list" && !listsObjects(response)) throw new NoListingError(response.$metadata);
       return response;
     };
     const first = this.preferred % clients.length;
     try {
       return await sendBy(clients[first]);
     } catch (error) {
-      const mayHelp =
-        isListing || command instanceof this.library.GetObjectCommand || hasName(error, WRONG_REGION);
-      if (clients.length === 1 || abortSignal.aborted || !mayHelp) throw error;
+      if (clients.length === 1 || abortSignal.aborted || !suspectsOf(kind, error).settings) throw error;
       const response = await sendBy(clients[1 - first]).catch((other: unknown) => {
         throw isMisaddressed(error) && !isMisaddressed(other) ? other : error;
       });
@@ -246,78 +212,6 @@ export class ReloadingClient implements S3Client {
       },
     });
   }
-
-  private explained(error: unknown): unknown {
-    if (errorCode(error) === "EPROTO" && errorText(error).includes("wrong version number"))
-      return new Error(
-        "the S3 server does not respond with TLS: check the scheme and port in AWS_ENDPOINT_URL",
-      );
-    if (errorCode(error) === "ERR_INVALID_URL" || errorText(error).endsWith("was not a valid URI"))
-      return new Error("the S3 endpoint is not a URL: AWS_ENDPOINT_URL must have the form https://HOST:PORT");
-    if (errorCode(error) === "ERR_INVALID_CHAR")
-      return new Error(
-        "the S3 access key ID or session token contains an invalid character, such as a final newline",
-      );
-    if (!UNKNOWN_CA.test(errorCode(error) ?? "")) return withResponse(error);
-    const remedy =
-      this.bundleError === undefined
-        ? "set AWS_CA_BUNDLE to a PEM file with its CA"
-        : `the CA bundle cannot be read: ${errorText(this.bundleError)}`;
-    return new Error(`the S3 server's certificate is not trusted (${errorText(error)}); ${remedy}`, {
-      cause: error,
-    });
-  }
-}
-
-class NoListingError extends Error {
-  constructor(readonly $metadata: unknown) {
-    super(
-      "the server's response is not an S3 listing: AWS_ENDPOINT_URL must name the S3 API, without the bucket",
-    );
-  }
-}
-
-/** The SDK takes any successful response for a listing, such as a web page or an empty object. */
-function listsObjects(page: S3Fields): boolean {
-  return Object.entries(page).some(
-    ([name, value]) => !NO_SIGN_OF_LISTING.includes(name) && value !== undefined,
-  );
-}
-
-/** Whether the response is not one that S3 gives to this request. */
-function isForeign(error: unknown): boolean {
-  return error instanceof NoListingError || NO_S3_ERROR.test(errorText(error));
-}
-
-/** Whether the request has not reached the bucket. */
-function isMisaddressed(error: unknown): boolean {
-  return (
-    statusOf(error) === undefined || isForeign(error) || hasName(error, [...WRONG_REGION, "NoSuchBucket"])
-  );
-}
-
-function hasName(error: unknown, names: readonly string[]): boolean {
-  return error instanceof Error && names.includes(error.name);
-}
-
-/** Replaces the SDK's message where it omits what the response says. The error keeps its name and status. */
-function withResponse(error: unknown): unknown {
-  const status = statusOf(error);
-  if (status === undefined || !(error instanceof Error)) return error;
-  const { $response } = error as { $response?: { headers?: Settings } };
-  const region = $response?.headers?.["x-amz-bucket-region"];
-  if (status === MOVED && region !== undefined)
-    error.message = `the bucket is in the region ${region}: set AWS_REGION to that`;
-  else if (NO_S3_ERROR.test(error.message))
-    error.message =
-      `the response is HTTP ${status} ${STATUS_CODES[status] ?? "with an unknown meaning"}, and not in S3's format: ` +
-      "check AWS_ENDPOINT_URL, and any gateway in front of the server";
-  return error;
-}
-
-/** Returns the HTTP status of a failed request, or undefined if there was no response. */
-export function statusOf(error: unknown): number | undefined {
-  return (error as { $metadata?: { httpStatusCode?: number } } | undefined)?.$metadata?.httpStatusCode;
 }
 
 /** @param from the module from which the package is resolved */

@@ -5,7 +5,8 @@
 import type { Readable } from "node:stream";
 import { errorText } from "#base";
 import { type Deadlines, SILENCE_MS } from "./deadlines.js";
-import { type S3Fields, statusOf } from "./s3-client.js";
+import type { S3Fields } from "./s3-client.js";
+import { statusOf } from "./s3-failures.js";
 
 /** The backoffs before consecutive attempts that receive nothing. After the last one, the download fails. */
 const BACKOFFS_MS = [0, 500, 1000, 2000, 4000, 8000, 15_000, 30_000];

@@ -153,7 +153,6 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     await expect(store.list("")).rejects.toThrow("set AWS_CA_BUNDLE to a PEM file with its CA");
     writeFileSync(path("config"), `[default]\nca_bundle = ${path("s3.pem")}\n`);
     clock.advance(RELOAD_MS);
-    await expect(store.list("")).rejects.toThrow("not trusted");
     expect(await store.list("", "first")).toHaveLength(1);
   });
 
