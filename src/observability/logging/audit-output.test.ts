@@ -68,6 +68,24 @@ test("an idle member replaces and reports a deleted file, but not one that logro
   expect(readFileSync(path, "utf8")).toBe("");
 });
 
+test.each(["renamed", "replaced"])(
+  "reopens a file that was %s without a SIGHUP, at the second check",
+  async (how) => {
+    const clock = new ManualClock();
+    const warnings: string[] = [];
+    const output = await openAuditOutput(path, { ...SILENT, warn: (text) => warnings.push(text) }, { clock });
+    renameSync(path, `${path}.1`);
+    if (how === "replaced") writeFileSync(path, "");
+    for (const line of ["a\n", "b\n", "c\n", "d\n"]) {
+      clock.advance(CHECK_MS);
+      await output.write(utf8(line));
+    }
+    await output.close();
+    expect([readFileSync(`${path}.1`, "utf8"), readFileSync(path, "utf8")]).toEqual(["a\n", "b\nc\nd\n"]);
+    expect(warnings).toEqual([expect.stringContaining("without a SIGHUP")]);
+  },
+);
+
 test("a dash names standard output", async () => {
   const write = vi.spyOn(fs, "writeSync").mockReturnValue(2);
   syncBuiltinESMExports();

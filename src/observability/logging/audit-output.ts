@@ -9,7 +9,7 @@ import { BACKGROUND_CLOCK, type Clock, errorText, type Logger, type Timer, WorkQ
 import { ConfigError } from "#config";
 import type { AuditOutput } from "#server";
 import type { DataReserve } from "#storage";
-import { runAsync, runSync } from "./file-steps.js";
+import { runAsync, runSync, type Steps } from "./file-steps.js";
 import { FileWriter, type Written } from "./file-writer.js";
 import type { Rotation } from "./rotated-files.js";
 import { streamTo, writeToStream } from "./standard-output.js";
@@ -21,7 +21,7 @@ export const AUDIT_STREAMS: ReadonlyMap<string, 1 | 2> = new Map([
   ["stderr", 2],
 ]);
 
-/** How often an idle member checks whether its file was deleted or must be reopened. */
+/** How often a member checks whether its file was deleted or moved, or must be reopened. */
 export const CHECK_MS = 5000;
 
 export interface ReopenableOutput extends AuditOutput {
@@ -141,8 +141,14 @@ class AuditFile implements ReopenableOutput {
     if (this.isClosed) return;
     this.timer = this.clock.setTimer(CHECK_MS, () => {
       const next = (): void => this.scheduleCheck();
-      // If the file cannot be replaced, the next write fails in the same way, and reports it.
-      this.calls.run(() => runAsync(this.file.prepare(0))).then(next, next);
+      // If the file cannot be replaced, the next write fails in the same way, and reports it. A path that
+      // cannot be examined does not affect the open file.
+      this.calls.run(() => runAsync(this.check())).then(next, next);
     });
+  }
+
+  private *check(): Steps {
+    yield* this.file.prepare(0);
+    yield* this.file.checkPath();
   }
 }

@@ -14,6 +14,7 @@ interface Calls {
   close(fd: number): void;
   read(fd: number, into: Uint8Array, at: number, length: number, position: number): number;
   write(fd: number, bytes: Uint8Array, at: number): number;
+  stat(path: string): fs.Stats;
   fstat(fd: number): fs.Stats;
   fchmod(fd: number, mode: number): void;
   fchown(fd: number, uid: number, gid: number): void;

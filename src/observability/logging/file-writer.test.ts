@@ -165,6 +165,22 @@ test("does not compress a rotated file that still receives lines", async () => {
   expect(contents()).toEqual(["a\nb\nc\n"]);
 });
 
+test("follows a pipe that its reader creates again, and puts no file in its place", async () => {
+  const file = new FileWriter(path, { rotation: undefined, isAudit: true, warn: () => {} });
+  execFileSync("mkfifo", [path]);
+  const first = await fs.promises.open(path, "r+");
+  runSync(file.open());
+  await first.close();
+  fs.rmSync(path);
+  for (let check = 0; check < 2; check++) runSync(file.checkPath());
+  execFileSync("mkfifo", [path]);
+  const second = await fs.promises.open(path, "r+");
+  for (let check = 0; check < 2; check++) runSync(file.checkPath());
+  expect(runSync(file.append(utf8("a\n")))).toEqual({ bytes: 2 });
+  runSync(file.close());
+  await second.close();
+});
+
 test("waits for the reader of a full pipe, and loses nothing", async () => {
   execFileSync("mkfifo", [path]);
   const reader = await fs.promises.open(path, "r+");

@@ -44,6 +44,8 @@ export class FileWriter {
   private isTorn = false;
   /** False for a file system that does not count links, and for a file whose deletion was reported. */
   private wasLinked = false;
+  /** At the last `checkPath`, the path did not lead to the open file. */
+  private wasDisplaced = false;
   /** The actions that failed at their last attempt, and were reported then. */
   private readonly failing = new Set<string>();
 
@@ -76,6 +78,7 @@ export class FileWriter {
       throw error;
     }
     this.fd = fd;
+    this.wasDisplaced = false;
     if (previous >= 0) yield* unless(GONE, call("close", previous));
     this.rotated?.tidy();
   }
@@ -104,6 +107,25 @@ export class FileWriter {
     if (!this.mustReopen) return;
     if (isDeleted) yield* this.reopen();
     else yield* this.attempt("reopen", this.reopen());
+  }
+
+  /**
+   * Reopens the path if it has not led to the open file in two calls in a row. The first call does not suffice,
+   * because logrotate may be just about to create the new file.
+   */
+  *checkPath(): Steps {
+    const open = yield* call("fstat", this.fd);
+    const named = yield* unless(["ENOENT"], call("stat", this.path));
+    // A missing pipe is left to its reader to create.
+    const isDisplaced =
+      named === undefined ? open.isFile() : named.dev !== open.dev || named.ino !== open.ino;
+    const isLasting = isDisplaced && this.wasDisplaced;
+    this.wasDisplaced = isDisplaced;
+    if (!isLasting || this.mustReopen) return;
+    this.options.warn(
+      "the file was moved, unlinked or replaced without a SIGHUP, so its path is opened again",
+    );
+    yield* this.attempt("reopen", this.reopen());
   }
 
   /** Appends whole lines, and never throws. */
