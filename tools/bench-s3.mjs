@@ -1,11 +1,13 @@
 #!/usr/bin/env node
-// Counts the S3 requests of three members with --backup-continuous, idle and busy, and those of undoing the
+// Counts the S3 requests of a cluster with --backup-continuous, idle and busy, and those of undoing the
 // deletion of one key from an archive of 900 segments. The S3 server is a counting one in this process, and the
 // AWS SDK is the one that scripts/s3 installs.
 //
 //   node tools/bench-s3.mjs [--bin DIRECTORY with etcd and etcdctl] [--minutes N of each phase, default 5]
+//                           [--members N, default 3]
 
 import { execFile } from "node:child_process";
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
@@ -29,6 +31,7 @@ const SETTLE_MS = 130_000;
 const { values } = parseArgs({
   options: {
     bin: { type: "string", default: fileURLToPath(new URL("../bin", import.meta.url)) },
+    members: { type: "string", default: "3" },
     minutes: { type: "string", default: "5" },
   },
 });
@@ -41,9 +44,12 @@ let counts = {};
 let counted = "live";
 
 const s3 = createServer(async (request, response) => {
-  const [kind, status, body = ""] = serve(request, await buffer(request));
+  const content = await buffer(request);
+  const [kind, status, body = ""] = serve(request, content);
+  // With any other ETag, a member confirms each upload by a listing.
+  const ETag = `"${createHash("md5").update(content).digest("hex")}"`;
   if (request.url.includes(counted)) counts[kind] = (counts[kind] ?? 0) + 1;
-  response.writeHead(status, { ETag: '"tag"', "Content-Length": Buffer.byteLength(body) }).end(body);
+  response.writeHead(status, { ETag, "Content-Length": Buffer.byteLength(body) }).end(body);
 });
 const env = {
   NODE_PATH: join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "etcd-test-s3/node_modules"),
@@ -55,7 +61,8 @@ const env = {
   AWS_EC2_METADATA_DISABLED: "true",
 };
 const directory = mkdtempSync(join(tmpdir(), "bench-s3-"));
-const members = (await newPlaces(["m1", "m2", "m3"])).map(start);
+const names = Array.from({ length: Number(values.members) }, (_, i) => `m${i + 1}`);
+const members = (await newPlaces(names)).map(start);
 try {
   await until(() => [...objects.keys()].some((key) => key.endsWith(".ref")));
   await sleep(SETTLE_MS);
