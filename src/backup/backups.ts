@@ -280,8 +280,8 @@ export class Backups {
     const { archiver, server } = this;
     const runningMs = this.clock.now() - this.startedAtMs;
     if (server.tasks.timeline.isClockInDoubt) return true;
-    if (archiver !== undefined && archiver.directory === undefined && runningMs < ARCHIVE_WAIT_MS)
-      return true;
+    const isUnsure = archiver !== undefined && (archiver.directory === undefined || archiver.isDeferring);
+    if (isUnsure && runningMs < ARCHIVE_WAIT_MS) return true;
     return server.history.current === null && runningMs < HISTORY_ID_WAIT_MS;
   }
 

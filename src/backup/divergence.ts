@@ -2,7 +2,7 @@
 // original, and so has a disk that was rolled back. The keeper labels such files, because the proof does not
 // outlast the process, and retention then leaves them alone (ownership.ts).
 //
-// There are two proofs. The archiver finds that a directory ends with an entry that its log lacks. And the only
+// There are two proofs. The archiver finds that a directory has an entry that its log lacks. And the only
 // member of a cluster has created every entry after its start, so no other process can have saved one of them.
 
 import type { Server } from "#server";

@@ -4,8 +4,11 @@
 import { type Clock, errorText, type Logger, systemErrorText } from "#base";
 import { type BackupStore, isDenied } from "../store/index.js";
 import { listGroup, listHistory, listNewest } from "./listing.js";
-import { endsGroup, type SegmentFile } from "./names.js";
+import { endsGroup, isEmptySegment, type SegmentFile } from "./names.js";
 import { UNTIDY_IDLE_WAIT_MS } from "./schedule.js";
+
+/** Each rival may cost a read of the WAL. This many cover two clusters of five whose members all write at once. */
+const RIVALS_MAX = 10;
 
 export interface End {
   readonly directory: string;
@@ -39,6 +42,17 @@ function endOf(directory: string, segments: readonly SegmentFile[]): End | undef
     segments.findLast(({ sequence }) => sequence > 0) ??
     segments.findLast(({ last }) => last === segments[0].last);
   return tip && { directory, tip, segments };
+}
+
+/**
+ * Returns the latest segments that continue the same entry as another one. Either two members have written at the
+ * same moment, or a member and a copy of the cluster, whose entries differ.
+ */
+export function rivalsAmong(segments: readonly SegmentFile[]): SegmentFile[] {
+  const filled = segments.filter((segment) => !isEmptySegment(segment));
+  return filled
+    .filter((one) => filled.some((other) => other !== one && other.first === one.first))
+    .slice(-RIVALS_MAX);
 }
 
 /** Deletes empty segments. They do no harm, so a failure to delete them is not a failure to archive. */

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { seeds } from "#testing";
 import type { StoreOperation } from "../store/memory-store.js";
+import { rivalsAmong } from "./archive-end.js";
 import { FINISH_MS } from "./archiver.js";
 import { GAP_WAIT_MS, HISTORY_ID_WAIT_MS, IDLE_WAIT_MS, UNTIDY_SEGMENTS } from "./schedule.js";
 import { decodeSegment } from "./segment.js";
@@ -328,16 +329,19 @@ function countCalls(cluster: FakeCluster): Record<StoreOperation, number> {
   return calls;
 }
 
-test("three busy members list less than half as often as they upload, also across groups", async () => {
-  const cluster = await started(3);
-  const calls = countCalls(cluster);
-  let step = 0;
-  await cluster.run(950_000, () => (step++ % 5 === 0 ? cluster.commit() : undefined));
-  await expectComplete(cluster);
-  expect(calls.write).toBeGreaterThan(200);
-  expect(calls.list).toBeLessThan(calls.write / 2);
-  expect(cluster.members.map(({ missed }) => missed)).toEqual([0, 0, 0]);
-});
+test.each([1, 3])(
+  "a busy cluster of %i lists less than half as often as it uploads, also across groups",
+  async (size) => {
+    const cluster = await started(size);
+    const calls = countCalls(cluster);
+    let step = 0;
+    await cluster.run(950_000, () => (step++ % 5 === 0 ? cluster.commit() : undefined));
+    await expectComplete(cluster);
+    expect(calls.write).toBeGreaterThan(200);
+    expect(calls.list).toBeLessThan(calls.write / 2);
+    expect(cluster.members.map(({ missed }) => missed)).toEqual(Array(size).fill(0));
+  },
+);
 
 test("three idle members make fewer than nine requests a minute", async () => {
   const cluster = await started(3);
@@ -384,18 +388,71 @@ test("a member ignores the segments that the writer reports for another location
   await expectComplete(cluster);
 });
 
-test.each([0, 1000, 2000, 3000])(
-  "a copy of a busy cluster that starts %i ms into a segment adds nothing to the original's directory",
-  async (ms) => {
-    const one = await started(3);
+function copyOf(original: FakeCluster): FakeCluster {
+  const copy = new FakeCluster(original.members.length, original.files, original.clock, "b");
+  copy.entries.splice(0, 1, ...original.entries);
+  copy.commits.splice(0, 1, ...original.commits);
+  copy.history = original.history;
+  return copy;
+}
+
+test.each([1, 3])(
+  "a cluster of %i leaves a directory that its copy has continued at the same moment",
+  async (size) => {
+    const one = await started(size);
+    const two = copyOf(one);
+    await one.run(PROMISED_MS);
+    if (size > 1) two.members[Number((await one.catalog())[0].segments.at(-1)!.writer) - 1].kill();
+    for (const { store } of [...one.members, ...two.members])
+      store.faultOf = (operation) =>
+        operation === "write"
+          ? new Promise((resolve) => one.clock.setTimer(3500, () => resolve(undefined)))
+          : undefined;
+    two.commit();
+    await one.run(40_000, () => {
+      one.commit();
+      for (const member of two.members) member.tick();
+    });
+    const history = (await one.catalog()).find(({ id }) => one.members[0].archiver.directory?.endsWith(id))!;
+    const segments = one.segmentsOf(history, history.segments[0].first - 1);
+    expect(segments.at(-1)?.entries.at(-1)?.index).toBeGreaterThan(one.entries.length - 100);
+    expect(one.members[0].archiver.foreignNames).toContain("000001-new-aaaaaaaa");
+  },
+);
+
+test("a member continues a directory in which an upload that it has repeated arrives late", async () => {
+  const cluster = await started(1);
+  const late = new Map(cluster.files);
+  cluster.members[0].restart({ files: late });
+  await cluster.run(2000, () => cluster.commit());
+  cluster.members[0].restart();
+  await cluster.run(2000, () => cluster.commit());
+  for (const [name, content] of late) cluster.files.set(name, content);
+  expect(rivalsAmong((await cluster.catalog())[0].segments)).toHaveLength(2);
+  await cluster.run(30_000, () => cluster.commit());
+  await expectComplete(cluster);
+});
+
+test("the only member archives every write within 10 s although it keeps restarting", async () => {
+  const cluster = await started(1);
+  for (let second = 1; second <= 40; second++) {
+    if (second % 3 === 0) cluster.members[0].restart();
+    await cluster.run(1000, () => cluster.commit());
+    await expectComplete(cluster);
+  }
+});
+
+test.each([1, 3].flatMap((size) => [0, 1000, 2000, 3000].map((ms) => [size, ms])))(
+  "a copy of a busy cluster of %i that starts %i ms into a segment adds nothing to the original's directory",
+  async (size, ms) => {
+    const one = await started(size);
     await one.run(21_000 + ms, () => one.commit());
-    const two = new FakeCluster(3, one.files, one.clock, "b");
-    two.entries.splice(0, 1, ...one.entries);
-    two.commits.splice(0, 1, ...one.commits);
-    two.history = one.history;
+    const two = copyOf(one);
     await one.run(40_000, () => {
       for (const cluster of [one, two]) cluster.commit();
       for (const member of two.members) member.tick();
+      for (const { archiver } of two.members)
+        if (archiver.directory === one.members[0].archiver.directory) expect(archiver.isDeferring).toBe(true);
     });
     const [first, second] = await one.catalog();
     const entries = first.segments.flatMap((file) => decodeSegment(one.files.get(file.path)!, file).entries);

@@ -12,7 +12,7 @@ import type { Mark } from "#server";
 import { stemOf } from "../backup-files.js";
 import { isNamedAfter } from "../labels.js";
 import type { BackupStore, Encoding } from "../store/index.js";
-import { type End, findEnd, findEndAgain, Tidier } from "./archive-end.js";
+import { type End, findEnd, findEndAgain, rivalsAmong, Tidier } from "./archive-end.js";
 import { HistoryWriter } from "./history-writer.js";
 import { listHistories, listHistory } from "./listing.js";
 import type { MemberLog } from "./member-log.js";
@@ -75,6 +75,8 @@ export class Archiver {
   readonly counts = { failures: 0, gaps: 0 };
   /** The directory that this member last recognized as its own. */
   directory: string | undefined;
+  /** It has left the tip to its writer after a start. If it is a copy, its backups do not fit that directory. */
+  isDeferring = false;
   private readonly recognized = new Set<string>();
   /** The stems of the backups that were last seen to be bases of `directory`. */
   private bases = new Set<string>();
@@ -85,6 +87,8 @@ export class Archiver {
   private covered = 0;
   private blockedSinceMs: number | undefined;
   private readonly foreign = new Set<string>();
+  /** The paths of the rival segments that were compared with the log, which is costly for old entries. */
+  private checkedRivals: readonly string[] = [];
   private emptySegments = 0;
   private startedAtMs = 0;
   private adoptedAtMs = 0;
@@ -113,7 +117,7 @@ export class Archiver {
     );
   }
 
-  /** The names of the directories that end with an entry which is not in this member's log. */
+  /** The names of the directories that have an entry which is not in this member's log. */
   get foreignNames(): string[] {
     return [...this.foreign].map(lastPart);
   }
@@ -338,6 +342,7 @@ export class Archiver {
     }
     const isInLog = await this.isInLog(tip);
     if (isInLog !== true) return isInLog === undefined ? "unreadable" : "foreign";
+    if (await this.isForked(segments)) return "foreign";
     if (directory !== this.directory) log.timeline.observe(tip.timeMs);
     this.adopt(directory);
     this.see(tip);
@@ -352,6 +357,15 @@ export class Archiver {
     if (await this.tidier.delete(empty.filter(({ path }) => path !== writer.tip.path)))
       this.emptySegments = 0;
     return "done";
+  }
+
+  /** Whether a copy of the cluster has added other entries. No restore gets past them, whoever has written the tip. */
+  private async isForked(segments: readonly SegmentFile[]): Promise<boolean> {
+    const rivals = rivalsAmong(segments);
+    for (const rival of rivals)
+      if (!this.checkedRivals.includes(rival.path) && (await this.isInLog(rival)) === false) return true;
+    if (rivals.length > 0) this.checkedRivals = rivals.map(({ path }) => path);
+    return false;
   }
 
   /** Whether the log has the last entry of a segment; undefined if it no longer reaches back that far. */
@@ -446,6 +460,7 @@ export class Archiver {
     if (tip.path === this.tip?.path) return;
     if (tip.writer !== log.memberId) log.timeline.observe(tip.timeMs);
     this.tip = tip;
+    this.isDeferring = this.shortcuts?.mustWait(tip) === true;
     // Another member is making progress, and may get past the entries that this one lacks.
     this.blockedSinceMs = undefined;
     this.tipChangedAtMs = clock.now();

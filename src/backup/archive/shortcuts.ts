@@ -5,8 +5,8 @@
 // - The writer continues its own last segment for as long as no other member would take over.
 //
 // The second would overlook a copy of the cluster that has continued the same segment with other entries. So
-// a member that has just started leaves a fresh segment to its writer, and the only member of a cluster, which
-// is easy to copy, always lists.
+// a member that has just started leaves a fresh segment to its writer. An idle writer always lists: a copy can
+// continue its segment at any time, and a restarted member cannot wait for as long as an idle writer does.
 
 import type { Clock } from "#base";
 import { type BackupStore, fileIn } from "../store/index.js";
@@ -70,7 +70,6 @@ export class Shortcuts {
   }
 
   private isFresh(tip: SegmentFile): boolean {
-    const { log } = this;
-    return !log.place().isOnlyMember && !isEmptySegment(tip) && log.timeline.now() - tip.timeMs < TAKEOVER_MS;
+    return !isEmptySegment(tip) && this.log.timeline.now() - tip.timeMs < TAKEOVER_MS;
   }
 }
