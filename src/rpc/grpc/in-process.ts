@@ -5,7 +5,7 @@
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { NODE_CLOCK } from "#base";
-import { type Account, addressOf, Holding, targetOf } from "#fairness";
+import { type Account, Holding } from "#fairness";
 import type { CallOrigin } from "./call-meter.js";
 import type { RpcServer } from "./server.js";
 import type { ServerConnection } from "./server-connection.js";
@@ -38,16 +38,8 @@ export function connectInProcess(server: RpcServer, caller: Caller = {}): InProc
 }
 
 /**
- * Returns an account for a caller whose connection does not exist yet.
- * @param remote the caller's address, as `host:port`
- */
-export function callerAccount(commonName: string, remote: string): Account {
-  return { client: targetOf({ user: commonName, address: addressOf(remote) }) };
-}
-
-/**
- * Takes request memory for such a caller. Returns undefined if the caller must be rejected. Otherwise the
- * bytes have to be given back to the result.
+ * Takes request memory for a caller whose connection does not exist yet. Returns undefined if the caller must
+ * be rejected. Otherwise the bytes have to be given back to the result.
  */
 export function holdRequestMemory(
   { group }: RpcServer,

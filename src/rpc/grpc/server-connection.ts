@@ -246,12 +246,10 @@ export class ServerConnection extends Http2Connection {
   }
 
   get account(): Account {
-    this.charged ??= {
-      client: targetOf({
-        user: this.commonName ?? this.origin?.commonName ?? "",
-        address: addressOf(this.origin?.remote ?? this.remote),
-      }),
-    };
+    this.charged ??= callerAccount(
+      this.commonName ?? this.origin?.commonName ?? "",
+      this.origin?.remote ?? this.remote,
+    );
     return this.charged;
   }
 
@@ -499,4 +497,12 @@ function waitsSince(stream: Http2Stream): number {
   if (!(stream instanceof ServerCall) || stream.remoteClosed) return Number.POSITIVE_INFINITY;
   if (stream.partial !== undefined) return stream.partial.startedAt;
   return stream.dispatched ? Number.POSITIVE_INFINITY : stream.openedAt;
+}
+
+/**
+ * Returns an account for a caller that has not made a call yet.
+ * @param remote the caller's address, as `host:port`
+ */
+export function callerAccount(commonName: string, remote: string): Account {
+  return { client: targetOf({ user: commonName, address: addressOf(remote) }) };
 }
