@@ -11,6 +11,7 @@ import { parseMemberId } from "./identity.js";
 import { ASK_MS_MAX, PEER_STATUS_MS_MAX, PROBED_PEER_STATUS_MS_MAX } from "./limits.js";
 import {
   AUTO_JOIN_PATH,
+  type BatchTtls,
   type HashKv,
   type LeaseTimeToLive,
   type PeerStatus,
@@ -18,6 +19,7 @@ import {
   type ReportResponse,
 } from "./ports.js";
 import { errorFrom } from "./rejections.js";
+import { RenewalForwarder } from "./renewal-forwarder.js";
 import { decoded } from "./request-handlers.js";
 
 export interface MembersResponse {
@@ -30,6 +32,9 @@ export interface MembersResponse {
 type Read<T> = (response: PeerResponse) => T | undefined;
 
 export class Ask {
+  /** For the leader that was asked last. Requests to an earlier one must not delay those to its successor. */
+  private renewals: { readonly to: string; readonly forwarder: RenewalForwarder } | undefined;
+
   constructor(
     private readonly client: PeerHttpClient,
     private readonly logger: Logger,
@@ -116,10 +121,30 @@ export class Ask {
 
   /** Asks the leader to renew a lease, and returns its TTL in seconds. */
   renewLease(urls: readonly string[], id: bigint): Promise<Outcome<number>> {
+    const to = urls.join();
+    if (this.renewals?.to !== to) {
+      const forwarder = new RenewalForwarder({
+        renewLease: (one) => this.renewSingle(urls, one),
+        renewLeases: (ids) => this.renewLeases(urls, ids),
+      });
+      this.renewals = { to, forwarder };
+    }
+    return this.renewals.forwarder.renew(id);
+  }
+
+  private renewSingle(urls: readonly string[], id: bigint): Promise<Outcome<number>> {
     const question = messageBytes(rpcpb.LeaseKeepAliveRequestSchema, { ID: id });
     return this.ask(urls, postOf("/leases"), question, (response) =>
       Number(fromBinary(rpcpb.LeaseKeepAliveResponseSchema, response.body).TTL),
     );
+  }
+
+  /** Asks the leader to renew up to RENEWAL_BATCH_MAX leases. The Go etcd and earlier releases renew none. */
+  renewLeases(urls: readonly string[], ids: readonly bigint[]): Promise<Outcome<BatchTtls>> {
+    const question = messageBytes(rpcpb.LeaseLeasesResponseSchema, { leases: ids.map((ID) => ({ ID })) });
+    const read: Read<BatchTtls> = ({ body }) =>
+      Object.values(objectIn(body)).map((ttl) => (typeof ttl === "number" ? ttl : undefined));
+    return this.ask(urls, postOf("/leases/batch"), question, read, []);
   }
 
   leaseTimeToLive(urls: readonly string[], id: bigint, withKeys: boolean): Promise<Outcome<LeaseTimeToLive>> {
@@ -147,14 +172,17 @@ export class Ask {
     });
   }
 
+  /** @param ifUnsupported the result if the peer lacks the endpoint */
   private async ask<T>(
     urls: readonly string[],
     request: PeerRequest,
     body: Uint8Array,
     read: Read<T>,
+    ifUnsupported?: T,
   ): Promise<Outcome<T>> {
     for (const url of urls) {
       const response = await this.client.exchange(url, request, body);
+      if (response.status === 404 && ifUnsupported !== undefined) return { ok: true, value: ifUnsupported };
       const error = errorFrom(response.status, response.text);
       if (error !== undefined) return { ok: false, error };
       const value = response.status === 200 ? decoded(() => read(response)) : undefined;

@@ -26,6 +26,10 @@ export const BODY_BYTES_MAX = 16 * MIB;
 export const RESPONSE_HEADER_BYTES_MAX = 16 * KIB;
 /** The maximum size of a lease request. */
 export const LEASE_BODY_BYTES_MAX = 64 * KIB;
+/** The maximum number of leases that one request renews. Each takes up to 13 bytes. */
+export const RENEWAL_BATCH_MAX = LEASE_BODY_BYTES_MAX / 16;
+/** With this many renewals in flight, further ones are merged into batches, of which as many may be in flight. */
+export const RENEWAL_REQUESTS_MAX = 8;
 
 /**
  * The maximum unsent bytes in a stream's socket. Beyond that, messages are dropped and the peer is reported

@@ -309,6 +309,7 @@ test("queries to a peer return its responses, or the error", async () => {
   expect(await ask.promote(urls, 5n, "")).toEqual({ ok: false, error: ErrMemberNotLearner });
   expect(await ask.renewLease(urls, 7n)).toEqual(ok(300));
   expect(await ask.renewLease(urls, 8n)).toEqual({ ok: false, error: ErrLeaseNotFound });
+  expect(await ask.renewLeases(urls, [-8n, 7n])).toEqual(ok([undefined, 300]));
   const lease = { id: 7n, ttl: 299, grantedTtl: 300, keys: [Buffer.from([1])] };
   expect(await ask.leaseTimeToLive(urls, 7n, true)).toEqual(ok(lease));
   const hash = { revision: 136, hash: 3393514540, compactRevision: 3, hashRevision: 100 };

@@ -133,9 +133,16 @@ export interface PeerHost {
   promote(id: MemberId, token: string, remote?: string): Promise<Outcome<void>>;
   /** Renews a lease and returns its TTL in seconds, or ErrNotLeader if this member is not the leader. */
   renewLease(id: bigint): Promise<Outcome<number>>;
+  renewLeases(ids: readonly bigint[]): Promise<Outcome<BatchTtls>>;
   leaseTimeToLive(id: bigint, withKeys: boolean): Promise<Outcome<LeaseTimeToLive>>;
   /** Computes a HashKV. A `revision` of 0 means the current one. */
   hashKv(revision: number): Promise<Outcome<HashKv>>;
   /** Responds after a linearizable read. */
   isDowngradeEnabled(): Promise<Outcome<boolean>>;
 }
+
+/**
+ * The TTLs in seconds after a batch of renewals, in the order of its leases; 0 for a lease that does not exist.
+ * A lease without a TTL was not renewed, and needs a request of its own.
+ */
+export type BatchTtls = readonly (number | undefined)[];

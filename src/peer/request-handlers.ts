@@ -104,6 +104,15 @@ export async function renewal(host: PeerHost, request: IncomingMessage): Promise
   return okReply(PROTOBUF_TYPE, messageBytes(rpcpb.LeaseKeepAliveResponseSchema, fields));
 }
 
+/** The request is a list of leases. The response is a JSON array of their TTLs, with null for a missing one. */
+export async function renewalBatch(host: PeerHost, request: IncomingMessage): Promise<Reply> {
+  const body = await readBody(request, LEASE_BODY_BYTES_MAX);
+  const question = decoded(() => fromBinary(rpcpb.LeaseLeasesResponseSchema, body));
+  if (question === undefined) return UNREADABLE;
+  const outcome = await host.renewLeases(question.leases.map(({ ID }) => ID));
+  return outcome.ok ? okReply(JSON_TYPE, JSON.stringify(outcome.value)) : reject(outcome.error);
+}
+
 export async function timeToLive(host: PeerHost, request: IncomingMessage): Promise<Reply> {
   const body = await readBody(request, LEASE_BODY_BYTES_MAX);
   const question = decoded(() =>

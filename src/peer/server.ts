@@ -52,6 +52,7 @@ const ROUTES: readonly Route[] = [
   ["POST", "/members/promote/", ({ host }, { request, rest }) => handlers.promote(host, request, rest)],
   ["GET", "/members/hashkv", (parts, { request }) => handlers.hashKv(parts, request)],
   ["POST", "/leases", ({ host }, { request }) => handlers.renewal(host, request)],
+  ["POST", "/leases/batch", ({ host }, { request }) => handlers.renewalBatch(host, request)],
   ["POST", "/leases/internal", ({ host }, { request }) => handlers.timeToLive(host, request)],
   ["GET", "/version", ({ host }) => handlers.version(host)],
   ["GET", "/downgrade/enabled", ({ host }) => handlers.downgradeEnabled(host)],

@@ -113,6 +113,10 @@ export class TestHost implements PeerHost {
     return id === 7n ? { ok: true, value: 300 } : { ok: false, error: ErrLeaseNotFound };
   }
 
+  async renewLeases(ids: readonly bigint[]): ReturnType<PeerHost["renewLeases"]> {
+    return { ok: true, value: ids.map((id) => (id === 7n ? 300 : undefined)) };
+  }
+
   async leaseTimeToLive(id: bigint, withKeys: boolean): Promise<Outcome<LeaseTimeToLive>> {
     const keys = withKeys ? [new Uint8Array([1])] : [];
     return { ok: true, value: { id, ttl: 299, grantedTtl: 300, keys } };

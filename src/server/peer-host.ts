@@ -86,6 +86,7 @@ export function createPeerHost(
       return outcome;
     },
     renewLease: (id) => lease.renewals.renew(id),
+    renewLeases: (ids) => lease.renewals.renewBatch(ids),
     leaseTimeToLive: (id, withKeys) => lease.timeToLiveHere(id, withKeys),
     hashKv: async (wanted) => {
       const outcome = await tasks.hashKv(wanted);

@@ -84,6 +84,7 @@ export function questionsOf(world: World, network: Network, life: Life, hosts: r
         return outcome.ok ? { ok: true, value: host.membersJson() } : outcome;
       }),
     renewLease: (urls, id) => askOwnHistory(urls, (host) => host.renewLease(id)),
+    renewLeases: (urls, ids) => askOwnHistory(urls, (host) => host.renewLeases(ids)),
     leaseTimeToLive: (urls, id, withKeys) =>
       askOwnHistory(urls, (host) => host.leaseTimeToLive(id, withKeys)),
     hashKv: (urls, _clusterId, revision) => askOwnHistory(urls, (host) => host.hashKv(revision)),

@@ -72,6 +72,7 @@ describe("KeepAliveStream", () => {
   let responder: { revision: number };
   let shown: number[];
   let answerSlowly: (outcome: Outcome<number>) => void;
+  let renewBatch: Renewals["renewBatch"];
 
   beforeEach(() => {
     server = new PlayedServer();
@@ -98,14 +99,17 @@ describe("KeepAliveStream", () => {
       end: () => void responses.push("end"),
       fail: (_code, text) => void responses.push(text),
     };
+    const renewals = new Renewals(server.lessor, server, server, server.clock);
+    renewBatch = (ids) => renewals.renewBatch(ids);
     stream = new KeepAliveStream(
       call,
-      new Renewals(server.lessor, server, server, server.clock),
+      renewals,
       async (id) => {
         if (id === BigInt(SLOW)) return await new Promise((resolve) => (answerSlowly = resolve));
         if (id === 1n) return { ok: true, value: 9 };
         return { ok: false, error: id === 2n ? ErrLeaseNotFound : ErrNoLeader };
       },
+      (ids) => renewBatch(ids),
       played,
       () => forgotten++,
     );
@@ -169,6 +173,37 @@ describe("KeepAliveStream", () => {
     ask(3);
     await settled();
     expect(responses[3]).toBe("etcdserver: no leader");
+  });
+
+  test("forwards a thousand renewals in two batches", async () => {
+    server.isLeader = false;
+    server.leadsForCertain = false;
+    let batches = 0;
+    renewBatch = async (ids) => {
+      batches++;
+      return { ok: true, value: ids.map(() => 9) };
+    };
+    ask(...new Array<number>(8).fill(SLOW), ...new Array<number>(1000).fill(1));
+    await settled();
+    expect([responses.length, batches]).toEqual([1000, 2]);
+  });
+
+  test("forwards renewals one by one to a leader that takes no batches", async () => {
+    server.isLeader = false;
+    server.leadsForCertain = false;
+    renewBatch = async () => ({ ok: true, value: [] });
+    ask(...new Array<number>(100).fill(1));
+    stream.onHalfClose();
+    await settled();
+    expect(responses).toEqual([...new Array<string>(100).fill("1: 9"), "end"]);
+  });
+
+  test("renews a lease behind many that wait for their revocation", async () => {
+    server.lessor.grant(2n, 30, server.clock.now());
+    server.clock.advance(10_000);
+    ask(...new Array<number>(20).fill(1), 2);
+    await settled();
+    expect(responses).toEqual(["2: 30"]);
   });
 
   test("responds to the renewals that precede a rejected one", async () => {

@@ -2,8 +2,12 @@
 // each renewal to it. Every request gets one response, which names its lease and is sent as soon as it is
 // known, even out of order. A response that waited behind others would promise a TTL that has partly passed,
 // and a lease could expire while its renewal is queued behind another one.
+//
+// etcd's protocol takes a round trip to the leader for each renewal, which is too slow for a stream with many
+// leases if the leader is busy or far away. The renewals that would have to queue are therefore sent as a batch.
 
 import { Ring, WireReader } from "#base";
+import { type BatchTtls, RENEWAL_BATCH_MAX } from "#peer";
 import {
   ErrLeaseNotFound,
   ErrNoLeader,
@@ -28,7 +32,11 @@ const AT_ONCE = 8;
 export class KeepAliveStream implements CallObserver {
   /** Renewals that have not begun. */
   private readonly queued = new Ring<LeaseId>();
+  /** Renewals that a batch has not settled, and that have to be made one by one. */
+  private readonly unsettled = new Ring<LeaseId>();
   private begun = 0;
+  /** The size of the batch in flight. */
+  private batched = 0;
   private halfClosed = false;
   private blocked = false;
   private ended = false;
@@ -40,12 +48,14 @@ export class KeepAliveStream implements CallObserver {
 
   /**
    * @param renewElsewhere forwards a renewal to the leader, and resolves to the TTL in seconds
+   * @param renewBatch runs `Renewals.renewBatch` on the leader
    * @param forget called when the stream has ended
    */
   constructor(
     private readonly call: StreamCall,
     private readonly renewals: Renewals,
     private readonly renewElsewhere: (id: LeaseId) => Promise<Outcome<number>>,
+    private readonly renewBatch: (ids: readonly LeaseId[]) => Promise<Outcome<BatchTtls>>,
     private readonly responder: Pick<Responder, "begin" | "revision"> & {
       readonly authorizer: Pick<Authorizer, "renewalRejection">;
     },
@@ -62,7 +72,7 @@ export class KeepAliveStream implements CallObserver {
     }
     this.queued.push(id);
     this.work();
-    if (this.queued.length > KEEPALIVE_QUEUE_MAX) this.end(ErrUnreadRenewals);
+    if (this.waiting + this.batched > KEEPALIVE_QUEUE_MAX) this.end(ErrUnreadRenewals);
   }
 
   onHalfClose(): void {
@@ -72,6 +82,7 @@ export class KeepAliveStream implements CallObserver {
 
   onCancel(): void {
     this.queued.clear();
+    this.unsettled.clear();
     this.ended = true;
     this.forget(false);
   }
@@ -87,14 +98,35 @@ export class KeepAliveStream implements CallObserver {
     failWith(this.call, error);
   }
 
+  private get waiting(): number {
+    return this.queued.length + this.unsettled.length;
+  }
+
   private work(): void {
-    while (this.queued.length > 0 && !this.blocked && this.begun < AT_ONCE) {
-      const id = this.queued.shift() ?? NO_LEASE;
+    while (this.waiting > 0 && !this.blocked && this.begun < AT_ONCE) {
+      const id = this.unsettled.shift() ?? this.queued.shift() ?? NO_LEASE;
       const ttl = this.renewals.renewAtOnce(id);
       if (ttl === undefined) void this.wait(id);
       else this.respond(id, ttl);
     }
+    if (this.queued.length > 0 && !this.blocked && this.batched === 0) void this.sendBatch();
     this.endIfDone();
+  }
+
+  private async sendBatch(): Promise<void> {
+    this.batched = Math.min(this.queued.length, RENEWAL_BATCH_MAX);
+    const ids = Array.from({ length: this.batched }, () => this.queued.shift() ?? NO_LEASE);
+    const { revision } = this.responder;
+    const outcome = await this.renewBatch(ids);
+    this.batched = 0;
+    if (this.ended) return;
+    if (!outcome.ok) return this.end(outcome.error);
+    for (const [i, id] of ids.entries()) {
+      const ttl = outcome.value.at(i);
+      if (ttl === undefined) this.unsettled.push(id);
+      else this.respond(id, ttl, revision);
+    }
+    this.work();
   }
 
   private async wait(id: LeaseId): Promise<void> {
@@ -125,7 +157,7 @@ export class KeepAliveStream implements CallObserver {
   }
 
   private endIfDone(): void {
-    if (this.ended || this.queued.length > 0 || this.begun > 0) return;
+    if (this.ended || this.waiting + this.batched + this.begun > 0) return;
     if (this.rejection !== undefined) return this.end(this.rejection);
     if (!this.halfClosed) return;
     this.ended = true;

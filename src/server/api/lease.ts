@@ -4,7 +4,7 @@
 import type { Clock } from "#base";
 import { type Lessor, TTL_SECONDS_MAX } from "#lease";
 import { LEASE_GRANT_COST } from "#mvcc";
-import type { LeaseTimeToLive } from "#peer";
+import type { BatchTtls, LeaseTimeToLive } from "#peer";
 import {
   ErrLeaseNotFound,
   ErrLeaseTTLTooLarge,
@@ -145,11 +145,17 @@ export class LeaseService {
         (ask, urls) => ask.renewLease(urls, id),
         call,
       );
+    const renewBatch = (ids: readonly LeaseId[]): Promise<Outcome<BatchTtls>> =>
+      this.tasks.leader.ask(
+        () => renewals.renewBatch(ids),
+        (ask, urls) => ask.renewLeases(urls, ids),
+        call,
+      );
     const forget = (failed: boolean): void => {
       this.leaderGuard.remove(stream);
       if (this.streams.delete(stream) && failed) this.failures++;
     };
-    const stream = new KeepAliveStream(call, renewals, renewElsewhere, responder, forget);
+    const stream = new KeepAliveStream(call, renewals, renewElsewhere, renewBatch, responder, forget);
     this.streams.add(stream);
     if (metadataOf(call).requiresLeader) this.leaderGuard.add(stream);
     return stream;

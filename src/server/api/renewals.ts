@@ -4,6 +4,7 @@
 
 import type { Clock } from "#base";
 import type { Lessor } from "#lease";
+import type { BatchTtls } from "#peer";
 import {
   ErrLeaseNotFound,
   ErrNoLeader,
@@ -37,6 +38,16 @@ export class Renewals {
     const outcome = leases.renew(id, clock.now());
     if (typeof outcome === "object") return outcome.ttl;
     return outcome === "not found" && replica.readableNow ? 0 : undefined;
+  }
+
+  /** Renews those of the leases that need no waiting of their own. */
+  async renewBatch(ids: readonly LeaseId[]): Promise<Outcome<BatchTtls>> {
+    const { replica } = this;
+    if (!replica.isLeader) return { ok: false, error: ErrNotLeader };
+    const isReady = replica.leadsForCertain && this.leases.isPrimary;
+    const error = isReady ? undefined : await confirmed(replica, true, true);
+    if (error !== undefined) return { ok: false, error };
+    return { ok: true, value: ids.map((id) => this.renewAtOnce(id)) };
   }
 
   /**

@@ -226,6 +226,10 @@ export class PeerMember implements PeerHost {
     return REFUSED;
   }
 
+  async renewLeases() {
+    return REFUSED;
+  }
+
   async leaseTimeToLive() {
     return REFUSED;
   }

@@ -1,0 +1,51 @@
+// Forwards the renewals of all clients to one leader. Each request in flight takes a connection, and a busy
+// leader accepts new connections only slowly. So beyond a few requests, renewals are merged into batches.
+
+import type { Outcome } from "#proto";
+import { RENEWAL_BATCH_MAX, RENEWAL_REQUESTS_MAX } from "./limits.js";
+import type { BatchTtls, PeerHost } from "./ports.js";
+
+export class RenewalForwarder {
+  /** The requests in flight, of each kind. */
+  private singles = 0;
+  private batches = 0;
+  /** The leader is asked again after an idle moment, because it may have been upgraded. */
+  private takesBatches = true;
+  private readonly waiting: { id: bigint; resolve(own: Promise<Outcome<number>>): void }[] = [];
+
+  constructor(private readonly leader: Pick<PeerHost, "renewLease" | "renewLeases">) {}
+
+  /** Resolves to the TTL in seconds. */
+  renew(id: bigint): Promise<Outcome<number>> {
+    if (this.singles < RENEWAL_REQUESTS_MAX || !this.takesBatches) return this.sendSingle(id);
+    return new Promise((resolve) => {
+      this.waiting.push({ id, resolve });
+      this.sendBatch();
+    });
+  }
+
+  private sendSingle(id: bigint): Promise<Outcome<number>> {
+    this.singles++;
+    return this.leader.renewLease(id).finally(() => {
+      if (--this.singles === 0) this.takesBatches = true;
+    });
+  }
+
+  private sendBatch(): void {
+    if (this.waiting.length === 0 || this.batches >= RENEWAL_REQUESTS_MAX) return;
+    const batch = this.waiting.splice(0, RENEWAL_BATCH_MAX);
+    this.batches++;
+    const sent = this.leader.renewLeases(batch.map(({ id }) => id)).finally(() => {
+      this.batches--;
+      this.sendBatch();
+    });
+    for (const [i, { id, resolve }] of batch.entries())
+      resolve(sent.then((outcome) => (outcome.ok ? this.settle(id, outcome.value, i) : outcome)));
+  }
+
+  private async settle(id: bigint, ttls: BatchTtls, i: number): Promise<Outcome<number>> {
+    this.takesBatches = ttls.length > 0;
+    const ttl = ttls.at(i);
+    return ttl === undefined ? this.sendSingle(id) : { ok: true, value: ttl };
+  }
+}
