@@ -183,6 +183,13 @@ export class RaftLog {
     this.applyingPaused = this.applyingBytes >= this.applyingBytesMax;
   }
 
+  /** See `RawNode.setApplyingPaused`. */
+  setApplyingPaused(isPaused: boolean): void {
+    this.applying = this.applied;
+    this.applyingBytes = 0;
+    this.applyingPaused = isPaused;
+  }
+
   /**
    * Returns the highest index that may be handed to the application now.
    * @param allowUnstable include committed entries that are not yet durable on this member

@@ -300,6 +300,14 @@ export class RawNode {
     return this.raft.term;
   }
 
+  /**
+   * Takes back the committed entries that were handed out and not reported as applied. They are handed out again
+   * after the pause. An installed snapshot also ends the pause.
+   */
+  setApplyingPaused(isPaused: boolean): void {
+    this.raft.log.setApplyingPaused(isPaused);
+  }
+
   /** Returns the committed entries in [lo, hi) that fit `bytesMax`: at least one, or none if `lo` is compacted. */
   committedEntries(lo: number, hi: number, bytesMax: number): readonly Entry[] {
     const { log } = this.raft;

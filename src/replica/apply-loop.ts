@@ -26,7 +26,7 @@ import { NOTED_MS } from "./statistics.js";
 export interface AppliedLog {
   readonly node: Pick<RawNode, "applyConfChange">;
   readonly proposals: Pick<Proposals, "onTermBegun" | "removeWaiter" | "removeConfChangeWaiter">;
-  readonly committer: Pick<Committer, "appliedIndex" | "appliedTerm" | "commitSoon">;
+  readonly committer: Pick<Committer, "appliedIndex" | "appliedTerm" | "commitSoon" | "isOverfull">;
   readonly statistics: ReplicaStatistics;
   /** Stores the configuration that raft now works with. */
   setConfState(confState: ConfState): void;
@@ -47,6 +47,7 @@ export class ApplyLoop {
   ) {}
 
   /**
+   * Stops early, after at least one entry, if the committer is overfull.
    * @param entries at least one, starting right after the applied index
    * @returns whether they changed more than keys, or began a term
    */
@@ -66,12 +67,14 @@ export class ApplyLoop {
         count: entries.length,
       });
     }
-    for (const entry of entries) this.applyEntry(entry);
-    committer.appliedIndex = last.index;
-    committer.appliedTerm = last.term;
+    let count = 0;
+    do this.applyEntry(entries[count++]);
+    while (count < entries.length && !committer.isOverfull);
+    committer.appliedIndex = entries[count - 1].index;
+    committer.appliedTerm = entries[count - 1].term;
     const took = clock.now() - began;
     if (took >= NOTED_MS || took > this.environment.config.warningApplyDurationMs)
-      this.noteSlowApply(entries.length, took);
+      this.noteSlowApply(count, took);
     return this.changesMore;
   }
 

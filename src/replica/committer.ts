@@ -29,6 +29,7 @@ import {
   COMMIT_INTERVALS_MAX,
   COMMIT_WORTHWHILE_BYTES,
   DATABASE_STALL_MS,
+  OVERFULL_BACKLOGS,
 } from "./limits.js";
 import type { Quota } from "./quota.js";
 
@@ -45,6 +46,7 @@ export class Committer {
   /** Pending operations at which a commit begins. */
   private readonly writesMax: number;
   private readonly backlogBytesMax: number;
+  private readonly overfullBytes: number;
   /** Why the last commit failed, if the disk was full. */
   spaceProblem: DiskError | undefined;
   private stopped = false;
@@ -82,6 +84,8 @@ export class Committer {
     // At least 1, because otherwise every empty commit would trigger the next one.
     this.backlogBytesMax = lowered(BACKEND_BACKLOG_BYTES_MAX, environment.bounds?.memory?.commitBacklogBytes);
     this.writesMax = Math.max(1, Math.min(environment.config.backendBatchLimit, BACKEND_BACKLOG_MAX / 2));
+    this.overfullBytes =
+      OVERFULL_BACKLOGS * (environment.bounds?.memory?.diskBacklogBytes ?? Number.POSITIVE_INFINITY);
     const { index, term } = readApplied(backend);
     this.savedIndex = index;
     this.savedTerm = term;
@@ -123,6 +127,15 @@ export class Committer {
   /** The memory taken by applied changes that are not durable in the database yet. */
   get bytes(): number {
     return this.backend.uncommittedBytes;
+  }
+
+  /**
+   * Whether applying has to wait for a commit, to stay below the memory limit. The size of the entries does not
+   * bound their changes: a put with `ignore_value` takes a few bytes, and writes the whole value again. On a full
+   * disk applying goes on, because the entries may be the remedy.
+   */
+  get isOverfull(): boolean {
+    return this.bytes >= this.overfullBytes && this.spaceProblem === undefined;
   }
 
   /** How long the commit in flight has taken so far, including its wait for the WAL; 0 if there is none. */

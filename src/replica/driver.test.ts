@@ -90,6 +90,21 @@ describe("RaftDriver", () => {
     expect(member.applied).toEqual(["p0", "p1", "p2"]);
   });
 
+  test("pauses applying while the committer is overfull, and then applies each entry once", async () => {
+    const { driver, member } = hungFollower();
+    const count = 3 * RESPONSES_TOGETHER;
+    member.committer.isOverfull = true;
+    for (let index = 1; index <= count; index++) driver.receive(append(index, index));
+    await turn();
+    driver.tick(0);
+    await turn();
+    expect(member.applied).toHaveLength(RESPONSES_TOGETHER);
+    member.committer.isOverfull = false;
+    driver.schedule();
+    await turn();
+    expect(member.applied).toEqual(Array.from({ length: count }, (_, i) => `e${i + 1}`));
+  });
+
   test("holds back forwarded proposals too, ahead of its own", async () => {
     const { driver, member, propose } = await leader();
     member.committer.keepsUp = false;

@@ -32,9 +32,10 @@ export interface DriverHost {
   readonly proposals: Pick<Proposals, "queued" | "give">;
   readonly reads: Pick<LinearizableReads, "needsAttempt" | "nextAttempt" | "onConfirmed">;
   readonly links: Pick<Links, "send" | "reaches">;
-  readonly committer: Pick<Committer, "appliedIndex" | "keepsUp" | "bytes" | "pendingMs">;
+  readonly committer: Pick<Committer, "appliedIndex" | "keepsUp" | "isOverfull" | "bytes" | "pendingMs">;
   readonly installer: SnapshotInstaller;
   readonly statistics: Pick<ReplicaStatistics, "delays">;
+  /** Applies the entries, or only the first ones if the committer becomes overfull. */
   applyCommitted(entries: readonly Entry[]): void;
   /** A follower needs a snapshot: the message is to be sent together with a copy of the database. */
   sendSnapshot(message: RaftMessage): void;
@@ -65,6 +66,7 @@ export class RaftDriver implements AppendListener {
   private scheduled = false;
   private stopped = false;
   private hasTurned = false;
+  private isApplyingPaused = false;
 
   /** @param storage the durable part of the log */
   constructor(
@@ -208,6 +210,7 @@ export class RaftDriver implements AppendListener {
     const { environment, host, node } = this;
     const { proposals } = host;
     try {
+      if (this.isApplyingPaused) this.paceApplying();
       if (!this.forwarded.isEmpty) this.releaseForwarded();
       const readAttempt = host.reads.nextAttempt(environment.clock.now());
       if (readAttempt > 0) node.readIndex(uint64Bytes(readAttempt));
@@ -238,22 +241,30 @@ export class RaftDriver implements AppendListener {
     // The other members work on these messages while this one applies.
     this.flush();
     if (ready.softState !== undefined) this.host.onLeadership();
-    if (toApply !== undefined) {
-      this.apply(toApply.entries);
-      this.deliver(toApply.responses);
-    }
+    if (toApply !== undefined) this.apply(toApply);
     const { committer, reads } = this.host;
     for (const { context, index } of ready.readStates) {
       if (context.length === 8) reads.onConfirmed(readUint64BE(context), index, committer.appliedIndex);
     }
   }
 
-  private apply(entries: readonly Entry[]): void {
-    if (entries.length <= RESPONSES_TOGETHER) return this.host.applyCommitted(entries);
-    for (let at = 0; at < entries.length; at += RESPONSES_TOGETHER) {
-      this.host.applyCommitted(entries.slice(at, at + RESPONSES_TOGETHER));
-      this.host.observer.onTurnEnd();
-    }
+  private apply({ entries, responses }: RaftMessage): void {
+    const { committer, observer } = this.host;
+    let count = 0;
+    do {
+      this.host.applyCommitted(entries.slice(count, count + RESPONSES_TOGETHER));
+      count = committer.appliedIndex + 1 - entries[0].index;
+      if (entries.length > RESPONSES_TOGETHER) observer.onTurnEnd();
+    } while (count < entries.length && !committer.isOverfull);
+    if (count < entries.length) responses[0].entries = entries.slice(0, count);
+    this.deliver(responses);
+    if (committer.isOverfull) this.paceApplying();
+  }
+
+  /** The end of a commit schedules a turn, which ends the pause. */
+  private paceApplying(): void {
+    this.isApplyingPaused = this.host.committer.isOverfull;
+    this.node.setApplyingPaused(this.isApplyingPaused);
   }
 
   private deliver(responses: readonly RaftMessage[]): void {

@@ -73,6 +73,11 @@ export const PROPOSAL_BATCH_ENTRIES_MIN = 256;
  * continue while the rest is applied.
  */
 export const RESPONSES_TOGETHER = 128;
+/**
+ * Under a memory limit, applying pauses at this multiple of the bound of the disk backlog. A hung disk reaches
+ * that bound first, and so makes the member reject its clients instead of letting them wait.
+ */
+export const OVERFULL_BACKLOGS = 1.25;
 /** How long a leader may hold a commit update, in case the next append supersedes it (commit-updates.ts). */
 export const COMMIT_UPDATE_DELAY_MS = 5;
 /** Interval for timeouts, expired leases and progress notices. */

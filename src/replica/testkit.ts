@@ -80,7 +80,7 @@ export class PlayedReplica implements DriverHost {
   /** The log fields of the messages that Raft rejected. */
   readonly rejections: unknown[] = [];
 
-  readonly committer = { appliedIndex: 0, keepsUp: true, bytes: 0, pendingMs: 0 };
+  readonly committer = { appliedIndex: 0, keepsUp: true, isOverfull: false, bytes: 0, pendingMs: 0 };
   readonly reads = new LinearizableReads(this.clock, 7000, new SeededRandom(1));
   readonly links = {
     send: (messages: readonly RaftMessage[]): void => void this.sent.push(...messages),
