@@ -69,12 +69,12 @@ class Link implements Relay {
   ) {}
 
   get outputBytes(): number {
-    return this.replyBytes + this.socket.writableLength;
+    return this.connection.assemblyBytes + this.replyBytes + this.socket.writableLength;
   }
 
   /** A response that has not begun can still become an error status. */
   onCut(): void {
-    if (this.outputBytes > 0) this.socket.destroy();
+    if (this.replyBytes + this.socket.writableLength > 0) this.socket.destroy();
   }
 }
 

@@ -235,7 +235,8 @@ export class ClientConnection extends Http2Connection {
   /**
    * A client needs no total limit on partial messages: it limits each message, and opens the calls itself.
    */
-  override countAssembly(): boolean {
+  override countAssembly(bytes: number): boolean {
+    super.countAssembly(bytes);
     return true;
   }
 

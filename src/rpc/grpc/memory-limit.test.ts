@@ -95,6 +95,17 @@ test("sheds the connection with the most output, and never one without any", asy
   expect(await idle.unary("/t.S/Echo", SMALL)).toEqual(SMALL);
 });
 
+test("sheds the heaviest client first, even if each of its connections holds less", async () => {
+  const [light, first, second] = [await open(), await open(), await open()];
+  await light.unary("/t.S/LogIn", SMALL);
+  server.group.requests.limit = Number.POSITIVE_INFINITY;
+  const outcomes = [...(await hold(light, 1)), ...(await hold(first, 1)), ...(await hold(second, 1))];
+  for (const [i, mib] of [4, 3, 2].entries()) held[i].observer = { backlogBytes: mib << 20 };
+  expect(server.group.shed(1)).toBe(1);
+  for (const call of held) call.reply(SMALL);
+  expect(await Promise.all(outcomes)).toEqual(["served", "failed", "served"]);
+});
+
 test("sheds a connection for its idle streams only if the streams take much memory", async () => {
   server.group.requests.limit = Number.POSITIVE_INFINITY;
   const idle = await open();

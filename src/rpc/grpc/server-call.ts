@@ -34,7 +34,7 @@ export interface CallObserver {
   onCancel?(): void;
   /** The send queue has drained after `send` returned false. */
   onDrain?(): void;
-  /** The bytes of output that the handler holds and has not sent yet. A cancellation frees them. */
+  /** The bytes that the handler holds, such as output that it has not sent yet. A cancellation frees them. */
   readonly backlogBytes?: number;
 }
 

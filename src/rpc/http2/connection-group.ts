@@ -6,7 +6,7 @@
 // and stalls.
 
 import { type Clock, LimitedLog, type Logger, type Timer } from "#base";
-import { OverloadLog, Stock } from "#fairness";
+import { type Account, OverloadLog, Stock } from "#fairness";
 import { BUDGETS } from "../budgets.js";
 import type { CutReason } from "./abuse.js";
 import { DeadlineWheel } from "./deadlines.js";
@@ -29,6 +29,8 @@ export class TransportCounters {
 
 /** The part of a connection that the group and the metrics use. */
 export interface GroupedConnection {
+  /** Only the connections of a server have one. */
+  readonly account?: Account;
   readonly sender: Sender;
   readonly unread: boolean;
   readonly outputBytes: number;
@@ -113,8 +115,8 @@ export class ConnectionGroup {
   };
 
   /**
-   * Frees about `bytes` of memory by closing the connections that hold the most, and returns their number. A
-   * connection that holds less than one stream may queue is never closed.
+   * Frees about `bytes` of memory by closing connections, and returns their number. Each time it takes the
+   * heaviest one of the heaviest client. A connection that holds less than one stream may queue is never closed.
    * @param streamBytesMin open streams count only if those of all connections together take this much memory
    */
   shed(bytes: number, streamBytesMin = 0): number {
@@ -122,13 +124,22 @@ export class ConnectionGroup {
     const streamBytes =
       all.reduce((sum, { openStreams }) => sum + openStreams, 0) * BUDGETS.callOverheadBytes;
     const perStream = streamBytes >= streamBytesMin ? BUDGETS.callOverheadBytes : 0;
+    const heldByClient = new Map<string | undefined, number>();
     const heavy = all
       .map((connection) => ({
         connection,
         held: connection.outputBytes + connection.openStreams * perStream,
       }))
       .filter(({ held }) => held >= BUDGETS.streamQueueHighBytes)
-      .sort((a, b) => b.held - a.held);
+      .sort((a, b) => a.held - b.held)
+      .map(({ connection, held }) => {
+        // This is what its client still holds once the heavier connections are closed.
+        const client = connection.account?.client;
+        const clientHeld = (heldByClient.get(client) ?? 0) + held;
+        heldByClient.set(client, clientHeld);
+        return { connection, held, clientHeld };
+      })
+      .sort((a, b) => b.clientHeld - a.clientHeld);
     let closed = 0;
     for (let freed = 0; freed < bytes && closed < heavy.length; closed++) {
       freed += heavy[closed].held;

@@ -81,7 +81,7 @@ export abstract class Http2Connection {
   private closingAt = 0;
   private discarded = 0;
   /** The total size of the partial messages on all streams. */
-  private assemblyBytes = 0;
+  assemblyBytes = 0;
   private readonly writeWatch = new StallWatch(BUDGETS.socketStallMs);
   private readonly readWatch = new StallWatch(BUDGETS.partialFrameMs);
 
