@@ -13,6 +13,7 @@ test.each<Case>([
   ["five members become three", 5, [0, 1, 2, 3, 4], 3, "rolling"],
   ["a growth that has added no member is rolled back", 1, [0], 1, "rolling"],
   ["the survivor is forced again", 1, [2], 3, "force-new-cluster"],
+  ["a rollback keeps the survivor that runs", 1, [2], 3, "force-again"],
   ["the survivor gets its peers back", 1, [2], 3, "rolling"],
   ["no member runs yet", 0, [], 1, "rolling"],
   ["a cluster without quorum is repaired", 5, [], 3, "rolling"],
@@ -31,6 +32,9 @@ test.each<readonly [...Case, string]>([
   ["the first two of five are down", 5, [2, 3, 4], 5, "rolling", "pod 0 is not ready"],
   ["a healthy cluster would be forced", 3, [0, 1, 2], 3, "force-new-cluster", "although the cluster has"],
   ["another pod would replace the survivor", 1, [0], 3, "force-new-cluster", "includes pod 0"],
+  ["a rollback would force a healthy cluster", 3, [0, 1, 2], 3, "force-again", "although the cluster has"],
+  ["a rollback would force a cluster without quorum", 3, [], 3, "force-again", "an earlier outage"],
+  ["a rollback would force a cluster that is silent", 0, [], 3, "force-again", "an earlier outage"],
   ["a healthy cluster would be restored", 3, [0, 1, 2], 3, "restore", "restores a backup"],
 ])("there is an objection if %s", (_, voters, ready, pods, kind, text) => {
   expect(objectionTo({ pods, kind, survivor: 2 }, { voters, ready })).toContain(text);

@@ -3,13 +3,14 @@
 // so it stops a healthy member even while one with a lower number is down. The Helm chart applies the same rules
 // to `helm upgrade` in templates/_check-running.tpl.
 
-export const ROLLOUT_KINDS = ["rolling", "on-delete", "force-new-cluster", "restore"] as const;
+/** force-again is a rollback to a revision with force-new-cluster. */
+export const ROLLOUT_KINDS = ["rolling", "on-delete", "force-new-cluster", "force-again", "restore"] as const;
 
 /** What the StatefulSet is about to become. */
 export interface Rollout {
   readonly pods: number;
   readonly kind: (typeof ROLLOUT_KINDS)[number];
-  /** For force-new-cluster, the number of the only pod that keeps running. */
+  /** For force-new-cluster and force-again, the number of the only pod that keeps running. */
   readonly survivor?: number;
 }
 
@@ -26,6 +27,11 @@ export function objectionTo(
   { voters, ready }: Quorum,
 ): string | undefined {
   const quorum = Math.floor(voters / 2) + 1;
+  if (ready.length === 0 && kind === "force-again")
+    return (
+      `this revision continues with the data of pod ${survivor}, which was chosen in an earlier outage and may lack ` +
+      "writes now. Choose one without survivor, or follow docs/helm.md#lost-quorum"
+    );
   // Without a quorum, the rollout may be the repair. But a shrinking cluster also has none during each restart.
   if (ready.length === 0)
     return pods >= quorum || kind === "restore" || kind === "force-new-cluster"
@@ -34,7 +40,7 @@ export function objectionTo(
           "all pods are ready (docs/helm.md#resize)";
   if (kind === "restore")
     return "this revision restores a backup, and its pods would not start on the members' data. Choose one without backup.restore";
-  if (kind === "force-new-cluster")
+  if (kind === "force-new-cluster" || kind === "force-again")
     return voters === 1 && ready[0] === survivor
       ? undefined
       : `this revision stops all pods but number ${survivor}, although the cluster has a quorum that includes pod ` +

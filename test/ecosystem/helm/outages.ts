@@ -7,6 +7,7 @@ import { type Cluster, NEXT_IMAGE, POD_IDS, Release, UPGRADE } from "./release.j
 
 /** The pods of the Job that checks a rollback. It exits with 1 to reject one. */
 const CHECK = "etcd-check";
+const SURVIVOR_CHECK = "etcd-survivor";
 
 /** A cluster that has grown from one member is rolled back, and upgraded while a member is down. */
 export async function rollouts(cluster: Cluster): Promise<void> {
@@ -64,6 +65,17 @@ export async function outages(cluster: Cluster): Promise<void> {
     await loseVolume(release, "etcd-0");
     await recoverQuorum(release, "etcd-1", ["etcd-0", "etcd-2"]);
   });
+
+  const rollBack = async (): Promise<void> => {
+    await breakPod(cluster, release, "outages", "etcd-1");
+    await release.writer.untilProgress();
+    await breakPod(cluster, release, "outages", "etcd-2");
+    await rejectsRollback(release, 2, /chosen in an earlier outage/, SURVIVOR_CHECK);
+    for (const pod of ["etcd-1", "etcd-2"]) cluster.brokenPods.delete(`outages/${pod}`);
+    await release.run("kubectl delete pod etcd-1 etcd-2");
+    await release.untilReady("etcd-0", "etcd-1", "etcd-2");
+  };
+  await release.stage("a rollback in the next outage forces no survivor", 3, rollBack, [SURVIVOR_CHECK]);
   await release.uninstall();
 }
 
@@ -143,12 +155,17 @@ async function loseVolume(release: Release, pod: string): Promise<void> {
   await release.run(`kubectl delete pvc data-${pod} --wait=false; kubectl delete pod ${pod}`);
 }
 
-async function rejectsRollback(release: Release, revision: number, reason: RegExp): Promise<void> {
+async function rejectsRollback(
+  release: Release,
+  revision: number,
+  reason: RegExp,
+  job = CHECK,
+): Promise<void> {
   const pods = await release.run(POD_IDS);
   const [rollback, deleteRecord] = release.steps("Rollback, Argo CD and Flux", 2);
-  await release.rejects(rollback, /etcd-check/, { REVISION: String(revision) });
+  await release.rejects(rollback, new RegExp(job), { REVISION: String(revision) });
   await release.run(deleteRecord);
-  assert.match(release.logOf(CHECK), reason);
+  assert.match(release.logOf(job), reason);
   assert.equal(await release.run(POD_IDS), pods, "a member was stopped");
 }
 

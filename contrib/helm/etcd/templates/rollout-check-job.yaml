@@ -15,13 +15,20 @@ know whether an earlier shrink has completed.
 {{- else if .Values.backup.restore }}
   {{- $kind = "restore" }}
 {{- end }}
+{{- $jobs := list (dict "name" "check" "kind" $kind "hooks" (empty $isChecked | ternary "pre-upgrade,pre-rollback" "pre-rollback")) }}
+{{- /* A survivor is the choice for one outage, so a rollback needs a stricter check. A Job cannot tell which hook runs it. */}}
+{{- if .Values.survivor }}
+  {{- $jobs = append $jobs (dict "name" "survivor" "kind" "force-again" "hooks" "pre-rollback") }}
+{{- end }}
+{{- range $jobs }}
+---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-check
-  labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+  name: {{ $name }}-{{ .name }}
+  labels: {{- include "etcd-ts.labels" $ | nindent 4 }}
   annotations:
-    helm.sh/hook: {{ empty $isChecked | ternary "pre-upgrade,pre-rollback" "pre-rollback" }}
+    helm.sh/hook: {{ .hooks }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
 spec:
@@ -32,21 +39,22 @@ spec:
   template:
     metadata:
       labels:
-        {{- $labels := include "etcd-ts.jobPodLabels" (list . "check") | fromYaml }}
+        {{- $labels := include "etcd-ts.jobPodLabels" (list $ "check") | fromYaml }}
         {{- /* A sidecar would keep the Job from completing. */}}
         {{- set $labels "sidecar.istio.io/inject" "false" | toYaml | nindent 8 }}
     spec:
-      {{- include "etcd-ts.pod" . | nindent 6 }}
+      {{- include "etcd-ts.pod" $ | nindent 6 }}
       restartPolicy: Never
       containers:
         - name: check
-          {{- include "etcd-ts.jobContainer" . | nindent 10 }}
+          {{- include "etcd-ts.jobContainer" $ | nindent 10 }}
           command: [etcdctl, check, rollout]
           args:
-            - http://{{ $name }}-%d.{{ include "etcd-ts.domain" . }}.:2381
+            - http://{{ $name }}-%d.{{ include "etcd-ts.domain" $ }}.:2381
             - {{ quote $pods }}
-            - {{ $kind }}
-            {{- with .Values.survivor }}
+            - {{ .kind }}
+            {{- with $.Values.survivor }}
             - {{ splitList "-" . | last | quote }}
             {{- end }}
+{{- end }}
 {{- end }}

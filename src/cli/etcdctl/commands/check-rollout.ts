@@ -14,7 +14,7 @@ import { objectionTo, ROLLOUT_KINDS } from "../rollout.js";
 const PODS_MAX = 16;
 /** The CORRUPT alarm makes all members unready, although they have a quorum. */
 const READINESS = "/readyz?exclude=data_corruption";
-const USAGE = `check rollout needs a metrics URL with %d for a pod's number, the number of pods, one of ${ROLLOUT_KINDS.join(", ")}, and for force-new-cluster the survivor's number`;
+const USAGE = `check rollout needs a metrics URL with %d for a pod's number, the number of pods, one of ${ROLLOUT_KINDS.join(", ")}, and for a forced one the survivor's number`;
 
 export const CHECK_ROLLOUT: CtlCommand = {
   args: "<metrics URL> <pods> <kind> [survivor]",
@@ -30,7 +30,7 @@ interface Probe {
 }
 
 async function checkRollout(context: Context): Promise<undefined> {
-  const isForced = context.args[2] === "force-new-cluster";
+  const isForced = ["force-new-cluster", "force-again"].includes(context.args[2]);
   const [pattern, count, given, survivor] = context.exactly(isForced ? 4 : 3, USAGE);
   if (isForced && !/^\d+$/.test(survivor)) throw badArgs(USAGE);
   const kind = ROLLOUT_KINDS.find((known) => known === given);
