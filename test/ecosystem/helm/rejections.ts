@@ -18,6 +18,21 @@ export async function rejections(cluster: Cluster): Promise<void> {
   console.log(
     "ok        an adoption keeps the selector, the NodePort, the NetworkPolicy, the snapshots and the settings",
   );
+  await passwordAfterRestore(cluster);
+  console.log("ok        a restore gets its own Job for the password");
+}
+
+async function passwordAfterRestore(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "restored", "etcd");
+  await release.createNamespace();
+  const values = `image=${NO_IMAGE},tls.client.source=none,tls.peer.source=none,auth.rootPassword.secretName=p,nodeSelector.no=node`;
+  const jobs = "kubectl get jobs -o jsonpath='{.items[*].metadata.uid}'";
+  await release.run(`helm install etcd contrib/helm/etcd --set ${values} --no-hooks`);
+  const first = await release.run(jobs);
+  await release.run("kubectl delete statefulset etcd");
+  await release.run(`${UPGRADE} --set backup.claimName=b,backup.restore=a.db --no-hooks`);
+  assert(![first, ""].includes(await release.run(jobs)), "no new Job waits for the members");
+  await release.uninstall();
 }
 
 async function changedNames(cluster: Cluster): Promise<void> {

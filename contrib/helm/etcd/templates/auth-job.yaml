@@ -12,7 +12,8 @@ spec: {{- include "etcd-ts.authJob" (list . "2m") | nindent 2 }}
 
 {{- /*
 Helm does not run that hook if it times out while it waits for the members. They would start later, and accept anyone.
-So until one is ready, a Job that is no hook waits for them. A Job cannot change, so its name follows its spec.
+So until one is ready, a Job that is no hook waits for them. A Job can neither change nor run again, as it must
+after a restore, so its name follows its spec and the revision.
 */}}
 {{- $needsCertificate := and (ne .Values.tls.client.source "none") .Values.tls.client.requireCertificate }}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
@@ -23,7 +24,7 @@ So until one is ready, a Job that is no hook waits for them. A Job cannot change
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-auth-{{ sha256sum $spec | trunc 5 }}
+  name: {{ $name }}-auth-{{ print $spec .Release.Revision | sha256sum | trunc 5 }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
 spec: {{- $spec | nindent 2 }}
 {{- end }}
