@@ -57,6 +57,7 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     ["survivor=db-etcd-3", "from db-etcd-0 to db-etcd-2"],
     ["survivor=1", "survivor"],
     ["survivor=db-etcd-1,updateStrategy=OnDelete", "survivor needs"],
+    ["survivor=db-etcd-1,replicas=1,retiringPods=2", "survivor needs retiringPods=0"],
     ["service.nodePort=30000", "needs service.type"],
     ["service.extraSpec.selector.a=b", "selector"],
     ["networkPolicy.enabled=false,networkPolicy.egress[0].to[0].ipBlock.cidr=10.0.0.0/8", "would ignore"],

@@ -74,6 +74,7 @@ async function changedNames(cluster: Cluster): Promise<void> {
 
   // --reuse-values takes the values from before an upgrade that has timed out, although its change is in effect.
   await release.run(`${UPGRADE} --set survivor=etcd-2`);
+  await release.rejects(`${UPGRADE} --set survivor=,replicas=1,retiringPods=2`, /cannot join the survivor/);
   const endRecovery = release.steps("Lost quorum", 4)[3].replace("--wait", "--wait --timeout 1s");
   await release.rejects(endRecovery, /UPGRADE FAILED/);
   assert.equal(await release.run(`${UPGRADE} >/dev/null; ${start}`), "0", "the survivor is forced again");

@@ -76,6 +76,9 @@ A retiring member is on no list, but stays ready until it has been removed.
 
 {{- if has "--force-new-cluster" (.container.args | default list) }}
   {{- $survivor := printf "%s-%d" $name $first }}
+  {{- if $values.retiringPods }}
+    {{- fail "a retiring pod cannot join the survivor. Complete the recovery with retiringPods=0, and shrink the cluster afterwards" }}
+  {{- end }}
   {{- $isKept := empty $values.survivor | ternary (lt $first $pods) (eq (toString $values.survivor) $survivor) }}
   {{- if and $ready (not $isKept) }}
     {{- fail (printf "the cluster has continued with the data of %s, and this upgrade would stop that pod" $survivor) }}

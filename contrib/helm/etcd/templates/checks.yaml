@@ -33,9 +33,11 @@
   {{- end }}
 {{- end }}
 {{- with .Values.survivor }}
-  {{- $pods := add $replicas $.Values.retiringPods }}
-  {{- if or (not (regexMatch (printf "^%s-[0-9]+$" $name) .)) (ge (splitList "-" . | last | atoi) $pods) }}
-    {{- fail (printf "survivor must be the name of a pod, from %s-0 to %s-%d" $name $name (sub $pods 1)) }}
+  {{- if $.Values.retiringPods }}
+    {{- fail "survivor needs retiringPods=0, because a retiring pod cannot join again. If the survivor is one of them, also raise replicas" }}
+  {{- end }}
+  {{- if or (not (regexMatch (printf "^%s-[0-9]+$" $name) .)) (ge (splitList "-" . | last | atoi) $replicas) }}
+    {{- fail (printf "survivor must be the name of a pod, from %s-0 to %s-%d" $name $name (sub $replicas 1)) }}
   {{- end }}
   {{- if or $.Values.backup.restore (eq (toString $.Values.updateStrategy) "OnDelete") }}
     {{- fail "survivor needs updateStrategy=RollingUpdate, and cannot be combined with backup.restore" }}
