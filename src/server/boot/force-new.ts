@@ -20,7 +20,6 @@ import {
   type MemberId,
 } from "#proto";
 import { readApplied, readConfState } from "#replica";
-import type { StorageBackend } from "#storage";
 import { ForceMark } from "./force-mark.js";
 import type { BootContext, LocalMember } from "./open-files.js";
 import type { MemberLog } from "./restart.js";
@@ -45,13 +44,12 @@ async function rejectBesideOthers(
   const ownJson = membersJson(members).replace("{", `{"nonce":${random.uint32()},`);
   // Each member responds before it asks. Of two that start with the flag, at least one therefore finds the other.
   onForcing?.({ clusterId, json: ownJson });
-  const responses = await Promise.all(
-    others.map(({ peerUrls }) => ask.members(peerUrls, RESPONSE_TIMEOUT_MS)),
-  );
-  const lists = responses.map((one) =>
-    one.ok && one.value.clusterId === clusterId && one.value.json !== ownJson ? one.value.json : undefined,
-  );
-  const alive = others.filter((_, i) => lists[i] !== undefined);
+  const asking = others.map(async (member) => {
+    const response = await ask.members(member.peerUrls, RESPONSE_TIMEOUT_MS);
+    if (!response.ok || response.value.clusterId !== clusterId || response.value.json === ownJson) return [];
+    return [{ ...member, list: parseMembers(response.value.json) ?? [] }];
+  });
+  const alive = (await Promise.all(asking)).flat();
   if (alive.length === 0) {
     if (!(await mark.isLeftOver())) return;
     throw new ConfigError(
@@ -59,8 +57,9 @@ async function rejectBesideOthers(
         "their writes. Remedy: start without the flag. If they are permanently lost, do that once, and then use the flag again",
     );
   }
-  const absent = new Set(members.filter((member) => !alive.includes(member)).map(({ id }) => id));
-  const isByQuorum = lists.some((json) => json && hasQuorumWithout(absent, parseMembers(json) ?? []));
+  const absent = new Set(members.map(({ id }) => id));
+  for (const { id } of alive) absent.delete(id);
+  const isByQuorum = alive.some(({ list }) => hasQuorumWithout(absent, list));
   await mark.onRejected(isByQuorum, clock.wallTime());
   const names = alive
     .map(({ id, name, peerUrls }) => `${name} (${hexId(id)}, ${peerUrls.join(",")})`)
@@ -83,24 +82,17 @@ export async function forceNewCluster(
   const { backend, config, dataDir, disk, logger } = parts;
   const { wal, contents, localId } = log;
   const mark = new ForceMark(disk, dataDir.memberDirectory);
-  const applied = readApplied(backend);
   const { term, vote, commit } = contents.hardState;
-  const committed = Math.max(commit, applied.index);
-  const change = contents.entries.find(({ index, type }) => index > committed && type !== EntryType.Normal);
-  const kept = contents.entries.filter(({ index }) => change === undefined || index < change.index);
+  const committed = Math.max(commit, readApplied(backend).index);
+  const { kept, ids, local, members } = replayChanges(parts, log, committed);
   const last = Math.max(committed, kept.at(-1)?.index ?? 0);
-  const membership = membershipAfter(parts, kept);
-  // A change that is discarded here may have been committed by the others.
-  const latest = membershipAfter(parts, contents.entries).list();
-  const members = [...membership.list(), ...latest.filter(({ id }) => membership.member(id) === undefined)];
   if (!config.forceNewClusterBesideOthers) await rejectBesideOthers(parts, log, members, mark);
-  const ids = idsAfter(backend, kept, applied.index);
   if (!ids.has(localId))
     throw new ConfigError(
       "--force-new-cluster continues the cluster of a member, but this one was removed from its cluster. Remedy: " +
         `\`etcdutl snapshot restore ${dataDir.snapDirectory}/db --skip-hash-check --data-dir NEW\` makes a new data directory with its keys`,
     );
-  const changes = removals(ids, membership.member(localId), localId);
+  const changes = removals(ids, local, localId);
   const added = changes.map((change, i) => {
     return new Entry(term, last + 1 + i, EntryType.ConfChange, encoded(change));
   });
@@ -116,8 +108,23 @@ export async function forceNewCluster(
   return { ...log, contents: { ...contents, hardState, entries: [...kept, ...added] } };
 }
 
-/** Returns the membership after these entries, without changing the database, which may lag or be empty. */
-function membershipAfter({ backend, config }: BootContext, entries: readonly Entry[]): Membership {
+interface Replayed {
+  /** The entries that stay in the log. */
+  readonly kept: readonly Entry[];
+  /** Raft's voters and learners after those entries. */
+  readonly ids: ReadonlySet<MemberId>;
+  /** This member after those entries. */
+  readonly local: Member | undefined;
+  /** Every member that may still run, whether or not the others have committed the end of this log. */
+  readonly members: readonly Member[];
+}
+
+/** Replays the configuration changes without changing the database, which may lag or be empty. */
+function replayChanges(
+  { backend, config }: BootContext,
+  { contents, localId }: MemberLog,
+  committed: number,
+): Replayed {
   const readOnly = {
     get: backend.get.bind(backend),
     scan: backend.scan.bind(backend),
@@ -127,22 +134,29 @@ function membershipAfter({ backend, config }: BootContext, entries: readonly Ent
   const membership = new Membership(readOnly, config.maxLearners);
   membership.restore();
   const applied = readApplied(backend);
-  for (const { index, type, data } of entries)
-    if (index > applied.index && type === EntryType.ConfChange) membership.apply(decodeConfChange(data));
-  return membership;
-}
-
-/** Returns the members that exist after the last entry is applied. */
-function idsAfter(backend: StorageBackend, entries: readonly Entry[], appliedIndex: number): Set<MemberId> {
   const { voters, learners } = readConfState(backend);
   const ids = new Set([...voters, ...learners]);
-  for (const { index, type, data } of entries) {
-    if (index <= appliedIndex || type !== EntryType.ConfChange) continue;
-    const change = decodeConfChange(data);
+  let members = membership.list();
+  let local = membership.member(localId);
+  let end = Number.POSITIVE_INFINITY;
+  for (const { index, type, data } of contents.entries) {
+    if (index <= applied.index || type === EntryType.Normal) continue;
+    const change = type === EntryType.ConfChange ? decodeConfChange(data) : undefined;
+    if (index > committed) end = Math.min(end, index);
+    if (change === undefined || !membership.apply(change).ok) continue;
+    if (index <= committed) members = membership.list();
+    if (index >= end) continue;
+    local = membership.member(localId);
     if (change.type === ConfChangeType.RemoveNode) ids.delete(change.nodeId);
     else if (change.type !== ConfChangeType.UpdateNode) ids.add(change.nodeId);
   }
-  return ids;
+  const added = membership.list().filter(({ id }) => !members.some((member) => member.id === id));
+  return {
+    kept: contents.entries.filter(({ index }) => index < end),
+    ids,
+    local,
+    members: [...members, ...added],
+  };
 }
 
 function removals(ids: ReadonlySet<MemberId>, local: Member | undefined, localId: MemberId): ConfChange[] {
