@@ -1,8 +1,19 @@
 // Tests --force-new-cluster, with which a surviving member continues alone with the data on its disk.
 
 import { expect, test } from "vitest";
-import { utf8 } from "#base";
-import { ConfState, Entry, EntryType, Operation, wrapRequest } from "#proto";
+import { utf8, WireWriter } from "#base";
+import { changeContext } from "#cluster";
+import {
+  ConfChange,
+  ConfChangeType,
+  ConfState,
+  Entry,
+  EntryType,
+  encodeConfChange,
+  HardState,
+  Operation,
+  wrapRequest,
+} from "#proto";
 import { writeConfState } from "#replica";
 import { BboltBackend, MemoryDisk, Wal } from "#storage";
 import { Life } from "../testkit.js";
@@ -29,6 +40,33 @@ test("the tail of the log is kept, although the member has not learned that it i
 
   const alone = await Life.begin(disk, { config: { forceNewCluster: true } });
   expect(["k1", "k2", "k3"].map((key) => alone.has(key))).toEqual([true, true, false]);
+  await alone.server.stop();
+});
+
+test("writes after the removal of another member are kept, although its commit was lost", async () => {
+  const disk = new MemoryDisk();
+  await (await Life.begin(disk)).server.stop();
+  const { wal, contents } = await Wal.open(disk, "/d/member/wal");
+  const { index, term } = contents.entries.at(-1)!;
+  const other = {
+    id: 2n,
+    name: "other",
+    peerUrls: ["http://127.0.0.1:22999"],
+    clientUrls: [],
+    isLearner: false,
+  };
+  const changes = [ConfChangeType.AddNode, ConfChangeType.RemoveNode].map((type, i) => {
+    const out = new WireWriter(256);
+    encodeConfChange(out, new ConfChange(0n, type, other.id, changeContext(other, false)));
+    return new Entry(term, index + 1 + i, EntryType.ConfChange, out.finish());
+  });
+  const put = new Entry(term, index + 3, EntryType.Normal, putOf("k"));
+  await wal.save(new HardState(term, contents.hardState.vote, index + 1), [...changes, put]);
+  await wal.close();
+
+  const config = { forceNewCluster: true, forceNewClusterBesideOthers: true };
+  const alone = await Life.begin(disk, { config });
+  expect(alone.has("k")).toBe(true);
   await alone.server.stop();
 });
 

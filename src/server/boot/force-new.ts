@@ -3,8 +3,9 @@
 // member applies them like any other entries. This is unsafe if a former member still runs, because it would
 // continue as a separate cluster.
 //
-// Uncommitted entries at the end of the log are kept, up to the first membership change. A follower learns of
-// commits with a delay, so these entries may have been acknowledged to clients by a quorum that included it.
+// Uncommitted entries at the end of the log are kept, up to the first membership change that does not just
+// remove another member. A member records commits with a delay, so these entries may have been acknowledged to
+// clients by a quorum that included it.
 
 import { WireWriter } from "#base";
 import { changeContext, hexId, type Member, Membership, membersJson, parseMembers, quorumOf } from "#cluster";
@@ -142,7 +143,9 @@ function replayChanges(
   for (const { index, type, data } of contents.entries) {
     if (index <= applied.index || type === EntryType.Normal) continue;
     const change = type === EntryType.ConfChange ? decodeConfChange(data) : undefined;
-    if (index > committed) end = Math.min(end, index);
+    const removesOther = change?.type === ConfChangeType.RemoveNode && change.nodeId !== localId;
+    // On a learner, that could be the removal of the last voter.
+    if (index > committed && !(removesOther && local?.isLearner === false)) end = Math.min(end, index);
     if (change === undefined || !membership.apply(change).ok) continue;
     if (index <= committed) members = membership.list();
     if (index >= end) continue;
