@@ -145,7 +145,7 @@ export class Store implements History {
    * would be too large. If the response becomes too large only because of writes made after this check, the
    * write takes effect and its client gets the same error.
    */
-  writeRefusal(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
+  writeRefusal(req: TxnRequest | DeleteRangeRequest | PutRequest): RpcError | undefined {
     return this.size.rejection(req);
   }
 
@@ -155,6 +155,11 @@ export class Store implements History {
    */
   get writeCost(): number {
     return this.size.cost;
+  }
+
+  /** The stored bytes that the same write copies, which the size of its request does not show. */
+  get writeCopiedBytes(): number {
+    return this.size.copiedBytes;
   }
 
   get lastWrite(): WriteTrace {

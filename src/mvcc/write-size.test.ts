@@ -34,3 +34,16 @@ test.each([
   expect(reads.mock.calls.length >= KEYS).toBe(readsAll);
   if (error === undefined) expect(store.writeCost).toBeGreaterThanOrEqual(KEYS * RECORD_COST);
 });
+
+const KEEP = Object.assign(putOf("k"), { ignoreValue: true });
+
+test.each([
+  ["a put with ignore_value", KEEP],
+  ["a transaction with such a put", Object.assign(new TxnRequest(), { failure: [KEEP] })],
+  ["a transaction with a range", Object.assign(new TxnRequest(), { success: [LIST, putOf("x")] })],
+])("%s is charged for the stored value that it copies", (_title, request) => {
+  const store = new Store(new TestBackend(), { leases: new TestLeases() });
+  store.applyPut(Object.assign(putOf("k"), { value: new Uint8Array(100_000) }), undefined);
+  expect(store.writeRefusal(request)).toBeUndefined();
+  expect(store.writeCopiedBytes).toBeGreaterThan(100_000);
+});

@@ -40,6 +40,8 @@ export class WriteSize {
   /** The keys visited so far, weighted by their cost. */
   private keys = 0;
   private puts = 0;
+  /** The stored bytes that the last measured write copies: into its response, and by `ignore_value`. */
+  copiedBytes = 0;
   /** How many more bytes of the response may be estimated instead of measured. */
   private estimableBytes = 0;
 
@@ -60,13 +62,15 @@ export class WriteSize {
   }
 
   /** Returns an error if the write exceeds a limit and must not be proposed. */
-  rejection(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
+  rejection(req: TxnRequest | DeleteRangeRequest | PutRequest): RpcError | undefined {
     this.keys = 0;
     this.puts = 0;
+    this.copiedBytes = 0;
     if (isSmall(req)) return undefined;
     const isReadOnly = req instanceof TxnRequest && isTxnReadOnly(req);
     this.estimableBytes = isReadOnly ? ESTIMATED_PART * this.limits.responseBytes : 0;
     const bytes = req instanceof TxnRequest ? this.txnBytes(req) : this.opBytes(req);
+    this.copiedBytes += bytes;
     this.out.resetWithin(SLICE_BYTES);
     if (this.keys > this.limits.keys) return ErrTooManyOps;
     return bytes > this.limits.responseBytes ? messageTooLarge(bytes, this.limits.responseBytes) : undefined;
@@ -96,7 +100,10 @@ export class WriteSize {
     if (op instanceof DeleteRangeRequest) return this.rangeBytes(rangeOf(op.key, op.rangeEnd, op.prevKv));
     if (!(op instanceof PutRequest)) return 0;
     this.puts++;
-    return op.prevKv ? this.rangeBytes(rangeOf(op.key, EMPTY_BYTES, true)) : 0;
+    if (!op.prevKv && !op.ignoreValue) return 0;
+    const bytes = this.rangeBytes(rangeOf(op.key, EMPTY_BYTES, true));
+    if (op.ignoreValue) this.copiedBytes += bytes;
+    return op.prevKv ? bytes : 0;
   }
 
   /** Estimates the size of a range that returns all its present keys. If that will do, it counts the keys. */
@@ -168,19 +175,21 @@ function rangeOf(key: Uint8Array, rangeEnd: Uint8Array, withRecords: boolean): R
 
 /**
  * A fast path that reads nothing: true for a few single-key operations, or a delete that returns at most one
- * value.
+ * value. A put with `ignore_value` is never small, because it writes the stored value again.
  */
-function isSmall(req: TxnRequest | DeleteRangeRequest): boolean {
+function isSmall(req: TxnRequest | DeleteRangeRequest | PutRequest): boolean {
+  if (req instanceof PutRequest) return isSmallOp(req);
   if (req instanceof DeleteRangeRequest) return !req.prevKv || req.rangeEnd.length === 0;
   const ops = req.compare.length + req.success.length + req.failure.length;
   return (
     ops <= UNMEASURED_OPS &&
-    req.compare.every(isOfOneKey) &&
-    req.success.every(isOfOneKey) &&
-    req.failure.every(isOfOneKey)
+    req.compare.every(isSmallOp) &&
+    req.success.every(isSmallOp) &&
+    req.failure.every(isSmallOp)
   );
 }
 
-function isOfOneKey(op: Compare | RequestOp): boolean {
-  return op instanceof PutRequest || (!(op instanceof TxnRequest) && op?.rangeEnd.length === 0);
+function isSmallOp(op: Compare | RequestOp): boolean {
+  if (op instanceof PutRequest) return !op.ignoreValue;
+  return !(op instanceof TxnRequest) && op?.rangeEnd.length === 0;
 }

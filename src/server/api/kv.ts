@@ -28,6 +28,7 @@ import {
   type DeleteRangeRequest,
   decodeDeleteRangeRequest,
   decodePutHead,
+  decodePutRequest,
   decodeRangeRequest,
   decodeTxnRequest,
   dropGuardResponse,
@@ -133,7 +134,10 @@ export class KvService {
     const rejection = this.tasks.noSpace.rejection(putCost(head), checkPut(head));
     if (rejection !== undefined) return failWith(call, rejection);
     const body = canonicalPut(message);
-    this.responder.authorizer.propose(call, Operation.Put, body, new WriteReply(call, this.responder));
+    // One put exceeds no limit, but the value that it keeps counts towards its cost.
+    if (head.ignoreValue) this.store.writeRefusal(decodePutRequest(message, 0, message.length));
+    const cost = head.ignoreValue ? this.measuredCost : 0;
+    this.responder.authorizer.propose(call, Operation.Put, body, new WriteReply(call, this.responder), cost);
   };
 
   deleteRange(call: Unauthorized<UnaryCall>, message: Uint8Array): void {
@@ -180,9 +184,9 @@ export class KvService {
     this.responder.authorizer.propose(call, operation, message, reply, this.measuredCost);
   }
 
-  /** The cost of executing the request that `rejectIfTooLarge` has measured last. */
+  /** The cost of executing the request that the store has measured last. */
   private get measuredCost(): number {
-    return this.store.writeCost * KEY_COST;
+    return Math.max(this.store.writeCost * KEY_COST, this.store.writeCopiedBytes);
   }
 
   /** A transaction that only reads needs no log entry. */
