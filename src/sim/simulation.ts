@@ -169,6 +169,9 @@ export class Simulation {
     if (this.isBroken) return;
     for (const watcher of this.watchers) watcher.leave();
     await this.until(2000, () => false);
+    // The last write may exceed the quota, and the alarm for that is raised only at the next tick.
+    if (!this.isBroken && !finals.isSettled())
+      await this.until(REST_MS, () => caller.open === 0 && finals.isSettled());
     if (this.isBroken) return;
     finals.collect();
   }
