@@ -396,7 +396,14 @@ describe("at a location with several clusters", () => {
     const parent = await begin(newPath(), later(0, A));
     const { location } = parent;
     parent.label(A, "bootstrap");
-    (await begin(location, { ...later(1, B), clusterId: "c2" }, 3)).label(B, "restore", A);
+    const own = await Recording.open(location, 1, { ...later(1, B), clusterId: "c2" });
+    while (own.revision < 3) put(own);
+    // Without this compaction, the cluster's own full backup would have revision 2 too.
+    own.apply(Operation.Compaction, { revision: 3n });
+    await own.begin();
+    put(own);
+    await flush(own);
+    own.label(B, "restore", A);
     const reader = await openBackups(location, { running: { clusterId: "c2", historyIds: [B, A] } });
     const found = [await reader.resolve({ revision: 3 }), await reader.resolve({ revision: 2 })];
     await reader.close();
