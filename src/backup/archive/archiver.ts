@@ -359,7 +359,7 @@ export class Archiver {
     return "done";
   }
 
-  /** Whether a copy of the cluster has added other entries. No restore gets past them, whoever has written the tip. */
+  /** Whether a copy of the cluster has added other entries. No restore gets past them, even if the tip is ours. */
   private async isForked(segments: readonly SegmentFile[]): Promise<boolean> {
     const rivals = rivalsAmong(segments);
     for (const rival of rivals)
