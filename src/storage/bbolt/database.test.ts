@@ -418,3 +418,19 @@ async function interrupt(run: Run, changes: Changes): Promise<boolean> {
   await run.open();
   return run.database.reader.transaction > before;
 }
+
+test("a scan of large values reuses its read buffer", async () => {
+  const database = await Database.open(new FaultyDisk(), PATH);
+  const changes = new Changes();
+  for (let i = 0; i < 20; i++) changes.put("lease", Uint8Array.of(i), new Uint8Array(300_000).fill(i));
+  await database.commit(changes);
+  const buffers = new Set<ArrayBufferLike>();
+  const seen: number[] = [];
+  database.reader.scan("lease", undefined, (_key, value) => {
+    buffers.add(value.buffer);
+    seen.push(value[value.length - 1]);
+  });
+  expect(seen).toEqual(Array.from({ length: 20 }, (_, i) => i));
+  expect(buffers.size).toBeLessThanOrEqual(2);
+  await database.close();
+});

@@ -14,6 +14,11 @@ import type { Committed, TreeState } from "./tree-writer.js";
 
 /** The maximum readahead in pages. */
 const AHEAD_MAX = 64;
+/**
+ * The read buffer is reused up to this size, which a leaf of the largest values does not exceed by default. A
+ * scan of such leaves would otherwise pile up garbage that a member with a memory limit cannot afford.
+ */
+const BUFFER_BYTES_KEPT = 8 * 1024 * 1024;
 
 /**
  * Receives a record whose key is `bytes[key, value)` and whose value is `bytes[value, end)`. Return false to
@@ -283,7 +288,7 @@ export class TreeReader {
     const likely = isNext ? Math.min(this.ahead * 2, AHEAD_MAX, this.state.pages - page) : 1;
     this.forget();
     const ahead = Math.max(count, likely);
-    if (ahead > AHEAD_MAX || this.memory.length > AHEAD_MAX * this.pageSize)
+    if (ahead * this.pageSize > this.memory.length || this.memory.length > BUFFER_BYTES_KEPT)
       this.memory = new Uint8Array(Math.max(ahead, AHEAD_MAX) * this.pageSize);
     this.read(page, ahead, this.memory);
     this.first = page;
