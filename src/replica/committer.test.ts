@@ -59,6 +59,19 @@ test("the backend is told once that it is idle when no write follows a burst of 
   expect(fail).not.toHaveBeenCalled();
 });
 
+test("the backend is not taken for idle while each write is committed before the next tick", async () => {
+  const backend = await BboltBackend.open({ disk: new MemoryDisk(), path: "/db", inProcess: true });
+  const rest = vi.spyOn(backend, "rest");
+  const committer = committerOf(backend, new ManualClock(), 1000, 10_000, vi.fn());
+  for (let second = 1; second <= (2 * BACKEND_REST_MS) / 1000; second++) {
+    backend.appendRevision(second, 0, false, new Uint8Array(BACKEND_REST_BYTES));
+    await committer.commit();
+    committer.tick();
+  }
+  expect(rest).not.toHaveBeenCalled();
+  await backend.close();
+});
+
 test("a long commit interval is cut short before proposals have to wait for it", async () => {
   const backend = await BboltBackend.open({ disk: new MemoryDisk(), path: "/db", inProcess: true });
   const fail = vi.fn();

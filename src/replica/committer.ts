@@ -180,6 +180,8 @@ export class Committer {
   /** Makes everything applied so far durable. */
   async commit(): Promise<void> {
     const began = this.environment.clock.now();
+    // Large writes are committed as soon as they are applied, so that no tick sees them.
+    this.intervalsIdle = 0;
     this.bytesSinceRest += this.backend.pendingBytes;
     try {
       await this.backend.commit();
@@ -198,7 +200,6 @@ export class Committer {
     const dirty =
       backend.pendingWrites > 0 || this.appliedIndex !== this.savedIndex || spaceProblem !== undefined;
     if (!dirty) return this.idle();
-    this.intervalsIdle = 0;
     if (this.committing) return;
     this.intervalsWaited++;
     if (!this.mayWait()) this.commitInBackground();
