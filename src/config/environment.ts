@@ -26,6 +26,8 @@ export interface Bounds {
   readonly walSegmentBytes?: number;
   /** How many bytes a member may hold in memory while its disk lags. */
   readonly diskBacklogBytes?: number;
+  /** The uncommitted changes at which applying pauses, as it does under a memory limit. */
+  readonly overfullBytes?: number;
   /** The total cost of the writes, and of the reads, that may be in flight. */
   readonly windowMax?: number;
   readonly watchQueueResponses?: number;

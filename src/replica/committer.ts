@@ -85,6 +85,7 @@ export class Committer {
     this.backlogBytesMax = lowered(BACKEND_BACKLOG_BYTES_MAX, environment.bounds?.memory?.commitBacklogBytes);
     this.writesMax = Math.max(1, Math.min(environment.config.backendBatchLimit, BACKEND_BACKLOG_MAX / 2));
     this.overfullBytes =
+      environment.bounds?.overfullBytes ??
       OVERFULL_BACKLOGS * (environment.bounds?.memory?.diskBacklogBytes ?? Number.POSITIVE_INFINITY);
     const { index, term } = readApplied(backend);
     this.savedIndex = index;

@@ -85,8 +85,8 @@ export class LogSnapshots {
 
   /** Takes a snapshot when one is due; to be called after each applied batch. */
   onApplied(entries: readonly Entry[]): void {
-    for (const entry of entries) this.bytesSince += entry.data.length;
     const index = this.log.committer.appliedIndex;
+    for (const entry of entries) if (entry.index <= index) this.bytesSince += entry.data.length;
     const due =
       this.isRequested ||
       index - this.lastIndex > this.environment.config.snapshotCount ||

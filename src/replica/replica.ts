@@ -427,7 +427,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.driver.backlog.onApplied(this.committer.appliedIndex);
     this.committer.onApplied();
     this.writeGate.onApplied(this.committer.appliedIndex);
-    this.snapshots.onApplied(entries.slice(0, this.committer.appliedIndex + 1 - entries[0].index));
+    this.snapshots.onApplied(entries);
   }
 
   private async installSnapshot(snapshot: Snapshot): Promise<void> {

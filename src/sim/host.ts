@@ -142,6 +142,8 @@ export class Host {
         ...(plan.seed % 3 === 0 ? { windowMax: 4096 } : {}),
         // In the other runs, every member that lags needs a snapshot.
         ...(plan.seed % 2 === 1 ? { spillFromBytes: 0 } : {}),
+        // In these runs applying often pauses for a commit. The profiles expect progress during a hung disk.
+        ...(plan.seed % 5 === 0 && plan.profile === "" ? { overfullBytes: 6000 } : {}),
         raft: {
           messageBytesMax: plan.raftMessageBytes,
           inflightMessagesMax: plan.raftInflightMessages,
