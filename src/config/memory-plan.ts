@@ -14,7 +14,7 @@ const RUNTIME_BYTES = 96 * MIB;
 export const MEMORY_LIMIT_MIN = 256 * MIB;
 
 /** What a member that sends a huge revision uses besides it. Any revision that can be sent should be. */
-const WATCH_RESERVE_BYTES = 64 * MIB;
+const REVISION_RESERVE_BYTES = 64 * MIB;
 
 export interface MemoryPlan {
   /** What the main thread's heap and buffers may grow to before their garbage is collected. */
@@ -23,6 +23,10 @@ export interface MemoryPlan {
   readonly shedAtBytes: number;
   /** The requests of all clients that are being received, queued or served. */
   readonly requestBytes: number;
+  /** The requests of the Lock and Election services, each of which is copied into calls of the KV service. */
+  readonly waitingRequestBytes: number;
+  /** The stored values that one transaction or delete copies into its response, or writes again. */
+  readonly writeCopyBytes: number;
   /** The number of connections on each client port. */
   readonly connections: number;
   /** The largest range response that is built in memory, instead of being sent while it is read. */
@@ -52,14 +56,17 @@ export interface MemoryPlan {
 export function planMemory(limitBytes: number, requestBytesMax: number): MemoryPlan {
   const available = Math.max(limitBytes, MEMORY_LIMIT_MIN) - RUNTIME_BYTES;
   const share = (divisor: number): number => Math.floor(available / divisor);
+  const revisionBytes = Math.floor((available - REVISION_RESERVE_BYTES) / 5.5);
   return {
     collectAtBytes: Math.floor(available * 0.6),
     shedAtBytes: Math.floor(available * 0.5),
     requestBytes: Math.max(share(12), 2 * requestBytesMax),
+    waitingRequestBytes: share(24),
+    writeCopyBytes: revisionBytes,
     connections: share(128 * KIB),
     wholeResponseBytes: share(160),
     watchQueueBytes: share(160),
-    watchRevisionBytes: Math.floor((available - WATCH_RESERVE_BYTES) / 5.5),
+    watchRevisionBytes: revisionBytes,
     recordCacheBytes: 2 ** Math.floor(Math.log2(share(32))),
     snapshotLogBytes: share(16),
     catchUpLogBytes: share(32),

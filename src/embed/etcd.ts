@@ -218,6 +218,7 @@ export class Etcd {
   private guardMemory(limit: MemoryLimit, plan: MemoryPlan): MemoryGuard {
     const connections = this.rpc.group;
     connections.requests.limit = plan.requestBytes;
+    connections.waiting.limit = plan.waitingRequestBytes;
     const member = { store: this.server.state.store, connections };
     this.memoryGuard = new MemoryGuard(limit, plan, member, BACKGROUND_CLOCK, this.logger);
     this.server.services.scheduler.afterResponse = this.memoryGuard.afterTraffic;

@@ -5,7 +5,7 @@
 export { CompactionProgress } from "./compaction.js";
 export { LEASE_GRANT_COST, putCost, txnCost } from "./cost.js";
 export type { HashReader, RevisionHash } from "./hash.js";
-export { txnPartsMax, WRITE_KEYS_MAX } from "./limits.js";
+export { txnPartsMax, WRITE_KEYS_MAX, WRITE_LIMITS } from "./limits.js";
 export type { EventSink, Leases } from "./ports.js";
 export type { RangeReader, RangeSource } from "./range.js";
 export { rangeStreamRejection } from "./range-stream.js";

@@ -36,6 +36,8 @@ export function txnPartsMax(opsMax: number): number {
 export interface WriteLimits {
   readonly keys: number;
   readonly responseBytes: number;
+  /** Under a memory limit, the size of the response together with the values that `ignore_value` keeps. */
+  readonly copyBytes?: number | undefined;
 }
 
 export const WRITE_LIMITS: WriteLimits = { keys: WRITE_KEYS_MAX, responseBytes: WRITE_RESPONSE_BYTES_MAX };

@@ -25,7 +25,7 @@ import { WriteTxn } from "./write-txn.js";
 
 export interface StoreOptions {
   readonly leases: Leases;
-  /** Overrides the limits on a single write. Tests use smaller ones. */
+  /** Overrides the limits on a single write. */
   readonly limits?: WriteLimits;
 }
 
@@ -141,11 +141,11 @@ export class Store implements History {
   }
 
   /**
-   * Returns an error if a write must not be proposed, because it would visit too many keys or its response
-   * would be too large. If the response becomes too large only because of writes made after this check, the
+   * Returns an error if a write must not be proposed, because it would visit too many keys or copy too
+   * many values. If the response becomes too large only because of writes made after this check, the
    * write takes effect and its client gets the same error.
    */
-  writeRefusal(req: TxnRequest | DeleteRangeRequest | PutRequest): RpcError | undefined {
+  writeRefusal(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
     return this.size.rejection(req);
   }
 
@@ -160,6 +160,11 @@ export class Store implements History {
   /** The stored bytes that the same write copies, which the size of its request does not show. */
   get writeCopiedBytes(): number {
     return this.size.copiedBytes;
+  }
+
+  /** Returns the stored bytes that a put with `ignore_value` of this key writes again. */
+  keptBytes(key: Uint8Array): number {
+    return this.size.ofKeptValue(key);
   }
 
   get lastWrite(): WriteTrace {

@@ -3,7 +3,7 @@
 import { expect, test, vi } from "vitest";
 import { utf8 } from "#base";
 import { PutRequest, RangeRequest, TxnRequest } from "#proto";
-import { RECORD_COST } from "./limits.js";
+import { RECORD_COST, WRITE_LIMITS } from "./limits.js";
 import { Store } from "./store.js";
 import { TestBackend } from "./testing/memory-backend.js";
 import { TestLeases } from "./testing/session.js";
@@ -38,12 +38,33 @@ test.each([
 const KEEP = Object.assign(putOf("k"), { ignoreValue: true });
 
 test.each([
-  ["a put with ignore_value", KEEP],
-  ["a transaction with such a put", Object.assign(new TxnRequest(), { failure: [KEEP] })],
+  ["a transaction with ignore_value", Object.assign(new TxnRequest(), { failure: [KEEP] })],
   ["a transaction with a range", Object.assign(new TxnRequest(), { success: [LIST, putOf("x")] })],
 ])("%s is charged for the stored value that it copies", (_title, request) => {
-  const store = new Store(new TestBackend(), { leases: new TestLeases() });
-  store.applyPut(Object.assign(putOf("k"), { value: new Uint8Array(100_000) }), undefined);
+  const store = storeWithLargeValue();
   expect(store.writeRefusal(request)).toBeUndefined();
   expect(store.writeCopiedBytes).toBeGreaterThan(100_000);
 });
+
+test("a put with ignore_value is charged for the stored value that it copies", () => {
+  expect(storeWithLargeValue().keptBytes(utf8("k"))).toBeGreaterThan(100_000);
+  expect(storeWithLargeValue().keptBytes(utf8("other"))).toBeLessThan(100);
+});
+
+test.each([
+  ["a response that fits is accepted", [LIST], 101_000, undefined],
+  ["a larger response is rejected", [LIST], 100_000, "TooLargeForMemory"],
+  ["a kept value that fits is accepted", [KEEP], 101_000, undefined],
+  ["a larger kept value is rejected", [KEEP], 100_000, "TooLargeForMemory"],
+  ["a response and a kept value add up", [LIST, KEEP], 150_000, "TooLargeForMemory"],
+])("under a memory limit, %s", (_title, success, copyBytes, error) => {
+  const request = Object.assign(new TxnRequest(), { success });
+  expect(storeWithLargeValue(copyBytes).writeRefusal(request)?.name).toBe(error);
+});
+
+function storeWithLargeValue(copyBytes?: number) {
+  const limits = { ...WRITE_LIMITS, copyBytes };
+  const store = new Store(new TestBackend(), { leases: new TestLeases(), limits });
+  store.applyPut(Object.assign(putOf("k"), { value: new Uint8Array(100_000) }), undefined);
+  return store;
+}

@@ -20,6 +20,7 @@ import {
   type RpcError,
   SortTarget,
   TxnRequest,
+  tooLargeForMemory,
 } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
 import { PUT_COST, RECORD_COST, UNMEASURED_OPS, VALUE_SORT_COST, type WriteLimits } from "./limits.js";
@@ -41,7 +42,8 @@ export class WriteSize {
   private keys = 0;
   private puts = 0;
   /** The stored bytes that the last measured write copies: into its response, and by `ignore_value`. */
-  copiedBytes = 0;
+  private responseBytes = 0;
+  private keptBytes = 0;
   /** How many more bytes of the response may be estimated instead of measured. */
   private estimableBytes = 0;
 
@@ -61,19 +63,34 @@ export class WriteSize {
     return this.keys + this.puts * PUT_COST;
   }
 
+  get copiedBytes(): number {
+    return this.responseBytes + this.keptBytes;
+  }
+
   /** Returns an error if the write exceeds a limit and must not be proposed. */
-  rejection(req: TxnRequest | DeleteRangeRequest | PutRequest): RpcError | undefined {
+  rejection(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
+    this.reset();
+    if (isSmall(req)) return undefined;
+    const { keys, responseBytes, copyBytes = Number.POSITIVE_INFINITY } = this.limits;
+    const isReadOnly = req instanceof TxnRequest && isTxnReadOnly(req);
+    this.estimableBytes = isReadOnly ? ESTIMATED_PART * Math.min(responseBytes, copyBytes) : 0;
+    this.responseBytes = req instanceof TxnRequest ? this.txnBytes(req) : this.opBytes(req);
+    this.out.resetWithin(SLICE_BYTES);
+    if (this.keys > keys) return ErrTooManyOps;
+    if (this.responseBytes > responseBytes) return messageTooLarge(this.responseBytes, responseBytes);
+    return this.copiedBytes > copyBytes ? tooLargeForMemory(this.copiedBytes, copyBytes) : undefined;
+  }
+
+  ofKeptValue(key: Uint8Array): number {
+    this.reset();
+    return this.recordBytes(key);
+  }
+
+  private reset(): void {
     this.keys = 0;
     this.puts = 0;
-    this.copiedBytes = 0;
-    if (isSmall(req)) return undefined;
-    const isReadOnly = req instanceof TxnRequest && isTxnReadOnly(req);
-    this.estimableBytes = isReadOnly ? ESTIMATED_PART * this.limits.responseBytes : 0;
-    const bytes = req instanceof TxnRequest ? this.txnBytes(req) : this.opBytes(req);
-    this.copiedBytes += bytes;
-    this.out.resetWithin(SLICE_BYTES);
-    if (this.keys > this.limits.keys) return ErrTooManyOps;
-    return bytes > this.limits.responseBytes ? messageTooLarge(bytes, this.limits.responseBytes) : undefined;
+    this.responseBytes = 0;
+    this.keptBytes = 0;
   }
 
   private txnBytes(req: TxnRequest): number {
@@ -101,9 +118,13 @@ export class WriteSize {
     if (!(op instanceof PutRequest)) return 0;
     this.puts++;
     if (!op.prevKv && !op.ignoreValue) return 0;
-    const bytes = this.rangeBytes(rangeOf(op.key, EMPTY_BYTES, true));
-    if (op.ignoreValue) this.copiedBytes += bytes;
+    const bytes = this.recordBytes(op.key);
+    if (op.ignoreValue) this.keptBytes += bytes;
     return op.prevKv ? bytes : 0;
+  }
+
+  private recordBytes(key: Uint8Array): number {
+    return this.rangeBytes(rangeOf(key, EMPTY_BYTES, true));
   }
 
   /** Estimates the size of a range that returns all its present keys. If that will do, it counts the keys. */
@@ -177,8 +198,7 @@ function rangeOf(key: Uint8Array, rangeEnd: Uint8Array, withRecords: boolean): R
  * A fast path that reads nothing: true for a few single-key operations, or a delete that returns at most one
  * value. A put with `ignore_value` is never small, because it writes the stored value again.
  */
-function isSmall(req: TxnRequest | DeleteRangeRequest | PutRequest): boolean {
-  if (req instanceof PutRequest) return isSmallOp(req);
+function isSmall(req: TxnRequest | DeleteRangeRequest): boolean {
   if (req instanceof DeleteRangeRequest) return !req.prevKv || req.rangeEnd.length === 0;
   const ops = req.compare.length + req.success.length + req.failure.length;
   return (

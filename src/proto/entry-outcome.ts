@@ -31,6 +31,11 @@ export class EntryOutcome {
     this.revision = 0;
     this.wantsBody = wantsBody;
     this.changesMore = false;
+    this.dropBody();
+  }
+
+  /** Frees a large body as soon as it has been used, because the next entry may be a long time coming. */
+  dropBody(): void {
     this.body.resetWithin(BODY_BYTES_KEPT);
   }
 }

@@ -129,3 +129,9 @@ export function messageTooLarge(bytes: number, bytesMax: number): RpcError {
   const message = `trying to send message larger than max (${bytes} vs. ${bytesMax})`;
   return row("MessageTooLarge", ResourceExhausted, message);
 }
+
+/** The error for a write that would copy more stored values than fit into a member's memory limit. */
+export function tooLargeForMemory(bytes: number, bytesMax: number): RpcError {
+  const cause = `the values that the request returns or keeps make a message larger than max (${bytes} vs. ${bytesMax})`;
+  return row("TooLargeForMemory", ResourceExhausted, `${cause}. Split it, or raise the member's memory limit`);
+}

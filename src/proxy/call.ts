@@ -147,8 +147,6 @@ export function unaryMethod<I extends DescMessage, O extends DescMessage>(
       const run = (client: Client) => work(request, { client, metadata, signal });
       return messageBytes(output, await withClient(call, run, lease));
     });
-    // A call that waits for a lock is not counted as request memory, which the holder needs to unlock.
-    call.observer = { ...call.observer, backlogBytes: message.length };
   };
   return { service: parent.typeName, name, kind: "unary", handler };
 }

@@ -86,12 +86,3 @@ test("the client of a cancelled lock stays open while the deletion of its key ma
   runTimers(10_000);
   expect(closed).toHaveBeenCalled();
 });
-
-test("a call that waits reports its request, so that a member can shed it", () => {
-  const [lock] = lockMethods(() => new Promise(() => {}));
-  if (lock.kind !== "unary") throw new Error("Lock.Lock is a unary method");
-  const call: ProxyCall = { cancelled: false, reply: () => {}, fail: () => {} };
-  const request = create(lockpb.LockRequestSchema, { name: new Uint8Array(100_000) });
-  lock.handler(call, toBinary(lockpb.LockRequestSchema, request));
-  expect(call.observer?.backlogBytes).toBeGreaterThan(100_000);
-});

@@ -13,7 +13,7 @@ import { type Logger, panic } from "#base";
 import { encodeV2Store, Membership, membersOfSnapshot } from "#cluster";
 import { type Environment, featureEnabled, requestTimeoutMs } from "#config";
 import { Lessor, ttlSecondsMin } from "#lease";
-import { Store, txnCost, WatchHub } from "#mvcc";
+import { Store, txnCost, WatchHub, WRITE_LIMITS } from "#mvcc";
 import {
   type Backend,
   ConfChange,
@@ -79,7 +79,8 @@ export class State {
     });
     this.alarms = new Alarms(backend);
     this.throttles = new Throttles(backend);
-    this.store = new Store(backend, { leases: this.leases });
+    const limits = { ...WRITE_LIMITS, copyBytes: bounds?.memory?.writeCopyBytes };
+    this.store = new Store(backend, { leases: this.leases, limits });
     this.watch = new WatchHub(this.store, {
       random,
       fragmentBytes: bounds?.watchFragmentBytes ?? maxRequestBytes + GRPC_OVERHEAD_BYTES,

@@ -37,9 +37,10 @@ export class CallQueue {
   /** True while the queue is long and does not move: see `BUDGETS.stuckCallBytesPerConnection`. */
   private isStuck = false;
 
-  /** The connection's part of the memory of all requests, and of those in flight. */
+  /** The connection's part of the memory of all requests, of those in flight, and of those that wait for others. */
   readonly memory: Holding;
   private readonly inFlight: Holding;
+  readonly waiting: Holding;
 
   constructor(
     private readonly group: ConnectionGroup,
@@ -47,6 +48,7 @@ export class CallQueue {
   ) {
     this.memory = new Holding(group.requests, connection);
     this.inFlight = new Holding(group.inFlight, connection);
+    this.waiting = new Holding(group.waiting, connection);
   }
 
   get length(): number {

@@ -27,6 +27,7 @@ beforeEach(async () => {
   server.register("t.S", "Echo", "unary", (call, bytes) => call.reply(bytes));
   server.register("t.S", "Ping", "unary", (call, bytes) => call.reply(bytes)).isUrgent = true;
   server.register("t.S", "Hold", "unary", (call) => void held.push(call));
+  server.register("t.S", "Wait", "unary", (call) => void held.push(call), true);
   server.register("t.S", "LogIn", "unary", (call, bytes) => {
     call.connectionSlot.account = { client: "user=light" };
     call.reply(bytes);
@@ -39,8 +40,8 @@ afterEach(async () => {
   for (const client of clients) client.close();
   server.close();
   await listener.close();
-  const { partial, inFlight, requests } = server.group;
-  expect([partial.bytes, inFlight.bytes, requests.bytes]).toEqual([0, 0, 0]);
+  const { partial, inFlight, requests, waiting } = server.group;
+  expect([partial.bytes, inFlight.bytes, requests.bytes, waiting.bytes]).toEqual([0, 0, 0, 0]);
 });
 
 async function open(): Promise<ClientConnection> {
@@ -50,12 +51,12 @@ async function open(): Promise<ClientConnection> {
 }
 
 /** Starts calls that stay in flight, one after another. Returns their outcomes. */
-async function hold(client: ClientConnection, count: number): Promise<Promise<string>[]> {
+async function hold(client: ClientConnection, count: number, method = "Hold"): Promise<Promise<string>[]> {
   const outcomes: Promise<string>[] = [];
   for (const total = held.length + count; held.length < total; ) {
     const before = held.length;
     outcomes.push(
-      client.unary("/t.S/Hold", LARGE).then(
+      client.unary(`/t.S/${method}`, LARGE).then(
         () => "served",
         () => "failed",
       ),
@@ -80,6 +81,21 @@ test("rejects and logs the heaviest connection while memory is short, and serves
   for (const call of held) call.reply(SMALL);
   expect(await Promise.all(outcomes)).toEqual(outcomes.map(() => "served"));
   expect((await heavy.unary("/t.S/Echo", LARGE)).length).toBe(LARGE.length);
+});
+
+test("calls that wait for others have a budget of their own, which rejects the heaviest client", async () => {
+  server.group.waiting.limit = 950_000;
+  const [heavy, light] = [await open(), await open()];
+  await light.unary("/t.S/LogIn", SMALL);
+  const outcomes = await hold(heavy, 10, "Wait");
+  await expect(heavy.unary("/t.S/Wait", LARGE)).rejects.toMatchObject(REFUSED);
+  expect((await heavy.unary("/t.S/Echo", LARGE)).length).toBe(LARGE.length);
+  outcomes.push(...(await hold(light, 1, "Wait")));
+  const unlock = heavy.unary("/t.S/Wait", SMALL);
+  await until(() => held.length === outcomes.length + 1, "the small call");
+  for (const call of held) call.reply(SMALL);
+  expect(await unlock).toEqual(SMALL);
+  expect(await Promise.all(outcomes)).toEqual(outcomes.map(() => "served"));
 });
 
 test("sheds the connection with the most output, and never one without any", async () => {

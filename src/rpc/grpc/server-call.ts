@@ -34,7 +34,7 @@ export interface CallObserver {
   onCancel?(): void;
   /** The send queue has drained after `send` returned false. */
   onDrain?(): void;
-  /** The bytes that the handler holds, such as output that it has not sent yet. A cancellation frees them. */
+  /** The bytes of output that the handler holds and has not sent yet. A cancellation frees them. */
   readonly backlogBytes?: number;
 }
 
@@ -89,7 +89,7 @@ export class Method {
     readonly name: string,
     readonly kind: MethodKind,
     readonly handler: Handler,
-    waitsForOthers: boolean,
+    readonly waitsForOthers: boolean,
   ) {
     this.path = `/${service}/${name}`;
     this.takesOneMessage = kind === "unary" || kind === "serverStream";
@@ -151,6 +151,8 @@ export class ServerCall extends GrpcStream implements InboxCall {
   private early: Uint8Array[] | undefined = undefined;
   /** The call is counted against its connection's `callsInFlight`. */
   private isInFlight = false;
+  /** What the call holds of its connection's `waiting` memory. */
+  private waitingBytes = 0;
   /** The second in which the call was opened. */
   readonly openedAt: number;
   private headersSent = false;
@@ -370,6 +372,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
   dispatch(): void {
     const message = this.pending!;
     this.pending = undefined;
+    if (this.method.waitsForOthers && !this.takeWaitingMemory()) return this.onCrowded();
     this.dispatched = true;
     const isLimited = this.deadline !== Number.POSITIVE_INFINITY;
     if (isLimited && this.deadline <= this.owner.group.clock.now()) return this.onDeadline();
@@ -379,6 +382,16 @@ export class ServerCall extends GrpcStream implements InboxCall {
     }
     this.callHandler(message);
     if (isLimited) this.armDeadline();
+  }
+
+  /** A small call needs none, because it may be the Unlock that the others are waiting for. */
+  private takeWaitingMemory(): boolean {
+    const { waiting } = this.owner.queue;
+    if (this.messageBytes <= BUDGETS.urgentCallBytes) return true;
+    if (!waiting.admits(this.messageBytes)) return false;
+    this.waitingBytes = this.messageBytes;
+    waiting.add(this.waitingBytes);
+    return true;
   }
 
   /** @param message empty for a client-streaming method */
@@ -543,6 +556,8 @@ export class ServerCall extends GrpcStream implements InboxCall {
       queue.countInFlight(-1, this);
       if (queue.length > 0) this.owner.awaitTurn();
     }
+    if (this.waitingBytes > 0) this.owner.queue.waiting.add(-this.waitingBytes);
+    this.waitingBytes = 0;
     const { stats, timer } = this.method;
     stats.handled[code]++;
     this.audit?.onEnded(code, text);

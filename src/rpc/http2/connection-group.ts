@@ -54,6 +54,8 @@ export class ConnectionGroup {
   readonly inFlight = new Stock(BUDGETS.callBytesInFlightTotal);
   /** The memory of both and of the queued calls. Under a memory limit, the server's owner sets its limit. */
   readonly requests = new Stock(Number.POSITIVE_INFINITY);
+  /** The same for the calls that wait for other calls, which could never get memory from a shared budget. */
+  readonly waiting = new Stock(Number.POSITIVE_INFINITY);
   readonly overloadLog: OverloadLog;
   readonly dispatcher: Dispatcher;
   readonly members = new Set<GroupedConnection>();

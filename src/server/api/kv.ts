@@ -134,9 +134,9 @@ export class KvService {
     const rejection = this.tasks.noSpace.rejection(putCost(head), checkPut(head));
     if (rejection !== undefined) return failWith(call, rejection);
     const body = canonicalPut(message);
-    // One put exceeds no limit, but the value that it keeps counts towards its cost.
-    if (head.ignoreValue) this.store.writeRefusal(decodePutRequest(message, 0, message.length));
-    const cost = head.ignoreValue ? this.measuredCost : 0;
+    const cost = head.ignoreValue
+      ? this.store.keptBytes(decodePutRequest(message, 0, message.length).key)
+      : 0;
     this.responder.authorizer.propose(call, Operation.Put, body, new WriteReply(call, this.responder), cost);
   };
 
@@ -197,7 +197,7 @@ export class KvService {
     const { error } = this.store.applyTxn(request, out);
     auditOf(call)?.onExecuted(error);
     if (error !== undefined) return failWith(call, error);
-    call.reply(out.view());
+    this.responder.reply(call);
   };
 
   /**

@@ -68,7 +68,14 @@ export class Responder {
   respond(call: UnaryCall, body: Uint8Array, revision = 0): void {
     const out = this.begin(revision);
     out.raw(body);
-    call.reply(out.view());
+    this.reply(call);
+  }
+
+  /** Sends the response that `begin` has begun. A large one must not stay in memory while its copy is sent. */
+  reply(call: UnaryCall): void {
+    const { scratch } = this;
+    call.reply(scratch.buf, 0, scratch.length);
+    scratch.resetWithin(SCRATCH_BYTES_KEPT);
   }
 
   /**
@@ -140,7 +147,8 @@ export class WriteReply extends Waiter {
     if (outcome.error !== undefined) return failWith(call, outcome.error);
     const out = this.responder.begin(outcome.revision);
     out.rawRange(outcome.body.buf, 0, outcome.body.length);
-    call.reply(out.buf, 0, out.length);
+    outcome.dropBody();
+    this.responder.reply(call);
   }
 
   onFailed(error: RpcError): void {

@@ -2,8 +2,9 @@
 
 import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client, EtcdError } from "../../../dist/client/index.js";
+import { Client, EtcdError, op, StatusCode } from "../../../dist/client/index.js";
 import { rpcConnector } from "../../../dist/client/rpc-transport.js";
+import { electionpb, lockpb } from "../../../dist/proto/index.js";
 
 const KIB = 1024;
 const LARGE = Buffer.alloc(1000 * KIB, "v");
@@ -11,6 +12,8 @@ const LARGEST = Buffer.alloc(1400 * KIB, "v");
 const POD = Buffer.alloc(15 * KIB, "p");
 const PODS = 500;
 const CALL_MS = 20_000;
+/** How long a caller of the Lock and Election services waits. */
+const WAIT_MS = 4000;
 /** With the default, resending rejected megabytes would use up the CPU of this process. */
 const BACKOFF_MS = 500;
 
@@ -86,6 +89,57 @@ export class Floods {
       await sleep(i);
       const client = this.client();
       await this.repeat(() => client.kv.put(`many/${i}`, LARGE.subarray(0, 100 * KIB)));
+    });
+  }
+
+  /** 300 candidates with values of 1 MB, which wait for one leadership and give up after a few seconds. */
+  largeCampaigns() {
+    const request = { name: Buffer.from("election"), value: LARGE };
+    return this.contend(30, 10, electionpb.Election.method.campaign, request);
+  }
+
+  /** 20 000 such callers of the Lock service. */
+  manyLocks() {
+    return this.contend(20, 1000, lockpb.Lock.method.lock, { name: Buffer.from("lock") });
+  }
+
+  contend(connections, calls, method, request) {
+    return times(connections, () => {
+      const client = this.client();
+      return times(calls, async () => {
+        const { id: lease } = await client.lease.grant(600);
+        await this.repeat(() => client.call(method, { ...request, lease }, { timeoutMs: WAIT_MS }));
+      });
+    });
+  }
+
+  /** Small transactions that write up to 128 stored values of 1 MB again, with `ignore_value`. */
+  keptValues() {
+    return this.growingTransactions((key) => op.put(key, "", { ignoreValue: true }));
+  }
+
+  /** Transactions that return up to 128 values of 1 MB. */
+  largeResponses() {
+    return this.growingTransactions((key) => op.get(key));
+  }
+
+  /** Repeats a transaction, with more keys each time until it is rejected as too large. */
+  async growingTransactions(operationOf) {
+    const { kv } = this.client();
+    const success = [op.put("small", "")];
+    let isLargest = false;
+    await this.repeat(async () => {
+      for (let i = 0; i < 4 && !isLargest && success.length < 128; i++) {
+        await kv.put(`large/${success.length}`, LARGE);
+        success.push(operationOf(`large/${success.length}`));
+      }
+      try {
+        await kv.txn({ success });
+      } catch (error) {
+        if (error.code !== StatusCode.ResourceExhausted || error.retryable) throw error;
+        isLargest = true;
+        success.pop();
+      }
     });
   }
 

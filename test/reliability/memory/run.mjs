@@ -14,7 +14,18 @@ import { MemoryCgroup } from "./cgroup.mjs";
 import { Floods } from "./floods.mjs";
 
 const MIB = 1024 * 1024;
-const FLOODS = ["largePuts", "largestPuts", "jsonPuts", "largeLists", "slowWatchers", "manyConnections"];
+const FLOODS = [
+  "largePuts",
+  "largestPuts",
+  "jsonPuts",
+  "largeLists",
+  "slowWatchers",
+  "manyConnections",
+  "largeCampaigns",
+  "manyLocks",
+  "keptValues",
+  "largeResponses",
+];
 
 const { values: options } = parseArgs({
   options: {
