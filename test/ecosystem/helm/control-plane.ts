@@ -47,6 +47,7 @@ export async function startControlPlane(
     "--tls-cert-file=apiserver.crt",
     "--tls-private-key-file=apiserver.key",
     "--client-ca-file=ca.crt",
+    "--authorization-mode=RBAC",
     "--service-account-issuer=https://kubernetes.default.svc",
     "--service-account-key-file=sa.pub",
     "--service-account-signing-key-file=sa.key",

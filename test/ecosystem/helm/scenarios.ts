@@ -242,7 +242,12 @@ export async function released(cluster: Cluster): Promise<void> {
     release.install("replicas=3", "old/contrib/helm/etcd"),
   );
   const [members, secrets] = [await release.members(), await release.run(SECRETS)];
-  await release.stage("upgrade to this chart", 3, () => release.run(`${UPGRADE} --wait`));
+  const kinds = "statefulsets,services,secrets,serviceaccounts,poddisruptionbudgets,networkpolicies,jobs";
+  await release.run(`kubectl create role deployer --verb='*' --resource=${kinds}`);
+  await release.run("kubectl create rolebinding deployer --role=deployer --user=deployer");
+  await release.stage("upgrade to this chart, by a user who may manage only the old chart's objects", 3, () =>
+    release.run(`${UPGRADE} --kube-as-user=deployer && kubectl rollout status statefulset etcd`),
+  );
   await release.stage("rollback to the last release's chart", 3, () =>
     release.run("helm rollback etcd 1 --wait"),
   );

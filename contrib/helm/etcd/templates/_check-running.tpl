@@ -58,8 +58,16 @@ A retiring member is on no list, but stays ready until it has been removed.
 {{- $members := 0 }}
 {{- $first := dig "spec" "ordinals" "start" 0 .set | int }}
 {{- $ready := list }}
+{{- /* If the controller reports every pod as ready and updated, which a terminating one is not, no permission to read pods is needed. */}}
+{{- $isSettled := eq (dig "status" "observedGeneration" 0 .set | int) (int .set.metadata.generation) }}
+{{- range list "replicas" "readyReplicas" "updatedReplicas" }}
+  {{- $isSettled = and $isSettled (eq (dig "status" . 0 $.set | int) (int $.set.spec.replicas)) }}
+{{- end }}
 {{- range $i := untilStep $first (add $first .set.spec.replicas | int) 1 }}
-  {{- $pod := lookup "v1" "Pod" $.set.metadata.namespace (printf "%s-%d" $name $i) }}
+  {{- $pod := dict "metadata" dict "spec" $.set.spec.template.spec "status" (dict "conditions" (list (dict "type" "Ready" "status" "True"))) }}
+  {{- if not $isSettled }}
+    {{- $pod = lookup "v1" "Pod" $.set.metadata.namespace (printf "%s-%d" $name $i) }}
+  {{- end }}
   {{- range dig "status" "conditions" list $pod }}
     {{- if and (eq .type "Ready") (eq .status "True") (not $pod.metadata.deletionTimestamp) }}
       {{- $ready = append $ready $i }}
