@@ -202,6 +202,12 @@ test("diff and import name the file that they cannot read, and diff distinguishe
   expect(await run(0, ["diff", "--rev", "1000000", ""])).toMatchObject({ code: 2, stdout: "" });
 });
 
+test.each(["from", "snapshot"])("diff reports no match if --%s is empty", async (name) => {
+  const { code, stderr } = await run(0, ["diff", `--${name}=`, "/files/"]);
+  expect(code).toBeGreaterThan(1);
+  expect(stderr).toContain(`--${name} is empty`);
+});
+
 test("top shows the load of every member", async () => {
   const args = ["top", "--interval", "20ms", "--count", "2"];
   const { code, stdout } = await run(0, args);

@@ -54,6 +54,7 @@ const NAMES = { "-": "removed", "+": "added", "!": "changed" } as const;
 async function diff(context: Context): Promise<undefined> {
   const { args, streams } = context;
   if (args.length === 0 || args.length > 2) throw badArgs("diff takes one prefix or two");
+  rejectEmptySource(context);
   const isJson = await context.wantsJson();
   const [left, right] = await setsOf(context);
   let differences = 0;
@@ -66,6 +67,18 @@ async function diff(context: Context): Promise<undefined> {
     await streams.drained?.();
   }
   if (differences > 0) throw new ExitError(ExitCode.Error);
+}
+
+/** A script whose variable is empty would compare the cluster with itself, and take that for a match. */
+function rejectEmptySource({ args, flags }: Context): void {
+  const sources = ["from", "snapshot", "other-snapshot"];
+  const empty = sources.find((name) => flags.has(name));
+  const hasOtherSet =
+    args.length === 2 ||
+    sources.some((name) => flags.text(name) !== "") ||
+    ["rev", "other-rev", "at", "other-at", "other-endpoints"].some((name) => flags.has(name));
+  if (empty !== undefined && !hasOtherSet)
+    throw badArgs(`--${empty} is empty, so there is nothing to compare the cluster with`);
 }
 
 type Keys = Iterator<KeySum, void> | AsyncIterator<KeySum, void>;
