@@ -8,7 +8,7 @@ const MIB = 1024 ** 2;
 /** The reserve is a tenth of the file system, but no more than this. */
 const RESERVE_BYTES_MAX = 1024 * MIB;
 
-type Space = Record<"bavail" | "blocks" | "bsize", number>;
+type Space = Record<"bavail" | "blocks" | "bsize", number> & { readonly ffree?: number };
 
 export interface ReserveOptions {
   /** The data and WAL directories. Those that do not exist are ignored. */
@@ -36,12 +36,14 @@ export class DataReserve {
    */
   async check(bytes: number, device?: number): Promise<void> {
     const { remedy, bytesMin = 0 } = this.options;
-    const space = await (device === undefined ? this.spaceOfDirectory() : this.spaceOfFile(device));
+    const onDevice = await (device === undefined ? this.spaceOfDirectory() : this.spaceOfFile(device));
+    const space = onDevice ?? (await this.spaceIfKnown(this.path));
     if (space === undefined) return;
     const { bavail, blocks, bsize } = space;
     const reserve = Math.min(RESERVE_BYTES_MAX, Math.max(bytesMin, (blocks * bsize) / 10));
     // Some FUSE file systems report no size at all.
     if (blocks === 0 || bavail * bsize - bytes >= reserve) return;
+    if (onDevice === undefined && !(await this.sharesSpace(space))) return;
     throw new Error(
       `${this.path} is on the same file system as the member's data, for which its last ` +
         `${Math.ceil(reserve / MIB)} MiB are reserved; free up space, ${remedy}`,
@@ -54,7 +56,7 @@ export class DataReserve {
     return (await this.dataDirectoryOn(dev)) === undefined ? undefined : this.spaceOf(this.path);
   }
 
-  /** Returns undefined if the file is not beside the data. */
+  /** Returns undefined if the file is not on the device of the data. */
   private async spaceOfFile(device: number): Promise<Space | undefined> {
     if (this.last?.device !== device) this.last = { device, directory: await this.dataDirectoryOn(device) };
     const { directory } = this.last;
@@ -66,6 +68,23 @@ export class DataReserve {
       // An open file still accepts lines after it was renamed, or after its directory became inaccessible.
     }
     return this.spaceOf(directory);
+  }
+
+  /**
+   * Two subvolumes of btrfs, or a container's writable layer and its volume, have different device numbers but
+   * report the same free blocks and inodes. The path is measured again, because a write may come in between.
+   */
+  private async sharesSpace(before: Space): Promise<boolean> {
+    const paths = [this.path, ...this.options.dataDirectories];
+    const [after, ...ofData] = await Promise.all(paths.map((path) => this.spaceIfKnown(path)));
+    const isSame = (a: Space | undefined, b: Space): boolean =>
+      a !== undefined && a.bavail * a.bsize === b.bavail * b.bsize && a.ffree === b.ffree;
+    return ofData.some((space) => space !== undefined && (isSame(before, space) || isSame(after, space)));
+  }
+
+  /** A path that cannot be measured is not known to be beside the data. The write reports any real failure. */
+  private spaceIfKnown(path: string): Promise<Space | undefined> {
+    return this.spaceOf(path).catch(() => undefined);
   }
 
   private spaceOf(path: string): Promise<Space> {
