@@ -36,7 +36,7 @@ export interface InHistory {
   readonly span: Interval;
 }
 
-/** Where a point is. `undefined` means that no span has this revision, but a full backup still may. */
+/** Where a point is. `undefined` means that the names do not show it. A full backup may still have a revision. */
 export type Choice = InHistory | { readonly backup: Backup } | undefined;
 
 /** @throws OfflineError if nothing is left */
@@ -78,7 +78,7 @@ export function select(all: Inventory, { history = "", clusterId = "", running }
   throw new OfflineError(`${location} contains no backups${wanted}${hint}${copy}`);
 }
 
-/** @throws OfflineError if the point is ambiguous, or is a time that cannot be restored */
+/** @throws OfflineError if the point is ambiguous */
 export function choose(inventory: Inventory, point: RestorePoint, nowMs: number): Choice {
   if (point === "newest") return newest(inventory, nowMs);
   const [field, value] =
@@ -101,7 +101,7 @@ export function choose(inventory: Inventory, point: RestorePoint, nowMs: number)
   const backups = inventory.backups.filter(
     ({ madeAt }) => madeAt <= value && value < madeAt + NAME_RESOLUTION_MS,
   );
-  if (backups.length === 0) throw unavailable(inventory, point);
+  if (backups.length === 0) return undefined;
   assertOneLine(inventory, point, (line) => backups.some((backup) => hasBackup(line, backup)));
   return { backup: backups[0] };
 }
@@ -144,7 +144,17 @@ export interface KnownPoint {
   readonly text: string;
 }
 
-/** Returns the error for a point that is in a gap or beyond either end. */
+/** Returns the span that ends last before a time. */
+export function spanBefore(inventory: Inventory, timeMs: number): InHistory | undefined {
+  return spansOf(inventory)
+    .sort((a, b) => a.span.to.timeMs - b.span.to.timeMs)
+    .findLast(({ span }) => span.to.timeMs < timeMs);
+}
+
+/**
+ * Returns the error for a point that is in a gap or beyond either end.
+ * @param opened what the content of files has shown. It takes precedence over the names.
+ */
 export function unavailable(
   inventory: Inventory,
   point: Exclude<RestorePoint, "newest">,
@@ -159,6 +169,7 @@ export function unavailable(
     timeMs: madeAt,
     text: `${formatTime(madeAt)} (${name})`,
   }));
+  // Of two equal points, the later one in this list counts as the one before the wanted point.
   const known: KnownPoint[] = [...ends, ...lone, ...opened];
   const sorted = known.filter((one) => one[field] !== undefined).sort((a, b) => a[field]! - b[field]!);
   const before = sorted.findLast((one) => one[field]! < value);

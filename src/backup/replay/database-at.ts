@@ -19,6 +19,8 @@ const LOST_LEASE_TTL_SECONDS = 60;
 export interface RestoredPoint extends Omit<ResolvedPoint, "historyId"> {
   /** For a time: when the archive recorded the next entry, if it has one. */
   readonly nextMs: number | undefined;
+  /** See `Route`. */
+  readonly completeMs: number | undefined;
   /** The arguments of `etcdutl snapshot restore` that give this state even if the location changes. */
   readonly pinned: readonly string[];
 }
@@ -66,9 +68,10 @@ export async function withDatabaseAt(
         await checkBump({ ...bump, file: source.pathOf(route.backup), revision: reached }, source.listed);
         return use(path, isInDatabase ? undefined : labeled);
       });
-      const { history, backup, nextMs } = route;
+      const { history, backup, nextMs, completeMs } = route;
       const pinned = pinnedArguments(source, route, point, revision, index);
-      return { revision, timeMs: credibleTime(source, route), nextMs, history: history?.id, backup, pinned };
+      const timeMs = credibleTime(source, route);
+      return { revision, timeMs, nextMs, completeMs, history: history?.id, backup, pinned };
     } catch (error) {
       throw await source.explained(error, wanted.backup);
     }

@@ -9,7 +9,7 @@ import type { Mark } from "#server";
 import { ArchiveError, type Base, chainFrom, type History, type SegmentFile } from "../archive/index.js";
 import type { Replayer } from "./replayer.js";
 import { isFileFault, type SegmentReader } from "./segment-reader.js";
-import { findStateAtTime } from "./state-at-time.js";
+import { findStateAtTime, RESOLUTION_MS } from "./state-at-time.js";
 import type { RestorePoint } from "./types.js";
 
 export interface Route {
@@ -32,6 +32,11 @@ export interface Route {
   readonly timeMs: number | undefined;
   /** For a route to a time: that of the next mark, if there is one. */
   readonly nextMs?: number | undefined;
+  /**
+   * For a route to the newest state that has writes from after the time up to which the archive is known to be
+   * complete: that time. `timeMs` is then the time by which they were written.
+   */
+  readonly completeMs?: number | undefined;
 }
 
 /** Reads the marks after a base to find a point. @param endMs the time at which the base's span ends */
@@ -54,8 +59,11 @@ export async function findRoute(
     const last = chain.at(-1);
     const mark = last === undefined ? base : (await reader.marksOf(last)).at(-1);
     const index = last?.last ?? base.index;
-    const revision = mark?.index === index ? mark.revision : undefined;
-    return { ...start, segments: chain, index, revision, isOpenEnded: false, timeMs: endMs };
+    const end = mark?.index === index ? mark : undefined;
+    // Without a quorum, and within a backlog, a segment keeps the time of the one before it.
+    const isConfirmed = end !== undefined && end.timeMs <= endMs + RESOLUTION_MS;
+    const times = isConfirmed ? { timeMs: endMs } : { timeMs: end?.timeMs, completeMs: endMs };
+    return { ...start, segments: chain, index, revision: end?.revision, isOpenEnded: false, ...times };
   }
   const { revision, index } = point;
   if (index !== undefined) {
@@ -79,7 +87,7 @@ export async function findRoute(
     // The revision before a corrupt segment does not need that segment.
     if (reached.revision !== revision || !isFileFault(error)) throw error;
   }
-  const timeMs = reached.revision === revision ? reached.timeMs : (past?.timeMs ?? endMs);
+  const timeMs = reached.revision === revision ? reached.timeMs : past?.timeMs;
   return {
     ...start,
     segments: chain.slice(0, count),

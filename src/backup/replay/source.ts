@@ -16,10 +16,11 @@ import {
   type KnownPoint,
   type Selection,
   select,
+  spanBefore,
   unavailable,
 } from "./choose.js";
 import { FullBackup } from "./full-backup.js";
-import { type Inventory, loadInventory } from "./inventory.js";
+import { type Inventory, loadInventory, pointText } from "./inventory.js";
 import { lastPointText } from "./last-point.js";
 import {
   areDistinct,
@@ -139,6 +140,8 @@ export class BackupSource {
     const revision = point !== "newest" && "revision" in point ? point.revision : undefined;
     if (revision !== undefined) inventory = await withoutAncestors(this, inventory, revision);
     const choice = choose(inventory, point, Date.now());
+    if (choice === undefined && point !== "newest" && "timeMs" in point)
+      throw unavailable(inventory, point, await this.unconfirmedEnd(spanBefore(inventory, point.timeMs)));
     if (choice === undefined) return this.routeOutsideSpans(inventory, point as { revision: number });
     if (revision !== undefined && "history" in choice)
       await assertNoCopyHas(this, inventory, choice.history, revision);
@@ -292,6 +295,30 @@ export class BackupSource {
     throw new OfflineError(
       `${file}: required revision ${cause}: this file has the revisions ${oldestRevision} to ${revision}, not ${wanted}`,
     );
+  }
+
+  /**
+   * The names of a span's last segments can have later writes than their time. In that case, returns the state
+   * at that time, and the end of the span if its own time is known.
+   */
+  private async unconfirmedEnd(choice: InHistory | undefined): Promise<KnownPoint[]> {
+    if (choice === undefined) return [];
+    try {
+      const end = await this.routeIn(choice, "newest", "newest");
+      if (end.completeMs === undefined) return [];
+      const point = { timeMs: end.completeMs };
+      const confirmed = { ...point, revision: (await this.routeIn(choice, point, point)).revision };
+      return [confirmed, end].flatMap(({ revision, timeMs }) =>
+        revision === undefined || timeMs === undefined
+          ? []
+          : { timeMs, text: `${pointText({ revision, timeMs })} (history ${choice.history.id})` },
+      );
+    } catch (error) {
+      this.warn(
+        `the end of history ${choice.history.id} may be later than its name says: ${errorText(error)}`,
+      );
+      return [];
+    }
   }
 
   private async routeOutsideSpans(

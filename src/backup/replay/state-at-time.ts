@@ -21,7 +21,7 @@ import { pointText } from "./inventory.js";
 import { isFileFault, type SegmentReader } from "./segment-reader.js";
 
 /** Members record a mark on every tick, so a state may fall short of a time by this much in any case. */
-const RESOLUTION_MS = 1000;
+export const RESOLUTION_MS = 1000;
 /** How far the clocks of two members may differ unnoticed. */
 const MEMBER_SKEW_MS = 5000;
 /** A member thins out only marks that are older than this. */

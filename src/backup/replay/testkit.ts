@@ -162,8 +162,11 @@ export class Recording {
     if (isBase) this.save(basePath(this.directory, { ...mark, name }), EMPTY_BYTES);
   }
 
-  /** Writes a segment. Like that of a second writer, it sometimes overlaps the one before it. */
-  async archive(mayOverlap = true): Promise<void> {
+  /**
+   * Writes a segment. Like that of a second writer, it sometimes overlaps the one before it.
+   * @param unconfirmed what a member without a quorum writes instead of the last mark's time
+   */
+  async archive(mayOverlap = true, unconfirmed?: { timeMs: number; hasMarks: boolean }): Promise<void> {
     const first = this.archived + 1 - (mayOverlap && this.segments.length > 0 ? this.random.below(2) * 3 : 0);
     const { index: last, revision, timeMs } = this.marks.at(-1)!;
     const checksum = entryChecksum(this.entries[last - 1]);
@@ -173,12 +176,12 @@ export class Recording {
       first,
       last,
       revision,
-      timeMs,
+      timeMs: unconfirmed?.timeMs ?? timeMs,
       checksum,
       writer: "1",
     });
     const previous = entryChecksum(this.entries[first - 2]);
-    const marks = this.marks.filter(({ index }) => index >= first);
+    const marks = this.marks.filter(({ index }) => index >= first && unconfirmed?.hasMarks !== false);
     const content = encodeSegment({ path, previous, entries: this.entries.slice(first - 1), marks });
     this.segments.push(await this.write(path, content));
     this.archived = last;

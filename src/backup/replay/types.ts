@@ -24,8 +24,9 @@ export interface KeyRange {
 export interface ResolvedPoint {
   readonly revision: number;
   /**
-   * In Unix milliseconds: for a revision, the time by which it was written, and otherwise the time up to which
-   * the state is known to be complete. A snapshot file does not record that.
+   * In Unix milliseconds: for a revision, or an end of the archive that no quorum has confirmed, the time by
+   * which it was written. Otherwise the time up to which the state is known to be complete. A snapshot file does
+   * not record that.
    */
   readonly timeMs: number | undefined;
   /** The name of the archive's directory, or undefined if the state comes from a full backup alone. */

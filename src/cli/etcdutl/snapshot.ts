@@ -179,8 +179,9 @@ function restorePointOf({ flags }: Context): RestorePoint {
 
 /** It describes what was restored, which can be earlier than the time that was asked for. */
 function summaryOf(restored: RestoredPoint, point: RestorePoint): string {
-  const { revision, timeMs, nextMs, history, backup, pinned } = restored;
-  const meaning = point !== "newest" && "revision" in point ? "written by" : "the state at";
+  const { revision, timeMs, nextMs, completeMs, history, backup, pinned } = restored;
+  const isRevision = point !== "newest" && "revision" in point;
+  const meaning = isRevision || completeMs !== undefined ? "written by" : "the state at";
   const when = timeMs === undefined ? "" : `, ${meaning} ${formatTime(timeMs)},`;
   const archive = history === undefined ? "" : ` and the archive of history ${history}`;
   const lines = [
@@ -189,6 +190,8 @@ function summaryOf(restored: RestoredPoint, point: RestorePoint): string {
   ];
   if (!pinned[0].startsWith("s3://"))
     lines.push(`If their machines do not share ${pinned[0]}, copy it to them first.`);
+  if (completeMs !== undefined)
+    lines.push(`The archive is known to be complete only up to ${formatTime(completeMs)}.`);
   if (nextMs !== undefined)
     lines.push(`The next entry in the archive was recorded at ${formatTime(nextMs)}.`);
   return `${lines.join("\n")}\n`;

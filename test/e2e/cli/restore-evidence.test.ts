@@ -159,6 +159,34 @@ describe("a restore to a time", () => {
     expect((await restore(recording.location, "--at", asked)).code).toBe(1);
   });
 
+  /** A member without a quorum archives a write of an hour later under the time of the previous segment. */
+  async function endWithoutQuorum(hasMark: boolean): Promise<{ location: string; written: string }> {
+    const recording = await begin(newPath());
+    const confirmedMs = recording.timeMs;
+    recording.timeMs += HOUR_MS;
+    put(recording);
+    recording.mark();
+    await recording.archive(false, { timeMs: confirmedMs, hasMarks: hasMark });
+    return { location: recording.location, written: formatTime(recording.timeMs) };
+  }
+
+  test("does not give writes that were archived without a quorum the time of the state before them", async () => {
+    const { location, written } = await endWithoutQuorum(true);
+    expect((await restore(location, "--at", asked)).stderr).toContain(
+      `are revision 3 at ${reached} (history 000001-new-00000001) and revision 4 at ${written}`,
+    );
+    const { stdout } = await restore(location);
+    expect(stdout).toContain(`Restored revision 4, written by ${written}, from`);
+    expect(stdout).toContain(`The archive is known to be complete only up to ${reached}.`);
+  });
+
+  test("gives such writes no time if their member has recorded none", async () => {
+    const { location } = await endWithoutQuorum(false);
+    expect((await restore(location, "--at", asked)).stderr).toContain(`is revision 3 at ${reached}`);
+    for (const point of [[], ["--at-revision=4"]])
+      expect((await restore(location, ...point)).stdout).toContain("Restored revision 4 from");
+  });
+
   test("is rejected if a later full backup is ahead of the segments", async () => {
     const recording = await begin(newPath());
     put(recording);
