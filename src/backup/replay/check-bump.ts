@@ -11,11 +11,17 @@ import { splitSource } from "../fetch-backup.js";
 import { fileIn, type Identities } from "../store/index.js";
 import { FullBackup } from "./full-backup.js";
 import { type Inventory, inventoryOf } from "./inventory.js";
-import { type Line, successorsOf } from "./lines.js";
+import { hasBackup, type Line, successorsOf } from "./lines.js";
 import { Scratch } from "./scratch.js";
 
 /** A cluster whose archive has not advanced for this long is taken to have stopped. */
 const STOPPED_MS = 4 * IDLE_WAIT_MS;
+
+/**
+ * The cluster of an earlier restore went on after its last backup. This share of its lead over the restored
+ * revision is kept free for those writes, which is 10 million revisions after a bump of a billion.
+ */
+const UNRECORDED_SHARE = 0.01;
 
 export interface BumpRequest {
   readonly bumpRevision: number;
@@ -54,12 +60,20 @@ export async function checkBump(bump: Bump, listed?: Inventory): Promise<void> {
   const { bumpRevision, revision, newClusterId } = bump;
   if (bumpRevision === 0) return;
   const bumped = revision + bumpRevision;
-  const higher = (await servedRevisions(bump, listed)).filter(({ to }) => to > bumped);
+  const [, name] = splitSource(bump.file);
+  // Without a history ID, a line may be that of the other members of this restore, which has to be matched.
+  const safeAbove = ({ line, to }: Served): number =>
+    line.lineage === undefined || hasBackup(line, { name })
+      ? to
+      : to + Math.ceil((to - revision) * UNRECORDED_SHARE);
+  const higher = (await servedRevisions(bump, listed)).filter((served) => safeAbove(served) > bumped);
   if (higher.length === 0) return;
   const highest = Math.max(...higher.map(({ to }) => to));
+  const amount = Math.max(highest + bumpRevision, ...higher.map(safeAbove)) - revision;
+  const later = highest > bumped ? "" : ", and may have seen later ones";
   const problem =
-    `--bump-revision ${bumpRevision} leads to revision ${bumped}, but the backups show that clients have seen revision ${highest}: ` +
-    `restore every member with --bump-revision ${highest - revision + bumpRevision}`;
+    `--bump-revision ${bumpRevision} leads to revision ${bumped}, but the backups show that clients have seen revision ${highest}${later}: ` +
+    `restore every member with --bump-revision ${amount}`;
   // The other members of this very restore may be saving backups already, if they are a quorum. They get no
   // history ID before this member has started.
   const mayAwaitMember = ({ line, from }: Served): boolean =>

@@ -475,6 +475,18 @@ describe("at a location with several clusters", () => {
     expect((await restore(join(elsewhere, name), ...bumpBy(10))).code).toBe(0);
   });
 
+  test("--bump-revision must leave room for the writes after the last backup of an earlier restore", async () => {
+    const location = newPath();
+    const file = join(location, await saveAlone(location, A, 0, 3));
+    await saveAlone(location, B, 1, 303);
+    for (const amount of [300, 302])
+      expect((await restore(file, ...bumpBy(amount))).stderr).toContain(
+        `revision 303, and may have seen later ones: restore every member with --bump-revision ${300 + amount}`,
+      );
+    expect((await restore(file, ...bumpBy(1))).stderr).toContain("with --bump-revision 303");
+    expect((await restore(file, ...bumpBy(303))).code).toBe(0);
+  });
+
   test("--bump-revision passes over a later backup that is corrupt or unrelated", async () => {
     const location = newPath();
     const file = join(location, await saveAlone(location, A, 0, 3));
