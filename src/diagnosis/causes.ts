@@ -398,7 +398,8 @@ export const CAUSES = {
   EtcdAuditLogDeleted: cause<"age">("audit log", "warning", SECTION.auditFile, ({ age }) => ({
     cause: `its audit log file was deleted while in use, ${age} ago`,
     risk: "the lines that had not been shipped are lost",
-    remedy: "find out what deleted it. A tool that rotates the file must rename it and send SIGHUP",
+    remedy:
+      "find out what deleted it. A tool that rotates the file must rename it and send SIGHUP. If the file is mounted by itself, mount its directory instead",
   })),
   EtcdAuditLinesDropped: cause<"count">("audit log", "warning", SECTION.auditLog, ({ count }) => ({
     cause: `${count} lines of the audit log were dropped in 15 minutes`,

@@ -5,7 +5,7 @@ import { figureOf } from "../facts.js";
 import { perMember, type Rules } from "./rule.js";
 
 const STALLED_SECONDS_MAX = 10;
-/** The member replaces a deleted file at once, so the deletion is reported only for this long. */
+/** A deletion is reported for this long. A member that cannot replace the file keeps renewing its time. */
 const DELETION_SECONDS = 3600;
 
 export const AUDIT_RULES = {

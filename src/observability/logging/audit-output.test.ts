@@ -68,6 +68,37 @@ test("an idle member replaces and reports a deleted file, but not one that logro
   expect(readFileSync(path, "utf8")).toBe("");
 });
 
+test.runIf(process.platform === "linux").each([false, true])(
+  "keeps reporting a deleted file until it can be replaced (after a SIGHUP: %s)",
+  async (hasSignal) => {
+    // Like a file that is mounted by itself, this path still leads to the file after its deletion.
+    const onHost = join(directory, "host.log");
+    const fd = fs.openSync(onHost, "w+", 0o600);
+    onTestFinished(() => fs.closeSync(fd));
+    symlinkSync(`/proc/self/fd/${fd}`, path);
+    const clock = new ManualClock();
+    const warnings: string[] = [];
+    const output = await openAuditOutput(path, { ...SILENT, warn: (text) => warnings.push(text) }, { clock });
+    rmSync(onHost);
+    if (hasSignal) output.reopen();
+    for (const line of ["a\n", "b\n", "c\n"]) {
+      clock.advance(CHECK_MS);
+      await output.write(utf8(line));
+      expect(output.deletedAtMs).toBe(clock.wallTime());
+      if (hasSignal) output.reopen();
+    }
+    expect(warnings.filter((text) => text.includes("mounted by itself"))).toHaveLength(1);
+    rmSync(path);
+    output.reopen();
+    await output.write(utf8("d\n"));
+    const replacedAtMs = clock.wallTime();
+    clock.advance(CHECK_MS);
+    await output.close();
+    expect(output.deletedAtMs).toBe(replacedAtMs);
+    expect([readFileSync(fd, "utf8"), readFileSync(path, "utf8")]).toEqual(["a\nb\nc\n", "d\n"]);
+  },
+);
+
 test.each(["renamed", "replaced"])(
   "reopens a file that was %s without a SIGHUP, at the second check",
   async (how) => {

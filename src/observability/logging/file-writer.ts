@@ -22,7 +22,7 @@ export interface FileOptions {
   readonly isAudit: boolean;
   /** Receives the problems that do not keep lines from being written. */
   readonly warn: (problem: string) => void;
-  /** Called when the file turns out to have been deleted while it was in use. */
+  /** Called when the file turns out to have been deleted while in use, and until it has been replaced. */
   readonly onDeleted?: () => void;
 }
 
@@ -44,6 +44,8 @@ export class FileWriter {
   private isTorn = false;
   /** False for a file system that does not count links, and for a file whose deletion was reported. */
   private wasLinked = false;
+  /** The file was deleted, but its path still leads to it, because it is mounted by itself. */
+  private isStranded = false;
   /** At the last `checkPath`, the path did not lead to the open file. */
   private wasDisplaced = false;
   /** The actions that failed at their last attempt, and were reported then. */
@@ -71,7 +73,7 @@ export class FileWriter {
       const found = yield* call("fstat", fd);
       if (this.options.isAudit && found.isFile()) yield* this.makePrivate(fd, found);
       this.isTorn = found.isFile() && found.size > 0 && (yield* endsInsideLine(this.path, found.size));
-      this.wasLinked = found.isFile() && found.nlink > 0;
+      this.noteLinks(found);
       this.status = found;
     } catch (error) {
       yield* call("close", fd);
@@ -100,6 +102,7 @@ export class FileWriter {
     const found = this.status;
     const isDeleted = this.wasLinked && found.nlink === 0;
     if (isDeleted) this.noteDeleted();
+    if (this.isStranded) this.options.onDeleted?.();
     // Never rotate a pipe or a device such as /dev/stdout, because a regular file would replace it.
     const { maxBytes = Number.POSITIVE_INFINITY } = this.options.rotation ?? {};
     const isFull = found.isFile() && found.size > 0 && bytes > 0 && found.size + bytes > maxBytes;
@@ -117,8 +120,7 @@ export class FileWriter {
     const open = yield* call("fstat", this.fd);
     const named = yield* unless(["ENOENT"], call("stat", this.path));
     // A missing pipe is left to its reader to create.
-    const isDisplaced =
-      named === undefined ? open.isFile() : named.dev !== open.dev || named.ino !== open.ino;
+    const isDisplaced = named === undefined ? open.isFile() : !isSameFile(named, open);
     const isLasting = isDisplaced && this.wasDisplaced;
     this.wasDisplaced = isDisplaced;
     if (!isLasting || this.mustReopen) return;
@@ -186,6 +188,19 @@ export class FileWriter {
     this.mustReopen = true;
   }
 
+  /** @param found the file that has just been opened, while `status` still describes the previous one */
+  private noteLinks(found: Stats): void {
+    const wasStranded = this.isStranded;
+    const isSame = this.status !== undefined && isSameFile(found, this.status);
+    this.isStranded = isSame && found.nlink === 0 && (this.wasLinked || wasStranded);
+    this.wasLinked = found.isFile() && found.nlink > 0;
+    if (this.isStranded && !wasStranded)
+      this.options.warn(
+        "the file was deleted, and cannot be replaced because it is mounted by itself, so new lines are " +
+          "lost too. Mount its directory instead",
+      );
+  }
+
   private noteDeleted(): void {
     if (this.mustReopen) return;
     this.mustReopen = true;
@@ -234,6 +249,10 @@ export class FileWriter {
 /** Returns the size of the complete lines among the first `bytes`. */
 export function wholeLines(lines: Uint8Array, bytes: number): number {
   return bytes === 0 ? 0 : lines.lastIndexOf(NEWLINE, bytes - 1) + 1;
+}
+
+function isSameFile(a: Stats, b: Stats): boolean {
+  return a.dev === b.dev && a.ino === b.ino;
 }
 
 /** A file that the member may only write is assumed to end with a newline. */

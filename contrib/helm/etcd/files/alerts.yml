@@ -590,7 +590,7 @@ groups:
         annotations:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}its audit log file was deleted while in use, {{ $value | humanizeDuration }} ago"
           risk: the lines that had not been shipped are lost
-          remedy: find out what deleted it. A tool that rotates the file must rename it and send SIGHUP
+          remedy: find out what deleted it. A tool that rotates the file must rename it and send SIGHUP. If the file is mounted by itself, mount its directory instead
           guide: docs/audit-log.md#the-file
       - alert: EtcdAuditLinesDropped
         expr: increase(etcd_audit_log_dropped_lines_total{job="etcd"}[15m]) > 0
