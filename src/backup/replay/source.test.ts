@@ -30,3 +30,8 @@ test.each([429, 500, 503])(
     );
   },
 );
+
+test("a listing without a response is reported too", async () => {
+  const reset = Object.assign(new Error("socket hang up"), { code: "ECONNRESET" });
+  await expect(isLocationAfter(reset)).rejects.toThrow("cannot list s3://bucket/prefix: socket hang up");
+});

@@ -2,9 +2,12 @@
 
 import { type Clock, errorCode } from "#base";
 import { BucketStore } from "./bucket-store.js";
+import { TimeoutError } from "./deadlines.js";
 import { DirectoryStore } from "./directory-store.js";
 import { statusOf } from "./s3-failures.js";
 import type { BackupStore } from "./store.js";
+
+const NO_RESPONSE = ["ECONNRESET", "ECONNREFUSED", "EPIPE", "ETIMEDOUT", "EHOSTUNREACH", "EAI_AGAIN"];
 
 /**
  * Opens a directory or s3://BUCKET/PREFIX, without accessing it yet. The caller must close the store.
@@ -17,8 +20,9 @@ export function openStore(location: string, clock?: Clock): BackupStore {
     : new DirectoryStore(location, clock);
 }
 
-/** Whether an S3 server has responded that it is overloaded or has failed, so that a retry may succeed. */
+/** Whether an S3 server has not responded, is overloaded or has failed, so that a retry may succeed. */
 export function isTransient(error: unknown): boolean {
+  if (error instanceof TimeoutError || NO_RESPONSE.includes(errorCode(error) ?? "")) return true;
   return [429, 500, 502, 503, 504].includes(statusOf(error) ?? 0);
 }
 
