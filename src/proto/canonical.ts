@@ -42,8 +42,12 @@ export function canonicalDeleteRange(message: Uint8Array, request: DeleteRangeRe
 
 /** Like `canonicalPut`. @param request the decoded message, which proves that its nesting is bounded */
 export function canonicalTxn(message: Uint8Array, request: TxnRequest): Uint8Array {
-  if (isCanonical(TXN, message)) return message;
-  return encoded(encodeTxnRequest, request, message.length);
+  return isCanonical(TXN, message) ? message : encodedTxn(request, message.length);
+}
+
+/** Returns the canonical encoding of a transaction. @param bytes its expected size */
+export function encodedTxn(request: TxnRequest, bytes: number): Uint8Array {
+  return encoded(encodeTxnRequest, request, bytes);
 }
 
 function encoded<T>(encode: (out: WireWriter, request: T) => void, request: T, bytes: number): Uint8Array {

@@ -25,6 +25,7 @@ import {
   canonicalDeleteRange,
   canonicalPut,
   canonicalTxn,
+  closeReversedRanges,
   type DeleteRangeRequest,
   decodeDeleteRangeRequest,
   decodePutHead,
@@ -36,6 +37,7 @@ import {
   ErrCompacted,
   ErrNotSupportedForLearner,
   ErrTooManyOps,
+  encodedTxn,
   type LogOperation,
   needsRangeGuards,
   Operation,
@@ -169,8 +171,11 @@ export class KvService {
 
   private proposeTxn(call: Unauthorized<UnaryCall>, message: Uint8Array, request: TxnRequest): void {
     const { responder } = this;
-    if (needsRangeGuards(request, responder.authorizer.auth.enabled) && this.members.mayBeBefore37)
+    const { enabled } = responder.authorizer.auth;
+    const isChanged = enabled && closeReversedRanges(request);
+    if (needsRangeGuards(request, enabled) && this.members.mayBeBefore37)
       this.propose(call, Operation.Txn, withRangeGuards(request), new GuardedTxnReply(call, responder));
+    else if (isChanged) this.propose(call, Operation.Txn, encodedTxn(request, message.length));
     else this.propose(call, Operation.Txn, canonicalTxn(message, request));
   }
 

@@ -155,6 +155,26 @@ describe.runIf(have("reference"))("a Go member applies what we apply", () => {
     const denials = WRITES.map(({ name }) => `${name} ${StatusCode.PermissionDenied}`);
     expect(results).toEqual(expect.arrayContaining([...successes(WRITES), ...denials]));
 
+    // etcd's search for a permission on "x" ends at the grant of "m", if the range ends before that key.
+    await ours.must(auth.roleAdd, { name: "late" }, root);
+    await ours.must(auth.userAdd, { name: "late", password: "late" }, root);
+    await ours.must(auth.userGrantRole, { user: "late", role: "late" }, root);
+    for (const key of [utf8("m"), utf8("x")])
+      await ours.must(auth.roleGrantPermission, { name: "late", perm: { permType: READWRITE, key } }, root);
+    const late = await logIn("late");
+    const reversed = { key: utf8("x"), rangeEnd: utf8("a") };
+    const put = { request: { case: "requestPut", value: { key: utf8("m") } } } as const;
+    const read = { request: { case: "requestRange", value: reversed } } as const;
+    const remove = { request: { case: "requestDeleteRange", value: reversed } } as const;
+    const nested = { request: { case: "requestTxn" as const, value: { failure: [read] } } };
+    for (const txn of [
+      { compare: [reversed], success: [put] },
+      ...[read, remove, nested].map((op) => ({ success: [op, put] })),
+    ])
+      expect(await send(kv.txn, messageBytes(kv.txn.input, txn), new SeededRandom(1), late)).toBe(
+        StatusCode.OK,
+      );
+
     // Under this alarm, etcd 3.5 applies entries without checking permissions.
     const { ID } = await ours.must(lease.leaseGrant, { TTL: 600n }, root);
     await ours.must(kv.put, { key: utf8("f"), lease: ID }, root);
