@@ -4,6 +4,7 @@
 // The report of another history proves only that this history exists and which addresses it claims. That
 // never stops a member that has a quorum of several voters.
 
+import { EMPTY_BASE } from "../history/record.js";
 import { descendsFrom, isKin, isSameHistory } from "./lineage.js";
 import type { Response } from "./poll.js";
 import { type Address, entryOf, type RunningReport, sharesUrl } from "./report.js";
@@ -67,9 +68,11 @@ function supersedes(other: RunningReport, { own, isServing, isOnProbation }: Sto
   if (descendsFrom(own, other)) return hasAbandoned(other, own) && (other.hasLeader || !isServing);
   const isRival = isStranger || (other.hasLeader && !isKin(own, other) && hasAddress(other.list, own));
   if (other.clusterId === own.clusterId && isRival && !isServing) return true;
-  // The other cluster must have a member at this address, and still want it there.
-  if (!hasAddress(other.members, own) || !hasAddress(other.list, own)) return false;
-  if (descendsFrom(other, own)) return other.hasLeader;
+  // The other cluster must want a member at this address.
+  if (!hasAddress(other.list, own)) return false;
+  const hasPlace = hasAddress(other.members, own);
+  if (descendsFrom(other, own)) return hasPlace && other.hasLeader;
+  if (!hasPlace && !isToJoin(own, other)) return false;
   // A single leftover volume must not stop a cluster that has been in use for a while.
   return hasStartedAlone(own) && (isStranger || !isKin(own, other)) && (other.hasLeader || isOnProbation);
 }
@@ -81,13 +84,23 @@ function hasAbandoned(other: RunningReport, own: RunningReport): boolean {
   return !isRestored && other.removed.includes(own.id) && hasAddress(other.list, own);
 }
 
+/** Returns true if the member lists a working cluster. Of two sole voters, either may have the right data. */
+function isToJoin(own: RunningReport, other: RunningReport): boolean {
+  const voters = other.members.filter(({ isLearner }) => !isLearner);
+  return other.hasLeader && voters.length > 1 && hasAddress(own.list, other);
+}
+
 function hasAddress(addresses: readonly Address[], own: RunningReport): boolean {
   const entry = entryOf(own);
   return entry !== undefined && addresses.some((one) => sharesUrl(one, entry));
 }
 
-/** Returns true if the member has bootstrapped a cluster of one, and no operator has chosen its data since. */
-function hasStartedAlone({ founders, removed, claim }: RunningReport): boolean {
-  const isChosen = ["restore", "force-new-cluster"].includes(claim?.history?.cause ?? "");
-  return founders.length === 1 && removed.length === 0 && !isChosen;
+/**
+ * Returns true if a sole voter has always been alone, and no operator has chosen its data. It may have
+ * bootstrapped without --auto-join, as when a package starts etcd with its default settings.
+ */
+function hasStartedAlone({ removed, claim }: RunningReport): boolean {
+  const isRestored = !["", EMPTY_BASE].includes(claim?.base ?? "");
+  const isChosen = isRestored || ["restore", "force-new-cluster"].includes(claim?.history?.cause ?? "");
+  return removed.length === 0 && !isChosen;
 }

@@ -195,6 +195,7 @@ const mistaken = running(
   { members: [member(1)], clusterId: 7n, claim: OTHER, founders: [FOUNDERS[0]] },
   [1],
 );
+const growing = running(2, { members: [member(2), member(3)] });
 const forced = { ...alone, claim: FORCED, removed: [2n, 3n] };
 const copy = running(1, { id: 2n, hasMoved: true, members: [member(2)] });
 const SERVING = { isServing: true };
@@ -226,6 +227,11 @@ const STOP_CASES: readonly StopCase[] = [
   ["It has started alone, and a cluster with a leader lists it", mistaken, running(2), "superseded", SERVING],
   ["The same, but that cluster has no leader", mistaken, running(2, { hasLeader: false }), "continue", SERVING],
   ["The same, shortly after its bootstrap", mistaken, running(2, { hasLeader: false }), "superseded", { ...SERVING, isOnProbation: true }],
+  ["It has started alone without `--auto-join`, and a cluster with a leader lists it", { ...mistaken, founders: [] }, running(2), "superseded"],
+  ["The same, but it was just restored, and has no history ID yet", { ...mistaken, founders: [], claim: { ...OLDER, base: "a backup" } }, running(2), "continue"],
+  ["It has started alone, and it and a cluster that wants to add it list each other", { ...mistaken, list: THREE.map(listed) }, growing, "superseded", SERVING],
+  ["The same, but it does not list that cluster", mistaken, growing, "continue"],
+  ["The same, but that cluster has one voter too", { ...mistaken, list: THREE.map(listed) }, { ...growing, members: [member(2)] }, "continue"],
   ["It has started alone, and a cluster that has dropped it from the list connects", mistaken, running(2, {}, [2, 3]), "continue"],
   ["It has started alone, and a stale DNS record leads another cluster here", mistaken, running(4, { members: [member(4)] }, [4, 5]), "continue"],
   ["It has started alone and has grown, and another cluster lists it", { ...mistaken, members: [member(1), member(4)] }, running(2), "continue"],
