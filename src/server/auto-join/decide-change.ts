@@ -35,7 +35,8 @@ export interface ChangeFacts {
 
 export type Change =
   | { readonly do: "nothing" }
-  | { readonly do: "wait"; readonly reason: string }
+  /** `needsOperator` is set if waiting does not help. */
+  | { readonly do: "wait"; readonly reason: string; readonly needsOperator?: boolean }
   | { readonly do: "add"; readonly id: MemberId; readonly entry: Listed }
   | { readonly do: "promote"; readonly member: Member }
   /** The member has moved with its data. `member` has its new URLs. */
@@ -226,7 +227,8 @@ function nameStrangers({ strangers }: Survey): Change | undefined {
   if (strangers.length === 0) return undefined;
   const names = strangers.map(({ name }) => name).join(", ");
   const remedy = "find out which data is the right one, and move the data directories with the other away";
-  return { do: "wait", reason: `the data of ${names} is from another bootstrap or restore; ${remedy}` };
+  const reason = `the data of ${names} is from another bootstrap or restore; ${remedy}`;
+  return { do: "wait", reason, needsOperator: true };
 }
 
 /** Returns the list that a quorum of the voters and every member on it have just reported, if there is one. */

@@ -230,7 +230,7 @@ export class Reconciler {
       return false;
     }
     if (change.do === "wait") {
-      this.logWait(change.reason);
+      this.logWait(change.reason, change.needsOperator ? "warn" : "info");
       return false;
     }
     if (change.do !== "transfer leadership") return this.take(change);
@@ -302,10 +302,10 @@ export class Reconciler {
     return { clusterId: booted.clusterId, claim: parseRecord(history.claim) ?? null };
   }
 
-  private logWait(reason: string): void {
+  private logWait(reason: string, level: "info" | "warn" = "info"): void {
     const { clock, logger } = this.environment;
     if (reason === this.logged.reason && clock.now() - this.logged.at < REMINDER_MS) return;
     this.logged = { reason, at: clock.now() };
-    logger.info("auto-join: a membership change is pending", { reason });
+    logger[level]("auto-join: a membership change is pending", { reason });
   }
 }
