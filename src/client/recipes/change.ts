@@ -1,4 +1,4 @@
-// LockQueue raw watch events into the `Change` objects that applications receive from the client's typed APIs
+// Turns raw watch events into the `Change` objects that applications receive from the client's typed APIs
 // (`View` and `Namespace`), with string keys and decoded values. A value that cannot be decoded becomes an
 // "invalid" change, so that one bad write does not stop a watch.
 
