@@ -14,7 +14,7 @@ export interface Rollout {
   readonly survivor?: number;
 }
 
-/** A running cluster. Its voters are the first pods, unless all of them are ready. */
+/** A running cluster. Its voters are the first pods, except for a survivor or while a member is being replaced. */
 export interface Quorum {
   readonly voters: number;
   /** The numbers of the pods whose members are voters and serve linearizable reads. */
@@ -51,7 +51,8 @@ export function objectionTo(
       `with ${pods} pods, ${staying.length} of the ${voters} members would be ready, and the cluster would lose quorum ` +
       "for good. Repair the members that are down, or shrink it with retiringPods (docs/helm.md#resize)"
     );
-  if (kind === "on-delete" || ready.length >= voters) return undefined;
+  // A sole voter cannot be restarted without an outage. Two voters can wait for the pod whose member was removed.
+  if (kind === "on-delete" || voters === 1) return undefined;
   const down = Array.from({ length: Math.min(pods, voters) }, (_, pod) => pod).filter(
     (pod) => !ready.includes(pod),
   );

@@ -37,6 +37,9 @@ export async function rollouts(cluster: Cluster): Promise<void> {
     const pods = await release.run(POD_IDS);
     await release.rejects(release.steps("Upgrade", 1)[0], /etcd-0 is not ready/, { IMAGE: NEXT_IMAGE });
     await rejectsRollback(release, 2, /pod 0 is not ready/);
+    const [{ id }] = await release.members("etcd-1");
+    await release.etcdctl("etcd-1", `member remove ${id}`);
+    await rejectsRollback(release, 2, /pod 0 is not ready/);
     await release.rejects(`${UPGRADE} --set survivor=etcd-1`, /has lost quorum, but etcd-1 is ready/);
     // A change that restarts no member is accepted.
     await release.run(`${UPGRADE} --set monitoring.dashboard=true`);
