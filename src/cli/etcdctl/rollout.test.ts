@@ -19,6 +19,7 @@ test.each<Case>([
   ["a rollback keeps the survivor that runs", 1, [2], 3, "force-again"],
   ["the survivor gets its peers back", 1, [2], 3, "rolling"],
   ["no member runs yet", 0, [], 1, "rolling"],
+  ["a backup is restored while no member has data", 0, [], 3, "restore"],
   ["a cluster without quorum is repaired", 5, [], 3, "rolling"],
   ["a cluster without quorum is forced", 5, [], 2, "force-new-cluster"],
 ])("there is no objection if %s", (_, voters, ready, pods, kind) => {
@@ -41,6 +42,7 @@ test.each<readonly [...Case, string]>([
   ["a rollback would force a cluster without quorum", 3, [], 3, "force-again", "an earlier outage"],
   ["a rollback would force a cluster that is silent", 0, [], 3, "force-again", "an earlier outage"],
   ["a healthy cluster would be restored", 3, [0, 1, 2], 3, "restore", "restores a backup"],
+  ["a backup would be restored beside a member with data", 3, [], 3, "restore", "restores a backup"],
 ])("there is an objection if %s", (_, voters, ready, pods, kind, text) => {
   expect(objectionTo({ pods, kind, survivor: 2 }, { voters, ready })).toContain(text);
 });

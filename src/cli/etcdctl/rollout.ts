@@ -32,14 +32,16 @@ export function objectionTo(
       `this revision continues with the data of pod ${survivor}, which was chosen in an earlier outage and may lack ` +
       "writes now. Choose one without survivor, or follow docs/helm.md#lost-quorum"
     );
+  if (kind === "restore")
+    return voters === 0 && ready.length === 0
+      ? undefined
+      : "this revision restores a backup, and its pods would not start on the members' data. Choose one without backup.restore";
   // Without a quorum, the rollout may be the repair. But a shrinking cluster also has none during each restart.
   if (ready.length === 0)
-    return pods >= quorum || kind === "restore" || kind === "force-new-cluster"
+    return pods >= quorum || kind === "force-new-cluster"
       ? undefined
       : `the cluster has ${voters} members, so with ${pods} pods it would lose quorum for good. Shrink it once ` +
           "all pods are ready (docs/helm.md#resize)";
-  if (kind === "restore")
-    return "this revision restores a backup, and its pods would not start on the members' data. Choose one without backup.restore";
   if (kind === "force-new-cluster" || kind === "force-again")
     return voters === 1 && ready[0] === survivor
       ? undefined
