@@ -18,6 +18,8 @@ export async function rejections(cluster: Cluster): Promise<void> {
   console.log(
     "ok        an adoption keeps the selector, the NodePort, the NetworkPolicy, the snapshots and the settings",
   );
+  await adoptionWithPeerTls(cluster);
+  console.log("ok        an adoption keeps the peers' CA");
   await passwordAfterRestore(cluster);
   console.log("ok        a restore gets its own Job for the password");
 }
@@ -95,6 +97,8 @@ async function customizedAdoption(cluster: Cluster): Promise<void> {
 
   let upgrade = "helm upgrade store contrib/helm/etcd -f adopt.yaml --no-hooks";
   await release.rejects(`${upgrade} --set selectorLabels=null`, /cannot change its selector/);
+  for (const source of ["generated", "cert-manager"])
+    await release.rejects(`${upgrade} --set tls.client.source=${source}`, /the clients do not trust/);
   upgrade += " --set tls.client.source=secret,tls.client.secretName=certificates";
   await release.rejects(`${upgrade} --set tls.client.requireCertificate=false`, /with a certificate/);
   await release.rejects(upgrade, /would delete the claim store-etcd-snapshotter/);
@@ -128,6 +132,24 @@ async function customizedAdoption(cluster: Cluster): Promise<void> {
     '"team":"storage"',
   ])
     assert(after.includes(kept), `the adoption has dropped ${kept}`);
+  await release.uninstall("store");
+}
+
+async function adoptionWithPeerTls(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "peer-tls", "store-etcd");
+  await release.createNamespace();
+  const chart = join(cluster.root, "test/ecosystem/helm/previous-chart");
+  const previous = `helm upgrade --install store ${chart} --set image.tag=missing`;
+  await release.run(`${previous},peerTls=auto`);
+  const [keepSecrets, writeValues] = release.steps("Adopting a release of Bitnami's chart", 3);
+  await release.run(keepSecrets + writeValues, { IMAGE: NO_IMAGE, NAME: "store-etcd" });
+
+  const upgrade =
+    "helm upgrade store contrib/helm/etcd -f adopt.yaml --dry-run=server --set tls.peer.source=";
+  await release.rejects(`${upgrade}secret,tls.peer.secretName=peers`, /self-signed certificates/);
+  await release.run(`${previous},peerTls=files`);
+  await release.rejects(`${upgrade}generated`, /the other members do not trust/);
+  await release.run(`${upgrade}secret,tls.peer.secretName=peers`);
   await release.uninstall("store");
 }
 

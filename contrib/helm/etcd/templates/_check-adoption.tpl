@@ -31,6 +31,19 @@ values must repeat what the release has. These templates take the same dict as t
   {{- if or (ne (hasPrefix "https" .) $hasTls) (and $hasTls (ne $needsCertificate $values.tls.client.requireCertificate)) }}
     {{- fail (printf "clients connect to %s %s a certificate. Set tls.client.source and tls.client.requireCertificate to match" . (ternary "with" "without" $needsCertificate)) }}
   {{- end }}
+  {{- /* Clients cannot verify the certificates of --auto-tls, so they accept any other. */}}
+  {{- $isVerified := or $needsCertificate (ne (toString $settings.ETCD_AUTO_TLS) "true") }}
+  {{- if and $hasTls $isVerified (ne $values.tls.client.source "secret") (not $values.tls.client.issuerRef) }}
+    {{- fail "the chart would create a new CA, which the clients do not trust. Copy the release's certificates into a Secret and set tls.client.source=secret, or name their issuer in tls.client.issuerRef" }}
+  {{- end }}
+{{- end }}
+{{- if gt (int .members) 1 }}
+  {{- if eq (toString $settings.ETCD_PEER_AUTO_TLS) "true" }}
+    {{- fail "the peers have self-signed certificates (useAutoTLS), which a restarted member would reject. Restore a snapshot into a new release" }}
+  {{- end }}
+  {{- if not (has $values.tls.peer.source (list "secret" "none")) }}
+    {{- fail "the chart would create a new CA, which the other members do not trust. Copy the peers' certificates into a Secret and set tls.peer.source=secret" }}
+  {{- end }}
 {{- end }}
 {{- with lookup "v1" "PersistentVolumeClaim" $namespace (print $name "-snapshotter") }}
   {{- if ne (dig "metadata" "annotations" "helm.sh/resource-policy" "" .) "keep" }}

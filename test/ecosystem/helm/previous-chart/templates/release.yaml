@@ -5,6 +5,7 @@
   {{- $_ := set $labels "app.kubernetes.io/component" "etcd" }}
 {{- end }}
 {{- $labels = toJson $labels }}
+{{- $peerScheme := empty .Values.peerTls | ternary "http" "https" }}
 {{- if .Values.isCustomized }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -118,12 +119,15 @@ spec:
             - {name: ETCD_DATA_DIR, value: /bitnami/etcd/data}
             - {name: ETCD_AUTH_TOKEN, value: "jwt,priv-key=/token/jwt-token.pem,sign-method=RS256"}
             - {name: ETCD_LISTEN_CLIENT_URLS, value: "http://0.0.0.0:2379"}
-            - {name: ETCD_LISTEN_PEER_URLS, value: "http://0.0.0.0:2380"}
+            - {name: ETCD_LISTEN_PEER_URLS, value: "{{ $peerScheme }}://0.0.0.0:2380"}
+            {{- if eq (toString .Values.peerTls) "auto" }}
+            - {name: ETCD_PEER_AUTO_TLS, value: "true"}
+            {{- end }}
             - {name: ETCD_ADVERTISE_CLIENT_URLS, value: "http://$(ETCD_NAME).{{ $domain }}:2379"}
-            - {name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "http://$(ETCD_NAME).{{ $domain }}:2380"}
+            - {name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "{{ $peerScheme }}://$(ETCD_NAME).{{ $domain }}:2380"}
             - {name: ETCD_INITIAL_CLUSTER_TOKEN, value: previous}
             - name: ETCD_INITIAL_CLUSTER
-              value: {{ range $i := until (int .Values.replicaCount) }}{{ if $i }},{{ end }}{{ $name }}-{{ $i }}=http://{{ $name }}-{{ $i }}.{{ $domain }}:2380{{ end }}
+              value: {{ range $i := until (int .Values.replicaCount) }}{{ if $i }},{{ end }}{{ $name }}-{{ $i }}={{ $peerScheme }}://{{ $name }}-{{ $i }}.{{ $domain }}:2380{{ end }}
           volumeMounts: [{name: data, mountPath: /bitnami/etcd}, {name: token, mountPath: /token}]
       volumes:
         - {name: token, secret: {secretName: {{ $name }}-jwt-token}}
