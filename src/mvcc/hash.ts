@@ -14,6 +14,7 @@
 import { crc32c, EMPTY_BYTES, utf8 } from "#base";
 import { ErrCompacted, ErrFutureRev, type RpcError, writeRevisionKey } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
+import { STEP_BYTES_PER_KEY } from "./limits.js";
 import type { Pin, StoreState } from "./state.js";
 
 const BUCKET_NAME = utf8("key");
@@ -98,7 +99,7 @@ export class HashReader implements Pin {
   }
 
   /**
-   * Hashes up to `recordsMax` more records.
+   * Hashes up to `recordsMax` more records, or fewer if they are large.
    * @returns true when `result` or `error` is set
    */
   step(recordsMax: number): boolean {
@@ -111,7 +112,7 @@ export class HashReader implements Pin {
     }
     this.left = recordsMax;
     this.state.backend.scanRevisions(this.nextMain, this.nextSub, this.visit);
-    if (this.left === 0) return false;
+    if (this.left <= 0) return false;
     this.result = {
       hash: this.hasher.sum,
       revision: this.asOf,
@@ -135,8 +136,8 @@ export class HashReader implements Pin {
 
   private readonly visit = (main: number, sub: number, tombstone: boolean, value: Uint8Array): boolean => {
     if (main > this.asOf) return false;
-    if (this.left === 0) return false;
-    this.left--;
+    if (this.left <= 0) return false;
+    this.left -= 1 + Math.floor(value.length / STEP_BYTES_PER_KEY);
     this.nextMain = main;
     this.nextSub = sub + 1;
     if (this.counts(main, sub, tombstone, value)) this.hasher.add(main, sub, tombstone, value);

@@ -12,6 +12,8 @@ export const WRITE_KEYS_MAX = 1_000_000;
 /** How many visits a key counts as when its record is read too, and when the results are sorted by value. */
 export const RECORD_COST = 10;
 export const VALUE_SORT_COST = 20;
+/** In work that runs in steps, reading this many stored bytes counts as one more key or record. */
+export const STEP_BYTES_PER_KEY = 1024;
 /** A put takes about as long as visiting this many keys. Puts do not count toward WRITE_KEYS_MAX. */
 export const PUT_COST = 50;
 /**
@@ -21,7 +23,8 @@ const TXN_PARTS_MAX = 10_000;
 /** The maximum size of a write's response. */
 export const WRITE_RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
 /**
- * A transaction with at most this many single-key operations is far below the limits, so it is not measured.
+ * A transaction with at most this many single-key operations, of which at most one reads a stored value, is far
+ * below the limits, so it is not measured.
  */
 export const UNMEASURED_OPS = 16;
 

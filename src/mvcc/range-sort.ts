@@ -3,14 +3,18 @@
 // results are read, so no single step is slow, however large the range. The sort is stable: equal elements
 // stay in key order. (etcd does not guarantee that, but does sort small results stably.)
 //
-// Values are large, so a sort by value holds only those of the open run and the next one of every other run.
-// It reads the rest again during the merge.
+// Values are large, so a sort by value holds only their first bytes, and only for the open run and the next
+// element of every other run. It reads a value again during the merge, and if those bytes do not decide.
 
-import { compareBytes, copyBytes, EMPTY_BYTES } from "#base";
+import { compareBytes, copyBytes, EMPTY_BYTES, WireWriter } from "#base";
 
 const RUN_KEYS = 4096;
-/** A run may end early when its values take this much. */
+/** A run ends early when its whole values take this much, because sorting it may have to read them again. */
 const RUN_BYTES = 1024 * 1024;
+const PREFIX_BYTES = 1024;
+
+/** Holds one of two whole values while they are compared. */
+const held = new WireWriter(PREFIX_BYTES);
 
 export class RangeSort {
   private readonly mains: number[] = [];
@@ -41,8 +45,8 @@ export class RangeSort {
 
   /** Adds an element that is sorted by value. */
   addValue(main: number, sub: number): void {
-    const value = copyBytes(this.readValue(main, sub));
-    this.values.push(value);
+    const value = this.readValue(main, sub);
+    this.values.push(prefixOf(value));
     this.runBytes += value.length;
     this.add(main, sub);
   }
@@ -58,11 +62,6 @@ export class RangeSort {
   /** Call after the last `add` and before the first `next`. */
   finish(): void {
     if (this.runStart < this.mains.length) this.closeRun();
-    for (let run = 0; run < this.runs.length; run++) {
-      this.nextInRun.push(0);
-      this.heap.push(run);
-    }
-    for (let at = (this.heap.length >>> 1) - 1; at >= 0; at--) this.sink(at);
   }
 
   /** Returns the next element in sorted order, or -1 after the last one. */
@@ -75,7 +74,7 @@ export class RangeSort {
       if (this.heap.length > 0) this.heap[0] = last;
     } else if (this.values.length > 0) {
       const head = this.head(run);
-      this.values[head] = copyBytes(this.readValue(this.mains[head], this.subs[head]));
+      this.values[head] = prefixOf(this.wholeValue(head));
     }
     if (this.values.length > 0) this.values[element] = EMPTY_BYTES;
     this.sink(0);
@@ -86,8 +85,7 @@ export class RangeSort {
     this.mains.push(main);
     this.subs.push(sub);
     const keys = this.mains.length - this.runStart;
-    // Each run keeps one value, so runs get longer as they get more. That holds about 3√n values at most.
-    if (keys === RUN_KEYS || (this.runBytes >= RUN_BYTES && keys > this.runs.length)) this.closeRun();
+    if (keys === RUN_KEYS || this.runBytes >= RUN_BYTES) this.closeRun();
   }
 
   private closeRun(): void {
@@ -95,18 +93,37 @@ export class RangeSort {
     for (let i = 0; i < run.length; i++) run[i] = this.runStart + i;
     run.sort((a, b) => this.order(a, b));
     if (this.values.length > 0) for (const element of run.subarray(1)) this.values[element] = EMPTY_BYTES;
-    this.runs.push(run);
+    this.nextInRun.push(0);
+    this.rise(this.runs.push(run) - 1);
     this.runBytes = 0;
     this.runStart = this.mains.length;
   }
 
   private order(a: number, b: number): number {
-    const order =
-      this.values.length > 0
-        ? compareBytes(this.values[a], this.values[b])
-        : this.numbers[a] - this.numbers[b];
+    const order = this.values.length > 0 ? this.compareValues(a, b) : this.numbers[a] - this.numbers[b];
     if (order === 0) return a - b;
     return this.descending ? -order : order;
+  }
+
+  private compareValues(a: number, b: number): number {
+    const order = compareBytes(this.values[a], this.values[b]);
+    if (order !== 0 || this.values[a].length < PREFIX_BYTES) return order;
+    held.reset();
+    held.raw(this.wholeValue(a));
+    return compareBytes(held.view(), this.wholeValue(b));
+  }
+
+  private wholeValue(element: number): Uint8Array {
+    return this.readValue(this.mains[element], this.subs[element]);
+  }
+
+  /** Adds a run to the heap. */
+  private rise(run: number): void {
+    const heap = this.heap;
+    let at = heap.length;
+    for (; at > 0 && this.order(this.head(run), this.head(heap[(at - 1) >> 1])) < 0; at = (at - 1) >> 1)
+      heap[at] = heap[(at - 1) >> 1];
+    heap[at] = run;
   }
 
   private sink(at: number): void {
@@ -125,4 +142,8 @@ export class RangeSort {
   private head(run: number): number {
     return this.runs[run][this.nextInRun[run]];
   }
+}
+
+function prefixOf(value: Uint8Array): Uint8Array {
+  return copyBytes(value.subarray(0, PREFIX_BYTES));
 }

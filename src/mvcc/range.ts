@@ -29,6 +29,7 @@ import {
 } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
 import type { KeyRevision } from "./keys/history.js";
+import { STEP_BYTES_PER_KEY } from "./limits.js";
 import { RangeSort } from "./range-sort.js";
 import { readRecord, valueOfRecord } from "./record.js";
 import { RecordLengths } from "./record-lengths.js";
@@ -58,6 +59,8 @@ export class RangeReader implements Pin, RangeSource {
   error: RpcError | undefined = undefined;
   /** The number of keys that the last step visited. */
   visited = 0;
+  /** The stored bytes that the last step read without writing them: to sort, or for a key without its value. */
+  examinedBytes = 0;
   /** The bytes of the response that `omitKnownRecords` has kept out of the output. */
   omittedBytes = 0;
   /** The request being read. Its key and range end buffers belong to the caller of `open`. */
@@ -129,8 +132,10 @@ export class RangeReader implements Pin, RangeSource {
     if (this.paused) this.wake();
     const bytesEnd = bytesMax + (this.out?.length ?? 0);
     this.visited = 0;
+    this.examinedBytes = 0;
     while (this.phase !== Phase.Done) {
-      if (this.visited >= keysMax || (this.out?.length ?? 0) >= bytesEnd) {
+      const keys = this.visited + this.examinedBytes / STEP_BYTES_PER_KEY;
+      if (keys >= keysMax || (this.out?.length ?? 0) >= bytesEnd) {
         this.pause();
         return false;
       }
@@ -195,7 +200,7 @@ export class RangeReader implements Pin, RangeSource {
     }
     this.phase = Phase.Gather;
     this.sort = new RangeSort(req.sortOrder === SortOrder.Descend, (main, sub) =>
-      valueOfRecord(readStored(this.state, main, sub)),
+      valueOfRecord(this.examine(main, sub)),
     );
     if (req.sortOrder !== SortOrder.None || this.filtered) this.walkLimit = Number.POSITIVE_INFINITY;
   }
@@ -303,12 +308,18 @@ export class RangeReader implements Pin, RangeSource {
     else if (revision !== undefined && req.sortTarget !== SortTarget.Value) {
       writeBareKey(out, key, revision.created, main, revision.version, NO_LEASE);
     } else {
-      const kv = readRecord(readStored(this.state, main, sub), scratch);
+      const kv = readRecord(this.examine(main, sub), scratch);
       // Only results that are sorted by value include the lease. The other keys-only results omit it, as if
       // they came from the index.
       const lease = req.sortTarget === SortTarget.Value ? kv.lease : NO_LEASE;
       writeBareKey(out, kv.key, kv.createRevision, kv.modRevision, kv.version, lease);
     }
+  }
+
+  private examine(main: number, sub: number): Uint8Array {
+    const record = readStored(this.state, main, sub);
+    this.examinedBytes += record.length;
+    return record;
   }
 
   private writeRecord(out: WireWriter, main: number, sub: number): void {
