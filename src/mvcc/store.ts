@@ -157,9 +157,9 @@ export class Store implements History {
     return this.size.cost;
   }
 
-  /** The stored bytes that the same write copies, which the size of its request does not show. */
-  get writeCopiedBytes(): number {
-    return this.size.copiedBytes;
+  /** The stored bytes that the same write copies, compares or sorts, which the size of its request does not show. */
+  get writeReadBytes(): number {
+    return this.size.readBytes;
   }
 
   /** Returns the stored bytes that a put with `ignore_value` of this key writes again. */

@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 import { utf8 } from "#base";
-import { PutRequest, RangeRequest, TxnRequest } from "#proto";
+import { Compare, CompareTarget, PutRequest, RangeRequest, TxnRequest } from "#proto";
 import { RECORD_COST, WRITE_LIMITS } from "./limits.js";
 import { Store } from "./store.js";
 import { TestBackend } from "./testing/memory-backend.js";
@@ -43,7 +43,20 @@ test.each([
 ])("%s is charged for the stored value that it copies", (_title, request) => {
   const store = storeWithLargeValue();
   expect(store.writeRefusal(request)).toBeUndefined();
-  expect(store.writeCopiedBytes).toBeGreaterThan(100_000);
+  expect(store.writeReadBytes).toBeGreaterThan(100_000);
+});
+
+const GET = Object.assign(new RangeRequest(), { key: utf8("k") });
+const SAME_VALUE = Object.assign(new Compare(), { key: utf8("k"), target: CompareTarget.Value });
+
+test.each([
+  ["two gets are charged", { success: [GET, GET, putOf("x")] }, 2],
+  ["two comparisons of a value are charged", { compare: [SAME_VALUE, SAME_VALUE], success: [putOf("x")] }, 2],
+  ["one get in each branch is not measured", { success: [GET, putOf("x")], failure: [GET] }, 0],
+])("in a short transaction, %s", (_title, fields, values) => {
+  const store = storeWithLargeValue();
+  expect(store.writeRefusal(Object.assign(new TxnRequest(), fields))).toBeUndefined();
+  expect(Math.round(store.writeReadBytes / 100_000)).toBe(values);
 });
 
 test("a put with ignore_value is charged for the stored value that it copies", () => {

@@ -44,6 +44,8 @@ export class WriteSize {
   /** The stored bytes that the last measured write copies: into its response, and by `ignore_value`. */
   private responseBytes = 0;
   private keptBytes = 0;
+  /** The stored bytes that it only reads, to compare or sort them. They cost time, but no memory. */
+  private examinedBytes = 0;
   /** How many more bytes of the response may be estimated instead of measured. */
   private estimableBytes = 0;
 
@@ -63,7 +65,11 @@ export class WriteSize {
     return this.keys + this.puts * PUT_COST;
   }
 
-  get copiedBytes(): number {
+  get readBytes(): number {
+    return this.copiedBytes + this.examinedBytes;
+  }
+
+  private get copiedBytes(): number {
     return this.responseBytes + this.keptBytes;
   }
 
@@ -91,6 +97,7 @@ export class WriteSize {
     this.puts = 0;
     this.responseBytes = 0;
     this.keptBytes = 0;
+    this.examinedBytes = 0;
   }
 
   private txnBytes(req: TxnRequest): number {
@@ -156,6 +163,7 @@ export class WriteSize {
     for (let isDone = false; !isDone && this.keys <= limits.keys && bytes <= limits.responseBytes; ) {
       isDone = reader.step(Math.ceil((limits.keys - this.keys + 1) / cost), SLICE_BYTES);
       this.keys += reader.visited * cost;
+      this.examinedBytes += reader.examinedBytes;
       bytes += out.length;
       out.reset();
     }
@@ -166,7 +174,19 @@ export class WriteSize {
   private countCompared(compare: Compare): void {
     const cost = compare.target === CompareTarget.Value ? RECORD_COST : 1;
     this.keys += cost;
-    if (compare.rangeEnd.length > 0) this.keys += this.countKeys(compare, cost) * cost;
+    const keys = compare.rangeEnd.length > 0 ? this.countKeys(compare, cost) : 0;
+    this.keys += keys * cost;
+    if (compare.target === CompareTarget.Value && this.keys <= this.limits.keys) this.examine(compare, keys);
+  }
+
+  /** Adds the size of the values that a comparison reads. For a range, it is estimated from the first ones. */
+  private examine(compare: Compare, keys: number): void {
+    const { out, reader, state } = this;
+    out.reset();
+    reader.open(rangeOf(compare.key, compare.rangeEnd, true), out, state.currentRevision);
+    const isComplete = reader.step(SAMPLE_KEYS, SLICE_BYTES);
+    reader.close();
+    this.examinedBytes += isComplete ? out.length : (keys * out.length) / Math.max(reader.visited, 1);
   }
 
   /** Stops counting when the keys exceed the limit at this cost for each. */
@@ -195,8 +215,8 @@ function rangeOf(key: Uint8Array, rangeEnd: Uint8Array, withRecords: boolean): R
 }
 
 /**
- * A fast path that reads nothing: true for a few single-key operations, or a delete that returns at most one
- * value. A put with `ignore_value` is never small, because it writes the stored value again.
+ * A fast path that reads nothing: true for a few single-key operations, or a delete, if at most one value is
+ * read. A put with `ignore_value` is never small, because it writes the stored value again.
  */
 function isSmall(req: TxnRequest | DeleteRangeRequest): boolean {
   if (req instanceof DeleteRangeRequest) return !req.prevKv || req.rangeEnd.length === 0;
@@ -205,8 +225,21 @@ function isSmall(req: TxnRequest | DeleteRangeRequest): boolean {
     ops <= UNMEASURED_OPS &&
     req.compare.every(isSmallOp) &&
     req.success.every(isSmallOp) &&
-    req.failure.every(isSmallOp)
+    req.failure.every(isSmallOp) &&
+    valuesReadBy(req.compare) + Math.max(valuesReadBy(req.success), valuesReadBy(req.failure)) <= 1
   );
+}
+
+function valuesReadBy(ops: readonly (Compare | RequestOp)[]): number {
+  let count = 0;
+  for (const op of ops) if (readsValue(op)) count++;
+  return count;
+}
+
+function readsValue(op: Compare | RequestOp): boolean {
+  if (op instanceof PutRequest || op instanceof DeleteRangeRequest) return op.prevKv;
+  if (op instanceof RangeRequest) return !op.countOnly;
+  return !(op instanceof TxnRequest) && op?.target === CompareTarget.Value;
 }
 
 function isSmallOp(op: Compare | RequestOp): boolean {

@@ -191,7 +191,7 @@ export class KvService {
 
   /** The cost of executing the request that the store has measured last. */
   private get measuredCost(): number {
-    return Math.max(this.store.writeCost * KEY_COST, this.store.writeCopiedBytes);
+    return Math.max(this.store.writeCost * KEY_COST, this.store.writeReadBytes);
   }
 
   /** A transaction that only reads needs no log entry. */
