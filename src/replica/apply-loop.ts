@@ -47,11 +47,11 @@ export class ApplyLoop {
   ) {}
 
   /**
-   * Stops early, after at least one entry, if the committer is overfull.
+   * Stops early, after at least one entry, if the committer is overfull or `untilMs` has passed.
    * @param entries at least one, starting right after the applied index
    * @returns whether they changed more than keys, or began a term
    */
-  apply(entries: readonly Entry[]): boolean {
+  apply(entries: readonly Entry[], untilMs: number): boolean {
     const { clock } = this.environment;
     const { committer } = this.log;
     this.changesMore = false;
@@ -69,7 +69,7 @@ export class ApplyLoop {
     }
     let count = 0;
     do this.applyEntry(entries[count++]);
-    while (count < entries.length && !committer.isOverfull);
+    while (count < entries.length && !committer.isOverfull && this.appliedAt < untilMs);
     committer.appliedIndex = entries[count - 1].index;
     committer.appliedTerm = entries[count - 1].term;
     const took = clock.now() - began;

@@ -4,6 +4,7 @@ import { describe, expect, test, vi } from "vitest";
 import { ConfState, Entry, EntryType, type HardState, MessageType, RaftMessage, Snapshot } from "#proto";
 import type { LogWriter } from "./append-queue.js";
 import {
+  APPLY_TURN_MS,
   DATABASE_STALL_MS,
   DISK_BACKLOG_BYTES_MAX,
   HELD_MESSAGES_MAX,
@@ -101,6 +102,19 @@ describe("RaftDriver", () => {
     expect(member.applied).toHaveLength(RESPONSES_TOGETHER);
     member.committer.isOverfull = false;
     driver.schedule();
+    await turn();
+    expect(member.applied).toEqual(Array.from({ length: count }, (_, i) => `e${i + 1}`));
+  });
+
+  test("lets the event loop run between slow entries, and applies each entry once", async () => {
+    const { driver, member } = hungFollower();
+    driver.schedule();
+    await turn();
+    const count = 3 * RESPONSES_TOGETHER;
+    vi.spyOn(member.clock, "now").mockImplementation(() => member.applied.length * APPLY_TURN_MS);
+    for (let index = 1; index <= count; index++) driver.receive(append(index, index));
+    await new Promise(setImmediate);
+    expect(member.applied).toHaveLength(RESPONSES_TOGETHER);
     await turn();
     expect(member.applied).toEqual(Array.from({ length: count }, (_, i) => `e${i + 1}`));
   });

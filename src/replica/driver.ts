@@ -21,7 +21,7 @@ import { CommitUpdates } from "./commit-updates.js";
 import type { Committer } from "./committer.js";
 import { DiskBacklog } from "./disk-backlog.js";
 import { ForwardedProposals } from "./forwarded-proposals.js";
-import { DISK_BACKLOG_BYTES_MAX, RESPONSES_TOGETHER } from "./limits.js";
+import { APPLY_TURN_MS, DISK_BACKLOG_BYTES_MAX, RESPONSES_TOGETHER } from "./limits.js";
 import type { Links, ReplicaObserver } from "./ports.js";
 import type { Proposals } from "./proposals.js";
 import type { LinearizableReads } from "./reads.js";
@@ -35,8 +35,8 @@ export interface DriverHost {
   readonly committer: Pick<Committer, "appliedIndex" | "keepsUp" | "isOverfull" | "bytes" | "pendingMs">;
   readonly installer: SnapshotInstaller;
   readonly statistics: Pick<ReplicaStatistics, "delays">;
-  /** Applies the entries, or only the first ones if the committer becomes overfull. */
-  applyCommitted(entries: readonly Entry[]): void;
+  /** Applies the entries, or only the first ones if the committer becomes overfull or `untilMs` passes. */
+  applyCommitted(entries: readonly Entry[], untilMs: number): void;
   /** A follower needs a snapshot: the message is to be sent together with a copy of the database. */
   sendSnapshot(message: RaftMessage): void;
   /** The leader or this member's role has changed. */
@@ -67,6 +67,7 @@ export class RaftDriver implements AppendListener {
   private stopped = false;
   private hasTurned = false;
   private isApplyingPaused = false;
+  private turnBeganMs = 0;
 
   /** @param storage the durable part of the log */
   constructor(
@@ -212,7 +213,8 @@ export class RaftDriver implements AppendListener {
     try {
       if (this.isApplyingPaused) this.paceApplying();
       if (!this.forwarded.isEmpty) this.releaseForwarded();
-      const readAttempt = host.reads.nextAttempt(environment.clock.now());
+      this.turnBeganMs = environment.clock.now();
+      const readAttempt = host.reads.nextAttempt(this.turnBeganMs);
       if (readAttempt > 0) node.readIndex(uint64Bytes(readAttempt));
       if (proposals.queued.length > 0) proposals.give(this.canPropose);
       while (node.hasReady() && !this.stopped) this.handle(node.ready());
@@ -250,15 +252,27 @@ export class RaftDriver implements AppendListener {
 
   private apply({ entries, responses }: RaftMessage): void {
     const { committer, observer } = this.host;
+    const { clock } = this.environment;
+    // A member that lags by more than one batch does not yield, so that it cannot receive entries faster than it
+    // applies them. Nor does one that replays its log at startup.
+    const mayYield = this.hasTurned && entries[entries.length - 1].index === this.node.commitIndex;
+    const untilMs = mayYield ? this.turnBeganMs + APPLY_TURN_MS : Number.POSITIVE_INFINITY;
     let count = 0;
     do {
-      this.host.applyCommitted(entries.slice(count, count + RESPONSES_TOGETHER));
+      this.host.applyCommitted(entries.slice(count, count + RESPONSES_TOGETHER), untilMs);
       count = committer.appliedIndex + 1 - entries[0].index;
       if (entries.length > RESPONSES_TOGETHER) observer.onTurnEnd();
-    } while (count < entries.length && !committer.isOverfull);
+    } while (count < entries.length && !committer.isOverfull && clock.now() < untilMs);
     if (count < entries.length) responses[0].entries = entries.slice(0, count);
     this.deliver(responses);
     if (committer.isOverfull) this.paceApplying();
+    else if (count < entries.length) this.applyInNextTurn();
+  }
+
+  private applyInNextTurn(): void {
+    this.isApplyingPaused = true;
+    this.node.setApplyingPaused(true);
+    this.schedule();
   }
 
   /** The end of a commit schedules a turn, which ends the pause. */

@@ -420,9 +420,9 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
 
   // What the driver calls, in log order.
 
-  applyCommitted(entries: readonly Entry[]): void {
+  applyCommitted(entries: readonly Entry[], untilMs: number): void {
     assert(!this.statistics.isInstalling, "entries are applied while the database is being replaced");
-    if (this.applying.apply(entries)) this.observer.onApplied();
+    if (this.applying.apply(entries, untilMs)) this.observer.onApplied();
     if (this.reads.confirmedCount > 0) this.reads.onApplied(this.committer.appliedIndex);
     this.driver.backlog.onApplied(this.committer.appliedIndex);
     this.committer.onApplied();
