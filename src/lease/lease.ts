@@ -49,6 +49,10 @@ export class Lease {
     return this.keySet !== undefined && this.keySet.size > 0;
   }
 
+  get keyCount(): number {
+    return this.keySet?.size ?? 0;
+  }
+
   attach(key: Uint8Array): void {
     if (this.keySet === undefined) this.keySet = new Set();
     this.keySet.add(latin1Text(key));

@@ -23,10 +23,14 @@ export const RANGE_COST = 32 * REQUEST_COST;
  */
 export const GENERATED_CODEC_COST = 2 * REQUEST_COST;
 /**
- * The cost of each key that a transaction visits. Transactions that commit together are executed in one
- * event-loop iteration, so the largest one fills the largest window.
+ * The cost of each key that a transaction visits. Nothing overtakes the transactions that are in the log,
+ * so the largest one fills the largest window.
  */
 export const KEY_COST = Math.floor(WINDOW_MAX / WRITE_KEYS_MAX);
+/** The cost of each key of a lease that is revoked or listed. */
+export const LEASE_KEY_COST = 10 * KEY_COST;
+/** A member lists the keys of leases for more clients only while fewer than this many are being listed. */
+export const LISTED_LEASE_KEYS_MAX = 10_000;
 /** Bytes of a key, and of the end of a range, in the log line of a slow request. */
 export const LOGGED_KEY_BYTES_MAX = 127;
 /** Keys and names in the audit log are truncated to these sizes. */

@@ -2,14 +2,17 @@
 // only the leader tracks when leases expire, so other members forward these requests to it.
 
 import type { Clock } from "#base";
+import { costOf, Gate, WINDOW_MAX } from "#fairness";
 import { type Lessor, TTL_SECONDS_MAX } from "#lease";
 import { LEASE_GRANT_COST } from "#mvcc";
 import type { BatchTtls, LeaseTimeToLive } from "#peer";
 import {
+  ErrCanceled,
   ErrLeaseNotFound,
   ErrLeaseTTLTooLarge,
   ErrNotLeader,
   ErrStopped,
+  ErrTimeout,
   type LeaseId,
   messageBytes,
   NO_LEASE,
@@ -17,8 +20,11 @@ import {
   type Outcome,
   rpcpb,
 } from "#proto";
+import { REQUEST_TIMEOUT_MS } from "#replica";
 import type { CallObserver } from "#rpc";
 import { auditOf } from "../audit/audited-call.js";
+import { accountOf } from "../clients/session.js";
+import { LEASE_KEY_COST, LISTED_LEASE_KEYS_MAX } from "../limits.js";
 import { confirmed } from "../own-requests.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { authorizedEach } from "./authorizer.js";
@@ -34,10 +40,16 @@ import { metadataOf } from "./client-metadata.js";
 import { KeepAliveStream } from "./keep-alive.js";
 import type { LeaderGuard } from "./leader-guard.js";
 import { Renewals } from "./renewals.js";
-import type { Responder } from "./responder.js";
+import { type Responder, WriteReply } from "./responder.js";
+
+const LISTING_COST_MAX = LISTED_LEASE_KEYS_MAX * LEASE_KEY_COST;
+/** The transport bounds the calls in flight, so no listing has to be rejected. */
+const UNBOUNDED = { length: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY };
 
 export class LeaseService {
   private readonly streams = new Set<KeepAliveStream>();
+  /** The calls that list the keys of a lease. The leader serves forwarded ones on arrival, so they wait here. */
+  private readonly listings = new Gate(LISTING_COST_MAX, LISTING_COST_MAX, UNBOUNDED);
   /** Serves the keep-alive streams, and the renewals that other members forward. */
   readonly renewals: Renewals;
   /** The number of streams that were ended with an error. */
@@ -48,7 +60,7 @@ export class LeaseService {
     private readonly responder: Responder,
     private readonly tasks: Pick<BackgroundTasks, "leader" | "noSpace" | "revokeLeases">,
     private readonly leaderGuard: LeaderGuard,
-    clock: Clock,
+    private readonly clock: Clock,
   ) {
     const { replica } = responder;
     this.renewals = new Renewals(leases, replica, tasks.revokeLeases, clock);
@@ -78,17 +90,25 @@ export class LeaseService {
   revoke(call: Unauthorized<UnaryCall>, message: Uint8Array): void {
     const request = decodeMessage(rpcpb.LeaseRevokeRequestSchema, message);
     if (this.responder.authorizer.authorizeAs(call, "user") === undefined) return;
-    this.responder.propose(call, Operation.LeaseRevoke, request);
+    const reply = new WriteReply(call, this.responder);
+    this.responder.propose(call, Operation.LeaseRevoke, request, reply, this.costOfKeys(request.ID));
+  }
+
+  /** It is at most the cost of the largest transaction, so that one lease does not starve its client. */
+  private costOfKeys(id: LeaseId): number {
+    return Math.min((this.leases.lookup(id)?.keyCount ?? 0) * LEASE_KEY_COST, WINDOW_MAX);
   }
 
   timeToLive(asked: Unauthorized<UnaryCall>, message: Uint8Array): void {
     const { ID, keys } = decodeMessage(rpcpb.LeaseTimeToLiveRequestSchema, message);
     if (this.responder.authorizer.authorizeAs(asked, "user") === undefined) return;
-    const asLeader = this.tasks.leader.ask<LeaseTimeToLive | undefined>(
-      () => this.timeToLiveHere(ID, keys),
-      (ask, urls) => ask.leaseTimeToLive(urls, ID, keys),
-      asked,
-    );
+    const askLeader = () =>
+      this.tasks.leader.ask<LeaseTimeToLive | undefined>(
+        () => this.timeToLiveHere(ID, keys),
+        (ask, urls) => ask.leaseTimeToLive(urls, ID, keys),
+        asked,
+      );
+    const asLeader = keys ? this.inTurn(asked, costOf(this.costOfKeys(ID)), askLeader) : askLeader();
     const found = asLeader.then((outcome): typeof outcome =>
       outcome.ok || outcome.error !== ErrLeaseNotFound ? outcome : { ok: true, value: undefined },
     );
@@ -100,6 +120,27 @@ export class LeaseService {
       const fields = { ID, TTL: BigInt(ttl), grantedTTL: BigInt(grantedTtl), keys: [...attached] };
       this.responder.respond(call, messageBytes(rpcpb.LeaseTimeToLiveResponseSchema, fields));
     });
+  }
+
+  /** Runs a listing when it is the client's turn, unless it has waited for a request's timeout by then. */
+  private async inTurn<T>(
+    call: Unauthorized<UnaryCall>,
+    cost: number,
+    list: () => Promise<Outcome<T>>,
+  ): Promise<Outcome<T>> {
+    const { clock, listings } = this;
+    const latestMs = clock.now() + REQUEST_TIMEOUT_MS;
+    const hasEntered = await new Promise<boolean>((resolve) => {
+      const [start, drop] = [() => resolve(true), () => resolve(false)];
+      listings.admit({ account: accountOf(call), cost, bytes: 0, call, start, drop });
+    });
+    if (!hasEntered) return { ok: false, error: ErrCanceled };
+    try {
+      return clock.now() < latestMs ? await list() : { ok: false, error: ErrTimeout };
+    } finally {
+      // On the leader, the next listing would otherwise follow without a pause for other requests.
+      clock.setNext(() => listings.leave(cost));
+    }
   }
 
   /** Returns the remaining TTL as the leader knows it, or ErrNotLeader if this member is not the leader. */

@@ -95,15 +95,17 @@ export class Responder {
   /**
    * Proposes a request, and responds with the result of applying it. The request is encoded again instead of
    * using the client's bytes, and without its unknown fields, so that every member decodes it in the same way.
+   * @param workCost the cost of applying it, beyond what its size suggests
    */
   propose<Desc extends DescMessage>(
     call: Unauthorized<UnaryCall>,
     operation: LogOperation<Desc>,
     request: MessageShape<Desc>,
     reply: Waiter = new WriteReply(call, this),
+    workCost = 0,
   ): void {
     const body = toBinary(operation.schema, request, { writeUnknownFields: false });
-    this.authorizer.propose(call, operation, body, reply, GENERATED_CODEC_COST);
+    this.authorizer.propose(call, operation, body, reply, GENERATED_CODEC_COST + workCost);
   }
 }
 
