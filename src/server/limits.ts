@@ -27,7 +27,7 @@ export const GENERATED_CODEC_COST = 2 * REQUEST_COST;
  * so the largest one fills the largest window.
  */
 export const KEY_COST = Math.floor(WINDOW_MAX / WRITE_KEYS_MAX);
-/** The cost of each key of a lease that is revoked or listed. */
+/** The cost of each key of a lease that is revoked, listed, or checked for a user's permissions. */
 export const LEASE_KEY_COST = 10 * KEY_COST;
 /** A member lists the keys of leases for more clients only while fewer than this many are being listed. */
 export const LISTED_LEASE_KEYS_MAX = 10_000;

@@ -8,6 +8,7 @@
 import { copyBytes, EMPTY_BYTES } from "#base";
 import type { Membership } from "#cluster";
 import { type Environment, lowered } from "#config";
+import type { Lessor } from "#lease";
 import {
   checkDelete,
   checkPut,
@@ -39,6 +40,7 @@ import {
   ErrTooManyOps,
   encodedTxn,
   type LogOperation,
+  NO_LEASE,
   needsRangeGuards,
   Operation,
   PutHead,
@@ -54,6 +56,7 @@ import { auditOf } from "../audit/audited-call.js";
 import { KEY_COST, RANGE_COST, READ_COST, STREAM_MESSAGES_PER_REPLY, WHOLE_REPLY_BYTES } from "../limits.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { decodeMessage, failWith, type StreamCall, type UnaryCall, type Unauthorized } from "./call.js";
+import { costOfLeases, leasesOf } from "./lease-cost.js";
 import { replyToRange } from "./range/message-reply.js";
 import { Ranges } from "./range/ranges.js";
 import { StreamReply } from "./range/stream-reply.js";
@@ -74,6 +77,7 @@ export class KvService {
 
   constructor(
     private readonly store: Store,
+    private readonly leases: Pick<Lessor, "lookup">,
     private readonly members: Pick<Membership, "mayBeBefore37">,
     private readonly responder: Responder,
     private readonly tasks: Pick<BackgroundTasks, "compact" | "noSpace">,
@@ -136,9 +140,8 @@ export class KvService {
     const rejection = this.tasks.noSpace.rejection(putCost(head), checkPut(head));
     if (rejection !== undefined) return failWith(call, rejection);
     const body = canonicalPut(message);
-    const cost = head.ignoreValue
-      ? this.store.keptBytes(decodePutRequest(message, 0, message.length).key)
-      : 0;
+    let cost = head.ignoreValue ? this.store.keptBytes(decodePutRequest(message, 0, message.length).key) : 0;
+    if (head.lease !== NO_LEASE && this.checksLeases(call)) cost += costOfLeases(this.leases, [head.lease]);
     this.responder.authorizer.propose(call, Operation.Put, body, new WriteReply(call, this.responder), cost);
   };
 
@@ -173,10 +176,19 @@ export class KvService {
     const { responder } = this;
     const { enabled } = responder.authorizer.auth;
     const isChanged = enabled && closeReversedRanges(request);
+    const cost = this.checksLeases(call) ? costOfLeases(this.leases, leasesOf(request)) : 0;
     if (needsRangeGuards(request, enabled) && this.members.mayBeBefore37)
-      this.propose(call, Operation.Txn, withRangeGuards(request), new GuardedTxnReply(call, responder));
-    else if (isChanged) this.propose(call, Operation.Txn, encodedTxn(request, message.length));
-    else this.propose(call, Operation.Txn, canonicalTxn(message, request));
+      this.propose(call, Operation.Txn, withRangeGuards(request), cost, new GuardedTxnReply(call, responder));
+    else if (isChanged) this.propose(call, Operation.Txn, encodedTxn(request, message.length), cost);
+    else this.propose(call, Operation.Txn, canonicalTxn(message, request), cost);
+  }
+
+  /** Whether every member checks the caller's permissions for all keys of a lease that it attaches a key to. */
+  private checksLeases(call: Unauthorized<UnaryCall>): boolean {
+    const { authorizer } = this.responder;
+    if (!authorizer.auth.enabled) return false;
+    const identity = authorizer.identify(call);
+    return identity !== undefined && authorizer.auth.checkRoot(identity) !== undefined;
   }
 
   /** Proposes a write that has just been measured. */
@@ -184,9 +196,10 @@ export class KvService {
     call: Unauthorized<UnaryCall>,
     operation: LogOperation,
     message: Uint8Array,
+    leaseCost = 0,
     reply = new WriteReply(call, this.responder),
   ): void {
-    this.responder.authorizer.propose(call, operation, message, reply, this.measuredCost);
+    this.responder.authorizer.propose(call, operation, message, reply, this.measuredCost + leaseCost);
   }
 
   /** The cost of executing the request that the store has measured last. */

@@ -2,7 +2,7 @@
 // only the leader tracks when leases expire, so other members forward these requests to it.
 
 import type { Clock } from "#base";
-import { costOf, Gate, WINDOW_MAX } from "#fairness";
+import { costOf, Gate } from "#fairness";
 import { type Lessor, TTL_SECONDS_MAX } from "#lease";
 import { LEASE_GRANT_COST } from "#mvcc";
 import type { BatchTtls, LeaseTimeToLive } from "#peer";
@@ -39,6 +39,7 @@ import {
 import { metadataOf } from "./client-metadata.js";
 import { KeepAliveStream } from "./keep-alive.js";
 import type { LeaderGuard } from "./leader-guard.js";
+import { costOfLeases } from "./lease-cost.js";
 import { Renewals } from "./renewals.js";
 import { type Responder, WriteReply } from "./responder.js";
 
@@ -91,12 +92,13 @@ export class LeaseService {
     const request = decodeMessage(rpcpb.LeaseRevokeRequestSchema, message);
     if (this.responder.authorizer.authorizeAs(call, "user") === undefined) return;
     const reply = new WriteReply(call, this.responder);
-    this.responder.propose(call, Operation.LeaseRevoke, request, reply, this.costOfKeys(request.ID));
-  }
-
-  /** It is at most the cost of the largest transaction, so that one lease does not starve its client. */
-  private costOfKeys(id: LeaseId): number {
-    return Math.min((this.leases.lookup(id)?.keyCount ?? 0) * LEASE_KEY_COST, WINDOW_MAX);
+    this.responder.propose(
+      call,
+      Operation.LeaseRevoke,
+      request,
+      reply,
+      costOfLeases(this.leases, [request.ID]),
+    );
   }
 
   timeToLive(asked: Unauthorized<UnaryCall>, message: Uint8Array): void {
@@ -108,7 +110,9 @@ export class LeaseService {
         (ask, urls) => ask.leaseTimeToLive(urls, ID, keys),
         asked,
       );
-    const asLeader = keys ? this.inTurn(asked, costOf(this.costOfKeys(ID)), askLeader) : askLeader();
+    const asLeader = keys
+      ? this.inTurn(asked, costOf(costOfLeases(this.leases, [ID])), askLeader)
+      : askLeader();
     const found = asLeader.then((outcome): typeof outcome =>
       outcome.ok || outcome.error !== ErrLeaseNotFound ? outcome : { ok: true, value: undefined },
     );

@@ -71,7 +71,7 @@ export class Services {
       auditor,
     );
     this.health = new HealthService(logger);
-    this.kv = new KvService(store, members, responder, tasks, environment);
+    this.kv = new KvService(store, leases, members, responder, tasks, environment);
     this.lease = new LeaseService(leases, responder, tasks, leaderGuard, clock);
     this.watch = new WatchService(state.watch, authorizer, leaderGuard, clock);
     this.cluster = new ClusterService(members, responder, tasks, environment);
