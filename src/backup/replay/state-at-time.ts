@@ -2,9 +2,9 @@
 // commit, so the last mark before the time includes no later write. But a mark can be late, and then that
 // state lacks writes from before the time. An idle cluster leaves the same picture: a long interval between
 // two marks. So the result carries the time that is certain, and it is rejected if anything shows that the next
-// mark is late.
+// mark is late. It is also rejected if the archive passes the time twice, because a clock was set back.
 
-import { CLOCK_SKEW_MS, formatTime } from "#base";
+import { CLOCK_SKEW_MS, formatTime, isInFuture } from "#base";
 import { OfflineError } from "#offline";
 import {
   type Entry,
@@ -65,25 +65,11 @@ export async function findStateAtTime(
   timeMs: number,
   nowMs: number,
 ): Promise<StateAtTime> {
-  const chain = chainFrom(history, base.index);
-  let reached: Mark = base;
-  let rest: Rest = { next: undefined, firstWrite: undefined, hasRestart: false };
-  let count = 0;
-  for await (const { entries, marks } of reader.readChain(chain)) {
-    const file = chain[count++];
-    for (const mark of marks) {
-      if (mark.index <= reached.index || rest.next !== undefined) continue;
-      if (mark.timeMs > timeMs) rest.next = { mark, file };
-      else [reached, rest] = [mark, { next: undefined, firstWrite: undefined, hasRestart: false }];
-    }
-    for (const entry of entries) if (entry.index > reached.index) noteEntry(rest, entry);
-    if (rest.next !== undefined || file.timeMs >= timeMs) break;
-  }
+  const { chain, count, reached, rest } = await readUpTo(reader, history, base, timeMs);
+  await assertPassedOnce(reader, history, base, reached, timeMs, nowMs);
   const read = Math.max(chain[count - 1]?.last ?? 0, base.index);
   const ceilingMs = ceilingFrom(history, rest.next?.mark.index ?? read + 1, nowMs);
-  // A full backup shows, like a segment, that the log had no further entry at its time.
-  const ends = [...history.segments, ...history.bases.map(({ index, timeMs }) => ({ last: index, timeMs }))];
-  const completeMs = ends
+  const completeMs = endsOf(history)
     .filter(({ last, timeMs }) => last < (rest.firstWrite ?? read + 1) && timeMs <= ceilingMs)
     .reduce((most, end) => Math.max(most, Math.min(end.timeMs, timeMs)), reached.timeMs);
   const { index, revision } = reached;
@@ -110,6 +96,62 @@ export async function findStateAtTime(
     segments: chain.slice(0, count),
     nextMs: rest.next?.mark.timeMs,
   };
+}
+
+/** Reads the segments after a base, until one has passed the time. `count` is the number that were read. */
+async function readUpTo(
+  reader: SegmentReader,
+  history: History,
+  base: Base,
+  timeMs: number,
+): Promise<{ chain: SegmentFile[]; count: number; reached: Mark; rest: Rest }> {
+  const chain = chainFrom(history, base.index);
+  let reached: Mark = base;
+  let rest: Rest = { next: undefined, firstWrite: undefined, hasRestart: false };
+  let count = 0;
+  for await (const { entries, marks } of reader.readChain(chain)) {
+    const file = chain[count++];
+    for (const mark of marks) {
+      if (mark.index <= reached.index || rest.next !== undefined) continue;
+      if (mark.timeMs > timeMs) rest.next = { mark, file };
+      else [reached, rest] = [mark, { next: undefined, firstWrite: undefined, hasRestart: false }];
+    }
+    for (const entry of entries) if (entry.index > reached.index) noteEntry(rest, entry);
+    if (rest.next !== undefined || file.timeMs >= timeMs) break;
+  }
+  return { chain, count, reached, rest };
+}
+
+/**
+ * Nothing shows whether a clock was wrong before it was set back or after that, unless the earlier dates are
+ * still in the future. A base that is dated too early would bring writes from after the time.
+ * @throws OfflineError if a file with fewer entries than `base` is dated after the time
+ */
+async function assertPassedOnce(
+  reader: SegmentReader,
+  history: History,
+  base: Base,
+  reached: Mark,
+  timeMs: number,
+  nowMs: number,
+): Promise<void> {
+  const passed = endsOf(history)
+    .filter((end) => end.timeMs > timeMs + MEMBER_SKEW_MS && !isInFuture(end.timeMs, nowMs))
+    .reduce((least, { last }) => Math.min(least, last), base.index);
+  if (passed === base.index) return;
+  const earlier = history.bases.findLast((one) => one.index <= passed && one.timeMs <= timeMs);
+  const first = earlier && (await readUpTo(reader, history, earlier, timeMs)).reached;
+  const before =
+    first === undefined ? "precedes the oldest full backup" : `has ${pointText(first)} as its last state`;
+  throw new OfflineError(
+    `the state at ${formatTime(timeMs)} is not known, because a clock was set back. By the clock before that step, this time ${before}. ` +
+      `By the clock after it, the last state is ${pointText(reached)}. Ask for the revision by the clock that was right`,
+  );
+}
+
+/** A full backup shows, like a segment, that the log had no further entry at its time. */
+function endsOf({ segments, bases }: History): Pick<SegmentFile, "last" | "timeMs">[] {
+  return [...segments, ...bases.map(({ index, timeMs }) => ({ last: index, timeMs }))];
 }
 
 /** Returns the latest time that the entry `index` can have, by the segments from there on and by the clock. */

@@ -159,6 +159,50 @@ describe("a restore to a time", () => {
     expect((await restore(recording.location, "--at", asked)).code).toBe(1);
   });
 
+  /** Revision 4 is written an hour after revision 3. The clock is then set back for revision 5 and a full backup. */
+  async function withClockSetBack(startMs: number): Promise<Recording> {
+    const recording = await begin(newPath(), { startMs });
+    for (const stepMs of [HOUR_MS, -2 * HOUR_MS]) {
+      recording.timeMs += stepMs;
+      put(recording);
+      await flush(recording);
+    }
+    await recording.backUp();
+    return recording;
+  }
+
+  test("is rejected if a clock that was set back has made the archive pass that time twice", async () => {
+    const recording = await withClockSetBack(START_MS);
+    recording.timeMs += 3 * HOUR_MS;
+    put(recording);
+    const corrected = await flush(recording);
+    const { location } = recording;
+    for (const time of [reached, asked]) {
+      const { code, stderr } = await restore(location, "--at", time);
+      expect([code, stderr]).toEqual([1, expect.stringMatching(/set back.* revision 3 .* revision 5 /)]);
+    }
+    expect((await restore(location, "--at", corrected)).stdout).toContain("Restored revision 6,");
+    expect((await restore(location, "--at-revision=3")).code).toBe(0);
+  });
+
+  test("is accepted after a full backup of a member whose clock is ahead of the writer's", async () => {
+    const recording = await begin(newPath());
+    recording.marks.push({ ...recording.marks.at(-1)!, timeMs: recording.timeMs + HOUR_MS });
+    await recording.backUp();
+    recording.marks.pop();
+    put(recording);
+    const time = await flush(recording);
+    expect((await restore(recording.location, "--at", time)).stdout).toContain("Restored revision 4,");
+  });
+
+  test("is accepted after a clock was set back, if the earlier dates are still in the future", async () => {
+    const recording = await withClockSetBack(Date.now() - HOUR_MS / 2);
+    recording.timeMs += 1.25 * HOUR_MS;
+    put(recording);
+    const time = await flush(recording);
+    expect((await restore(recording.location, "--at", time)).stdout).toContain("Restored revision 6,");
+  });
+
   /** A member without a quorum archives a write of an hour later under the time of the previous segment. */
   async function endWithoutQuorum(hasMark: boolean): Promise<{ location: string; written: string }> {
     const recording = await begin(newPath());
