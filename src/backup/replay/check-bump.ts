@@ -94,13 +94,7 @@ async function servedRevisions(bump: Bump, listed: Inventory | undefined): Promi
   if (inventory === undefined || own === undefined) return [];
   const served: Served[] = [];
   for (const line of successorsOf(inventory, name)) {
-    for (const { from, to } of line.history?.spans ?? [])
-      served.push({
-        line,
-        from: from.revision,
-        to: to.revision,
-        hasStopped: Date.now() - to.timeMs > STOPPED_MS,
-      });
+    served.push(...archivedIn(line));
     const later = line.backups.filter(({ madeAt }) => madeAt > own.madeAt);
     const newest = await firstReadable(inventory, later, bump);
     // Full backups may be days apart, so their age does not show that a cluster has stopped.
@@ -108,6 +102,15 @@ async function servedRevisions(bump: Bump, listed: Inventory | undefined): Promi
       served.push({ line, from: newest.oldestRevision, to: newest.revision, hasStopped: false });
   }
   return served;
+}
+
+/** The names of an archive's files show what was served, whether or not it can be restored. */
+function archivedIn(line: Line): Served[] {
+  const { bases = [], segments = [] } = line.history ?? {};
+  const revisions = [...bases, ...segments].map(({ revision }) => revision).sort((a, b) => a - b);
+  if (revisions.length === 0) return [];
+  const hasStopped = Date.now() - line.endMs > STOPPED_MS;
+  return [{ line, from: revisions[0], to: revisions[revisions.length - 1], hasStopped }];
 }
 
 async function firstReadable(

@@ -519,6 +519,20 @@ describe("at a location with several clusters", () => {
     expect((await restore(join(elsewhere, name), ...bumpBy(10))).code).toBe(0);
   });
 
+  test.each(["full backup", "first segment"])(
+    "--bump-revision must pass an archive whose %s is missing",
+    async (missing) => {
+      const { location } = await begin(newPath(), later(0, A));
+      const restored = await begin(location, { ...later(1, B), clusterId: "c2" }, 12);
+      put(restored);
+      await flush(restored);
+      rmSync(join(location, missing === "full backup" ? restored.backups[0] : restored.segments[0]));
+      expect((await restore(location, "--cluster-id=c1", ...bumpBy(10))).stderr).toContain(
+        "have seen revision 14: restore every member with --bump-revision 21",
+      );
+    },
+  );
+
   test("--bump-revision must leave room for the writes after the last backup of an earlier restore", async () => {
     const location = newPath();
     const file = join(location, await saveAlone(location, A, 0, 3));
