@@ -96,6 +96,10 @@ async function servedRevisions(bump: Bump, listed: Inventory | undefined): Promi
   for (const line of successorsOf(inventory, name)) {
     served.push(...archivedIn(line));
     const later = line.backups.filter(({ madeAt }) => madeAt > own.madeAt);
+    if (inventory.converted.includes(later[0])) {
+      skipping(later[0].name, bump)("it is in an unknown format");
+      continue;
+    }
     const newest = await firstReadable(inventory, later, bump);
     // Full backups may be days apart, so their age does not show that a cluster has stopped.
     if (newest !== undefined)

@@ -9,6 +9,7 @@ import { lineageOfArchive, lineageOfBackup } from "../labels.js";
 import { type Inventory, missingAfter, missingBase, pointText, type RunningCluster } from "./inventory.js";
 import {
   choicesText,
+  convertedLinesOf,
   hasBackup,
   hasBase,
   haveSameIds,
@@ -124,7 +125,8 @@ export function baseFor({ history, span }: InHistory, point: RestorePoint): Base
 export function assertOneLine(inventory: Inventory, point: RestorePoint, has: (line: Line) => boolean): void {
   const lines = linesOf(inventory);
   const found = lines.filter(has);
-  const rivals = found.length === 1 ? rivalsOf(inventory, lines, found[0], point) : [];
+  const all = [...lines, ...convertedLinesOf(inventory)];
+  const rivals = found.length === 1 ? rivalsOf(inventory, all, found[0], point) : [];
   if (found.length + rivals.length <= 1) return;
   const cause =
     found.length > 1
@@ -199,7 +201,6 @@ function newest(inventory: Inventory, nowMs: number): Choice {
     .sort((a, b) => b.endMs - a.endMs);
   const { history, backups } = lines[0];
   assertNoneHidden(inventory, lines[0], nowMs);
-  assertOneLine(inventory, "newest", (line) => line.history === history && line.backups[0] === backups[0]);
   const converted = inventory.converted.find(
     (one) => one.madeAt > lines[0].endMs || isBeyond(inventory.labels, one, lines[0]),
   );
@@ -208,6 +209,7 @@ function newest(inventory: Inventory, nowMs: number): Choice {
       `${convertedText(inventory.location, converted)}. For an older state, name its file, time or revision`,
     );
   }
+  assertOneLine(inventory, "newest", (line) => line.history === history && line.backups[0] === backups[0]);
   if (history === undefined) return { backup: backups[0] };
   const span = history.spans.at(-1);
   if (span !== undefined && (history.segments.at(-1)?.last ?? 0) <= span.to.index) return { history, span };

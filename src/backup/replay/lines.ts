@@ -70,6 +70,11 @@ export function linesOf(inventory: Inventory): Line[] {
   return lines;
 }
 
+/** Returns the lines of the backups in an unknown format. They cannot be read, but show who has written here. */
+export function convertedLinesOf(inventory: Inventory): Line[] {
+  return linesOf({ ...inventory, backups: inventory.converted, histories: [] });
+}
+
 /** Returns the full backups that belong to no archived history, newest first. */
 export function loneBackups({ backups, histories }: Inventory): Backup[] {
   return backups.filter((backup) => !histories.some((history) => hasBase(history, backup)));
@@ -115,7 +120,7 @@ export function successorsOf(inventory: Inventory, backup: string): Line[] {
   // The oldest known ancestor is a restore if the restored file had no history ID, so it may be any file.
   const mayDescend = (other: Line): boolean =>
     rootOf(inventory.labels, other)?.cause === "restore" || !areUnrelated(inventory.labels, line, other);
-  return lines.filter(
+  return [...lines, ...convertedLinesOf(inventory)].filter(
     (other) =>
       other === line || shareHistory(line, other) || (other.startMs > line.endMs && mayDescend(other)),
   );

@@ -533,6 +533,26 @@ describe("at a location with several clusters", () => {
     },
   );
 
+  test("an empty cluster is not taken for one whose backups are in an unknown format", async () => {
+    const location = newPath();
+    const real = join(location, await saveAlone(location, A, 0, 3));
+    renameSync(real, `${real}.zst`);
+    (await begin(location, later(1, B))).label(B, "bootstrap");
+    for (const point of [[], ["--at-revision=3"]])
+      expect((await restore(location, ...point)).stderr).toMatch(new RegExp(`ambiguous.*--history ${A} `));
+    expect((await restore(location, "--history", A)).stderr).toContain("convert it back");
+    expect((await restore(location, "--history", B)).code).toBe(0);
+  });
+
+  test("--bump-revision warns of a later backup in an unknown format", async () => {
+    const location = newPath();
+    const file = join(location, await saveAlone(location, A, 0, 3));
+    const name = await saveAlone(location, B, 1, 14);
+    renameSync(join(location, name), join(location, `${name}.zst`));
+    const { code, stderr } = await restore(file, ...bumpBy(10));
+    expect([code, stderr]).toEqual([0, expect.stringContaining(`is not checked against ${name}.zst`)]);
+  });
+
   test("--bump-revision must leave room for the writes after the last backup of an earlier restore", async () => {
     const location = newPath();
     const file = join(location, await saveAlone(location, A, 0, 3));
