@@ -16,7 +16,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { defaultConfig } from "#config";
 import { checkConfig, Etcd } from "#embed";
 import { until } from "#testing";
@@ -83,6 +83,29 @@ test("a start deletes old files, and finishes the compressions of an earlier run
   expect(readdirSync(folder).sort()).toEqual([other, `${truncated}.gz`, `${drafted}.gz`, "etcd.log"]);
   for (const name of [truncated, drafted])
     expect(gunzipSync(readFileSync(join(folder, `${name}.gz`))).toString()).toBe(name);
+});
+
+test("after a rotation by a clock that was ahead, the newest files are still kept", async () => {
+  vi.useFakeTimers({ toFake: ["Date"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const rotation = { ...ROTATION, maxBackups: 1, compresses: false };
+  const rotateOn = async (file: LogFile, day: string): Promise<string[]> => {
+    vi.setSystemTime(`${day}T00:00:00Z`);
+    file.write(LINE);
+    await file.settle();
+    return readdirSync(folder)
+      .flatMap((name) => /\d{4}-\d\d-\d\d/.exec(name) ?? [])
+      .sort();
+  };
+  const first = new LogFile(path, rotation);
+  first.write(LINE);
+  await rotateOn(first, "2031-01-01");
+  expect(await rotateOn(first, "2030-01-01")).toEqual(["2030-01-01", "2031-01-01"]);
+  first.close();
+  const second = new LogFile(path, rotation);
+  expect(await rotateOn(second, "2030-01-02")).toEqual(["2030-01-02", "2031-01-01"]);
+  expect(await rotateOn(second, "2031-01-02")).toEqual(["2031-01-02"]);
+  second.close();
 });
 
 test("never rotates a pipe", () => {

@@ -8,7 +8,7 @@ import { basename, dirname, extname, join } from "node:path";
 import { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import { errorText } from "#base";
+import { CLOCK_SKEW_MS, errorText, isInFuture } from "#base";
 import { copyAccess } from "./file-access.js";
 import { runAsync } from "./file-steps.js";
 
@@ -48,8 +48,10 @@ export class RotatedFiles {
 
   /** Returns the name for the file that is rotated now. */
   nextPath(): string {
-    // Two rotations in the same millisecond must not get the same name.
-    this.lastMs = Math.max(Date.now(), this.lastMs + 1);
+    // Two rotations in the same millisecond must not get the same name. But a clock that was ahead must not
+    // date all later files.
+    const nowMs = Date.now();
+    this.lastMs = isInFuture(this.lastMs, nowMs) ? nowMs : Math.max(nowMs, this.lastMs + 1);
     const extension = extname(this.path);
     const stem = this.path.slice(0, this.path.length - extension.length);
     const next = `${stem}-${timeInName(new Date(this.lastMs), this.rotation.isLocalTime)}${extension}`;
@@ -76,7 +78,9 @@ export class RotatedFiles {
 
   private async removeOld(): Promise<void> {
     const { isLocalTime, maxAgeMs, maxBackups } = this.rotation;
-    const files = await this.rotated();
+    // Files that are dated in the future are of unknown age. Counted as the newest, they would displace all others.
+    const latest = timeInName(new Date(Date.now() + CLOCK_SKEW_MS), isLocalTime);
+    const files = (await this.rotated()).filter(({ time }) => time <= latest);
     // A file and its compressed copy count as one.
     const times = [...new Set(files.map(({ time }) => time))];
     const oldest = timeInName(new Date(Date.now() - maxAgeMs), isLocalTime);
