@@ -4,8 +4,9 @@ import { createHash } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
+import { Backups } from "#backup";
 import { SeededRandom } from "#base";
 import { Client } from "#client";
 import type { EtcdSettings } from "#config";
@@ -287,6 +288,15 @@ test("a write that cannot be committed has an unknown outcome, even if its clien
   await put;
   const puts = (await finish()).filter(({ method }) => method === "Put");
   expect(puts).toMatchObject([{ key: "k", outcome: "unknown" }]);
+});
+
+test("a start that fails after the data was opened is logged as a whole run", async () => {
+  const failing = vi.spyOn(Backups, "of").mockImplementation(() => {
+    throw new Error("no S3 package");
+  });
+  onTestFinished(() => failing.mockRestore());
+  await expect(start()).rejects.toThrow("no S3 package");
+  expect(await finish()).toEqual([]);
 });
 
 test("rejects an unusable path at startup", async () => {

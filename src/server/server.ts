@@ -91,11 +91,6 @@ export class Server {
    */
   start(output: { flush(): void }): void {
     this.output = output;
-    this.auditLog?.record("AuditStart", "server", undefined, (line) => {
-      line.id("cluster_id", this.booted.clusterId);
-      line.id("member_id", this.booted.localId);
-      if (this.environment.config.forceNewCluster) line.value("force_new_cluster", true);
-    });
     this.replica.start(this);
     this.tasks.all.start();
     this.reconciler?.start();
@@ -224,6 +219,12 @@ export async function openServer(
     const keptIndex = await booted.keptIndex.consume();
     const make = () => new Server(booted, others, authentication, environment, keptIndex);
     const server = await booted.origin.leafCache.use(booted.origin.backend, make);
+    // The run has been counted and a new cluster may have been forced, even if the server never starts.
+    server.auditLog?.record("AuditStart", "server", undefined, (line) => {
+      line.id("cluster_id", booted.clusterId);
+      line.id("member_id", booted.localId);
+      if (environment.config.forceNewCluster) line.value("force_new_cluster", true);
+    });
     await server.history.open();
     await booted.keptTokens.consume(server.state.auth);
     return server;
