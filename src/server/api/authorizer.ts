@@ -6,7 +6,7 @@
 // `Unauthorized` call, which cannot send a response. Only this file, and WriteReply for applied entries,
 // converts it into one that can.
 //
-// This is on the hot path: with authentication disabled, a request costs one flag check.
+// This is on the hot path: with authentication disabled, a request costs only a few flag checks.
 
 import { Access, ANONYMOUS, type Auth, type Identity } from "#auth";
 import type { Clock } from "#base";
@@ -22,7 +22,6 @@ import type { Replica, Waiter } from "#replica";
 import type { Scheduler } from "../clients/scheduler.js";
 import { type Caller, failWith, type Unauthorized } from "./call.js";
 import { metadataOf } from "./client-metadata.js";
-import { earlyDenial } from "./early-denial.js";
 
 export class Authorizer {
   constructor(
@@ -32,8 +31,12 @@ export class Authorizer {
     private readonly clock: Clock,
     /** Whether a client certificate identifies the user (--client-cert-auth). */
     private readonly clientCertAuth: boolean,
-    /** Whether some member may apply an entry without authorizing it (see early-denial.ts). */
-    private readonly mayBeUnchecked: (operation: LogOperation) => boolean,
+    /** Rejects a request that some member would apply although the others reject it (see early-denial.ts). */
+    private readonly earlyDenial: (
+      user: Identity,
+      operation: LogOperation,
+      body: Uint8Array,
+    ) => RpcError | undefined,
   ) {}
 
   /** Whether the token was issued by a log entry that this member has not applied yet. */
@@ -120,10 +123,8 @@ export class Authorizer {
   ): void {
     const identity = this.identify(call);
     if (identity === undefined) return waiter.onFailed(ErrInvalidAuthToken);
-    const { auth } = this;
-    const denial =
-      auth.enabled && this.mayBeUnchecked(operation) && earlyDenial(auth, identity, operation, body);
-    if (denial) waiter.onFailed(denial);
+    const denial = this.earlyDenial(identity, operation, body);
+    if (denial !== undefined) waiter.onFailed(denial);
     else this.scheduler.propose(call, operation, body, waiter, identity.caller, workCost);
   }
 

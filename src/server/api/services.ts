@@ -16,7 +16,7 @@ import { AuthService } from "./auth.js";
 import { Authorizer } from "./authorizer.js";
 import { ClientsService } from "./clients.js";
 import { ClusterService } from "./cluster.js";
-import { mayBeUnchecked } from "./early-denial.js";
+import { earlyDenial } from "./early-denial.js";
 import { HealthService } from "./health.js";
 import { KvService } from "./kv.js";
 import { LeaderGuard } from "./leader-guard.js";
@@ -52,8 +52,13 @@ export class Services {
     const { alarms, auth, leases, members, store } = state;
     const scheduler = new Scheduler(replica, leases, environment);
     const { clientCertAuth } = config.clientTls;
-    const authorizer = new Authorizer(auth, replica, scheduler, clock, clientCertAuth, (operation) =>
-      mayBeUnchecked(state, operation),
+    const authorizer = new Authorizer(
+      auth,
+      replica,
+      scheduler,
+      clock,
+      clientCertAuth,
+      (user, operation, body) => earlyDenial(state, user, operation, body),
     );
     const responder = new Responder(store, authorizer, replica, scheduler);
     const leaderGuard = new LeaderGuard(replica, clock, config.electionTimeoutMs);

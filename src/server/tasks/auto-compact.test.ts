@@ -16,6 +16,7 @@ const HOUR = 60 * MINUTE;
 class PlayedReplica {
   readonly clock = new ManualClock();
   readonly store = { currentRevision: 1 };
+  readonly alarms = { corrupt: false };
   isLeader = true;
   /** `minute: revision` of each compaction. */
   readonly compactions: string[] = [];
@@ -30,7 +31,7 @@ class PlayedReplica {
     const note = (message: string): void => void this.messages.push(message);
     const logger: Logger = { ...SILENT, info: note, warn: note };
     const settings = { autoCompactionMode: mode, autoCompactionRetention: retention };
-    autoCompact(store, this, environmentOf(clock, settings, { logger })).start?.();
+    autoCompact(store, this.alarms, this, environmentOf(clock, settings, { logger })).start?.();
   }
 
   propose(_operation: unknown, body: Uint8Array, waiter: Waiter): void {
@@ -63,6 +64,14 @@ describe("mode periodic", () => {
   test("keeps several hours and compacts every hour", () => {
     const replica = new PlayedReplica("periodic", 5 * HOUR).pass(8 * 60);
     expect(replica.compactions).toEqual(["300: 1", "360: 54", "420: 114", "480: 174"]);
+  });
+
+  test("proposes nothing under a CORRUPT alarm, and catches up afterwards", () => {
+    const replica = new PlayedReplica("periodic", 10 * MINUTE);
+    replica.alarms.corrupt = true;
+    expect(replica.pass(15).compactions).toEqual([]);
+    replica.alarms.corrupt = false;
+    expect(replica.pass(1).compactions).toEqual(["16: 5"]);
   });
 
   test("compacts nothing twice", () => {

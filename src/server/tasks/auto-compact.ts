@@ -7,6 +7,7 @@ import { formatDuration, type Timer } from "#base";
 import type { Environment } from "#config";
 import { ErrCompacted, Operation, type RpcError } from "#proto";
 import type { Replica } from "#replica";
+import type { Alarms } from "#state";
 import type { Audited } from "../audit/audit-log.js";
 import { type Proposer, proposeOwn } from "../own-requests.js";
 import type { BackgroundTask } from "./background-task.js";
@@ -18,6 +19,7 @@ const STEPS = 10;
 
 export function autoCompact(
   store: { readonly currentRevision: number },
+  alarms: Pick<Alarms, "corrupt">,
   replica: Pick<Replica, "isLeader"> & Proposer,
   { auditLog, clock, config, logger }: Pick<Environment, "clock" | "config" | "logger"> & Audited,
 ): BackgroundTask {
@@ -79,6 +81,8 @@ export function autoCompact(
     timer = clock.setTimer(intervalMs, () => {
       schedule();
       const revision = target();
+      // Only etcd 3.5 might apply the compaction (../api/early-denial.ts).
+      if (alarms.corrupt) return;
       if (revision > lastRevision && !isUnderWay && replica.isLeader) compact(revision);
     });
   };

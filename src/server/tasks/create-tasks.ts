@@ -62,7 +62,7 @@ export function createBackgroundTasks(
   { ask, links }: OtherMembers,
   environment: Environment & Audited,
 ): BackgroundTasks {
-  const { auth, leases, members, store } = state;
+  const { alarms, auth, leases, members, store } = state;
   const { backend, leafCache, wal } = booted.origin;
   const statistics = new MaintenanceStatistics();
   const hashKv = hasherOf(store, environment.clock);
@@ -83,7 +83,7 @@ export function createBackgroundTasks(
   const fullDisk = new FullDisk(replica, wal, placeLeader, askPeerStatus, environment);
   const noSpace = new NoSpace(state, replica, wal, fullDisk, environment.logger, environment.auditLog);
   const defragment = new Defragment(store, backend, noSpace, statistics, environment);
-  const revokeLeases = new RevokeLeases(leases, auth, replica, environment);
+  const revokeLeases = new RevokeLeases(leases, alarms, auth, replica, environment);
   const history = new MemberHistory(booted, state, replica, ask, environment);
   const votingRight = new VotingRight(booted, members, replica, ask, environment);
   const readiness = new Readiness(members, replica, ask, votingRight, corruptionCheck, environment);
@@ -109,7 +109,7 @@ export function createBackgroundTasks(
     revokeLeases,
     stopWhenRemoved(members, replica.localId, environment),
     compact,
-    autoCompact(store, replica, environment),
+    autoCompact(store, alarms, replica, environment),
     defragment,
     new SaveLeafCache(leafCache, backend),
     fullDisk,

@@ -158,7 +158,8 @@ function leaderWithLease() {
   const leads = { isLeader: true, hasAppliedInTerm: true, leadsForCertain: true };
   const replica = { ...leads, propose: vi.fn(), node, statistics };
   const auth = { ownIdentity: () => ANONYMOUS };
-  const task = new RevokeLeases(leases, auth, replica as unknown as Replica, environmentOf(clock));
+  const alarms = { corrupt: false };
+  const task = new RevokeLeases(leases, alarms, auth, replica as unknown as Replica, environmentOf(clock));
   task.onApplied();
   leases.grant(ID, 2, clock.now());
   const run = (ms: number, stepMs = 100): void => {
@@ -172,7 +173,7 @@ function leaderWithLease() {
     statistics.longEntryAtMs = clock.now() + ms;
     run(ms, ms);
   };
-  return { applyFor, clock, follower, leases, replica, task, run };
+  return { alarms, applyFor, clock, follower, leases, replica, task, run };
 }
 
 describe("a pause of the leader", () => {
@@ -281,4 +282,15 @@ test("a revocation that Raft rejects during a leadership transfer is retried wit
   waiter.onFailed(ErrNoLeader);
   run(1000);
   expect(replica.propose).toHaveBeenCalledTimes(2);
+});
+
+test("no revocation is proposed under a CORRUPT alarm, and the lease stays expired until it is disarmed", () => {
+  const { alarms, clock, leases, replica, run } = leaderWithLease();
+  alarms.corrupt = true;
+  run(10_000);
+  expect(replica.propose).not.toHaveBeenCalled();
+  expect(leases.renew(ID, clock.now())).toBe("expired");
+  alarms.corrupt = false;
+  run(6000);
+  expect(replica.propose).toHaveBeenCalled();
 });

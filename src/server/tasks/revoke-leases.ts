@@ -13,6 +13,7 @@ import type { Environment } from "#config";
 import { type Lessor, PAUSE_MS_MIN, REVOKES_IN_FLIGHT_MAX } from "#lease";
 import { type LeaseId, Operation, type RpcError } from "#proto";
 import { OutcomeCallbacks, type Replica, TICK_MS } from "#replica";
+import type { Alarms } from "#state";
 import type { Audited } from "../audit/audit-log.js";
 import { outcomeOf } from "../audit/outcome.js";
 import { proposeAsLeader } from "../own-requests.js";
@@ -33,6 +34,7 @@ export class RevokeLeases implements BackgroundTask {
 
   constructor(
     private readonly leases: Lessor,
+    private readonly alarms: Pick<Alarms, "corrupt">,
     private readonly auth: Pick<Auth, "ownIdentity">,
     private readonly replica: Replica,
     private readonly environment: Pick<Environment, "clock" | "config" | "logger"> & Audited,
@@ -113,7 +115,10 @@ export class RevokeLeases implements BackgroundTask {
   }
 
   private revokeExpired(): void {
-    for (const id of this.leases.expired(this.nowAfterPause(), REVOKES_IN_FLIGHT_MAX)) {
+    const expired = this.leases.expired(this.nowAfterPause(), REVOKES_IN_FLIGHT_MAX);
+    // Only etcd 3.5 might apply the revocations (../api/early-denial.ts). The lessor lists them again later.
+    if (this.alarms.corrupt) return;
+    for (const id of expired) {
       const revocation = new OutcomeCallbacks(
         // The lease is gone, through this revocation or a client's. Others may have been waiting for a free
         // slot.

@@ -75,6 +75,15 @@ describe.runIf(have("reference"))("a Go member applies what we apply", () => {
     return [...results];
   }
 
+  function setAlarm(action: "ACTIVATE" | "DEACTIVATE", type: "CORRUPT" | "NOSPACE"): Promise<unknown> {
+    const request = {
+      memberID: 1n,
+      action: rpcpb.AlarmRequest_AlarmAction[action],
+      alarm: rpcpb.AlarmType[type],
+    };
+    return ours.must(maintenance.alarm, request, root);
+  }
+
   const successes = (methods: Method[]) => methods.map(({ name }) => `${name} ${StatusCode.OK}`);
 
   test("for a deletion of one key with an explicit empty range_end", async () => {
@@ -192,8 +201,40 @@ describe.runIf(have("reference"))("a Go member applies what we apply", () => {
     await ours.must(kv.deleteRange, { key: utf8("a") }, limited);
     await ours.must(maintenance.alarm, { ...alarm, action: rpcpb.AlarmRequest_AlarmAction.DEACTIVATE }, root);
 
+    // The same applies to this alarm.
+    await setAlarm("ACTIVATE", "CORRUPT");
+    const [, grant] = denied[3];
+    expect(await send(auth.userGrantRole, grant, new SeededRandom(1), limited)).toBe(
+      StatusCode.PermissionDenied,
+    );
+    await setAlarm("DEACTIVATE", "CORRUPT");
+
     await ours.must(auth.authDisable, {}, root);
     root = {};
+  });
+
+  test("under a CORRUPT alarm that etcd 3.5 forgets at the next change of another alarm", async () => {
+    const { ID } = await ours.must(lease.leaseGrant, { TTL: 600n });
+    const { header } = await ours.must(kv.put, { key: utf8("a"), lease: ID });
+    const before = await keysAndLeases(ours, root);
+    await setAlarm("ACTIVATE", "CORRUPT");
+    await setAlarm("ACTIVATE", "NOSPACE");
+    await setAlarm("DEACTIVATE", "NOSPACE");
+    const put = { key: utf8("b") };
+    const outcomes = [
+      await ours.unary(kv.put, put),
+      await ours.unary(kv.txn, { success: [{ request: { case: "requestPut", value: put } }] }),
+      await ours.unary(kv.deleteRange, { key: utf8("a") }),
+      await ours.unary(kv.compact, { revision: header?.revision }),
+      await ours.unary(lease.leaseGrant, { TTL: 600n }),
+      await ours.unary(lease.leaseRevoke, { ID }),
+    ];
+    for (const outcome of outcomes) expect(outcome).toMatchObject({ code: StatusCode.DataLoss });
+    await setAlarm("DEACTIVATE", "CORRUPT");
+    for (const client of clients) {
+      expect(await keysAndLeases(client, root)).toEqual(before);
+      await client.must(kv.range, { ...EVERYTHING, revision: header!.revision - 1n });
+    }
   });
 
   test("for requests that the Go member receives", async () => {
