@@ -33,6 +33,8 @@ export const LEASE_KEY_COST = 10 * KEY_COST;
 export const LISTED_LEASE_KEYS_MAX = 10_000;
 /** Bytes of a key, and of the end of a range, in the log line of a slow request. */
 export const LOGGED_KEY_BYTES_MAX = 127;
+/** The name of a user or role is a key of the database. A Go member exits on one above the limit of bbolt. */
+export const NAME_BYTES_MAX = 32_768;
 /** Keys and names in the audit log are truncated to these sizes. */
 export const AUDIT_KEY_BYTES_MAX = 2048;
 export const AUDIT_NAME_BYTES_MAX = 256;

@@ -10,6 +10,7 @@ import {
   type EntryOutcome,
   ErrAuthFailed,
   ErrNotCapable,
+  ErrRequestTooLarge,
   type LogOperation,
   Operation,
   type RpcError,
@@ -19,6 +20,7 @@ import { OutcomeCallbacks } from "#replica";
 import type { State } from "#state";
 import { type Claimant, type PasswordHasher, significantPart } from "../auth/password-hash.js";
 import { accountOf } from "../clients/session.js";
+import { NAME_BYTES_MAX } from "../limits.js";
 import { decodeMessage, failWith, type UnaryCall, type Unauthorized } from "./call.js";
 import { type Responder, WriteReply } from "./responder.js";
 
@@ -53,8 +55,15 @@ export class AuthService {
     this.responder.propose(call, operation, decodeMessage(operation.schema, message));
   }
 
+  roleAdd(call: Unauthorized<UnaryCall>, message: Uint8Array): void {
+    const { name } = decodeMessage(rpcpb.AuthRoleAddRequestSchema, message);
+    if (Buffer.byteLength(name) > NAME_BYTES_MAX) return failWith(call, ErrRequestTooLarge);
+    this.apply(call, message, Operation.AuthRoleAdd);
+  }
+
   userAdd(call: Unauthorized<UnaryCall>, message: Uint8Array): void {
     const request = decodeMessage(rpcpb.AuthUserAddRequestSchema, message);
+    if (Buffer.byteLength(request.name) > NAME_BYTES_MAX) return failWith(call, ErrRequestTooLarge);
     const hasPassword = request.options?.noPassword !== true;
     if (!hasPassword) request.hashedPassword = "";
     this.proposeHashed(call, Operation.AuthUserAdd, request, hasPassword);

@@ -124,7 +124,7 @@ export const METHODS: readonly MethodRow[] = [
   ),
   authEntry("UserGrantRole", Operation.AuthUserGrantRole, VOTERS),
   authEntry("UserRevokeRole", Operation.AuthUserRevokeRole, VOTERS),
-  authEntry("RoleAdd", Operation.AuthRoleAdd, VOTERS),
+  unary(AUTH, "RoleAdd", "request", VOTERS, (s) => (call, m) => s.auth.roleAdd(call, m)),
   authEntry("RoleGet", Operation.AuthRoleGet, VOTERS),
   authEntry("RoleList", Operation.AuthRoleList, VOTERS),
   authEntry("RoleDelete", Operation.AuthRoleDelete, VOTERS),

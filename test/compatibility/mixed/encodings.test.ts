@@ -116,6 +116,17 @@ describe.runIf(have("reference"))("a Go member applies what we apply", () => {
     expect(results).toEqual(expect.arrayContaining(successes([auth.userAdd, auth.roleGrantPermission])));
   });
 
+  test("for names at and above the limit of a database key", async () => {
+    const [longest, tooLong] = ["é".repeat(16_384), `${"é".repeat(16_384)}x`];
+    for (const method of [auth.userAdd, auth.roleAdd] as Method[]) {
+      const add = (name: string) => send(method, messageBytes(method.input, { name }), new SeededRandom(1));
+      expect(await add(tooLong)).toBe(StatusCode.InvalidArgument);
+      expect(await add(longest)).toBe(StatusCode.OK);
+    }
+    await ours.must(auth.userDelete, { name: longest });
+    await ours.must(auth.roleDelete, { role: longest });
+  });
+
   test("for compactions and alarms", async () => {
     const { ACTIVATE, DEACTIVATE } = rpcpb.AlarmRequest_AlarmAction;
     for (const seed of seeds(2_000_000, 5)) {
