@@ -11,7 +11,7 @@ import type { PodEvent } from "../kubernetes/kubelet/pod-worker.js";
 import { startControlPlane } from "./control-plane.js";
 import { startDns } from "./dns.js";
 import { createNetwork } from "./network.js";
-import { outages, repairs, rollouts } from "./outages.js";
+import { leftovers, outages, repairs, rollouts } from "./outages.js";
 import { rejections } from "./rejections.js";
 import { type Cluster, GO_IMAGE, IMAGE, NEXT_IMAGE } from "./release.js";
 import { adoption, lifecycle, password, recovery, released, retirement } from "./scenarios.js";
@@ -23,6 +23,7 @@ const SCENARIOS = {
   rollouts,
   outages,
   repairs,
+  leftovers,
   lifecycle,
   retirement,
   recovery,

@@ -149,6 +149,40 @@ export async function repairs(cluster: Cluster): Promise<void> {
   await release.uninstall();
 }
 
+/** The survivor's pod is not replaced after the recovery, and its container restarts while the others are down. */
+export async function leftovers(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "leftovers", "etcd");
+  await release.createNamespace();
+  await release.stage("a recovery ends with OnDelete", 3, async () => {
+    await release.install("replicas=3");
+    await breakPod(cluster, release, "leftovers", "etcd-1");
+    await release.writer.untilProgress();
+    await breakPod(cluster, release, "leftovers", "etcd-2");
+    await release.untilReady();
+    await release.run(release.steps("Lost quorum", 4)[1], { SURVIVOR: "etcd-0" });
+    cluster.brokenPods.clear();
+    await release.run("kubectl delete pvc data-etcd-1 data-etcd-2");
+    await release.run(`${UPGRADE} --set survivor=,updateStrategy=OnDelete`);
+    await release.untilReady("etcd-0", "etcd-1", "etcd-2");
+  });
+
+  const restart = async (): Promise<void> => {
+    const members = await release.members();
+    const variable = String.raw`^ETCDCTL_ENDPOINTS=.*//etcd-0\.etcd-headless\.leftovers\.`;
+    const found = await release.run(`grep -lsz '${variable}' /proc/[0-9]*/environ || true`);
+    for (const pod of ["etcd-1", "etcd-2"]) await breakPod(cluster, release, "leftovers", pod);
+    await release.untilReady();
+    process.kill(Number(found.split("/")[2]), "SIGKILL");
+    await release.rejects("kubectl wait --timeout=15s --for=condition=Ready pod/etcd-0", /timed out/);
+    cluster.brokenPods.clear();
+    await release.run("kubectl delete pod etcd-1 etcd-2");
+    await release.untilReady("etcd-0", "etcd-1", "etcd-2");
+    assert.deepEqual(await release.members(), members);
+  };
+  await release.stage("the survivor's container restarts without forcing again", 3, restart, ["etcd-0"]);
+  await release.uninstall();
+}
+
 async function breakPod(cluster: Cluster, release: Release, namespace: string, pod: string): Promise<void> {
   cluster.brokenPods.add(`${namespace}/${pod}`);
   await release.run(`kubectl delete pod ${pod}; kubectl wait --for=create pod/${pod}`);

@@ -18,6 +18,7 @@ const SCENARIOS = [
   "rollouts",
   "outages",
   "repairs",
+  "leftovers",
   "lifecycle",
   "retirement",
   "recovery",

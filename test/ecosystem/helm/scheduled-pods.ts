@@ -18,6 +18,11 @@ export type ScheduledPod = Pod & {
   readonly metadata: { readonly uid: string; readonly deletionTimestamp?: string };
 };
 
+interface Secret {
+  readonly metadata: { readonly uid: string; readonly name: string; readonly namespace: string };
+  readonly data?: Readonly<Record<string, string>>;
+}
+
 /** @param brokenPods a pod that is created while this has its "NAMESPACE/NAME" stays Pending */
 export async function startKubelet(
   api: Api,
@@ -26,6 +31,7 @@ export async function startKubelet(
   node: Omit<NodeServices, "report"> & { report(namespace: string, event: PodEvent): void },
 ): Promise<void> {
   const pods = await api.follow<ScheduledPod>("/api/v1/pods");
+  const secrets = await api.follow<Secret>("/api/v1/secrets");
   const started = new Set<string>();
   setInterval(() => {
     for (const [uid, pod] of pods) {
@@ -36,7 +42,13 @@ export async function startKubelet(
       const images = brokenPods.has(`${namespace}/${name}`) ? {} : node.images;
       const report = (event: PodEvent): void => node.report(namespace, event);
       const services = { images, report, logDirectory: join(node.logDirectory, namespace) };
-      void runPod(api, pod, isDeleted, join(directory, uid), services);
+      const secretOf = (secret: string, key: string): string | undefined => {
+        const value = [...secrets.values()].find(
+          ({ metadata }) => metadata.namespace === namespace && metadata.name === secret,
+        )?.data?.[key];
+        return value && atob(value);
+      };
+      void runPod(api, pod, isDeleted, join(directory, uid), { ...services, secretOf });
     }
   }, PERIOD_MS);
 }
@@ -46,7 +58,7 @@ async function runPod(
   pod: ScheduledPod,
   isDeleted: () => boolean,
   directory: string,
-  node: NodeServices,
+  { secretOf, ...node }: NodeServices & Pick<Sandbox, "secretOf">,
 ): Promise<void> {
   const { name, namespace, uid } = pod.metadata;
   const send = async (method: string, subresource: string, body: object): Promise<void> => {
@@ -68,7 +80,7 @@ async function runPod(
   };
 
   const network = connectPod();
-  const worker = new PodWorker(pod, await sandboxOf(api, pod, network, directory), node);
+  const worker = new PodWorker(pod, { ...(await sandboxOf(api, pod, network, directory)), secretOf }, node);
   while (!isDeleted()) {
     await publish(worker.status);
     await pause(PERIOD_MS);

@@ -82,7 +82,7 @@ A retiring member is on no list, but stays ready until it has been removed.
 {{- end }}
 {{- $members = $members | default (max .members .set.spec.replicas) }}
 
-{{- if has "--force-new-cluster" (.container.args | default list) }}
+{{- if has "--force-new-cluster=$(IS_RECOVERING)" (.container.args | default list) }}
   {{- $survivor := printf "%s-%d" $name $first }}
   {{- if $values.retiringPods }}
     {{- fail "a retiring pod cannot join the survivor. Complete the recovery with retiringPods=0, and shrink the cluster afterwards" }}

@@ -66,7 +66,7 @@ spec:
       args:
         - --auto-join
         {{- if .Values.survivor }}
-        - --force-new-cluster
+        - --force-new-cluster=$(IS_RECOVERING)
         {{- end }}
         - --name=$(POD_NAME)
         - --data-dir=/var/lib/etcd/data

@@ -75,6 +75,12 @@ env:
     valueFrom: {fieldRef: {fieldPath: metadata.name}}
   - name: ETCD_INITIAL_CLUSTER
     value: {{ include "etcd-ts.initialCluster" . | quote }}
+  {{- if .Values.survivor }}
+  {{- /* After a failed upgrade, client-side apply can leave this in later pods, which must not depend on it. */}}
+  - name: IS_RECOVERING
+    valueFrom:
+      secretKeyRef: {name: {{ include "etcd-ts.name" . }}-recovery, key: is-recovering, optional: true}
+  {{- end }}
   - name: ETCDCTL_ENDPOINTS
     value: {{ include "etcd-ts.scheme" .Values.tls.client }}://$(POD_NAME).{{ include "etcd-ts.domain" . }}:2379
   {{- include "etcd-ts.etcdctlTls" . | nindent 2 }}

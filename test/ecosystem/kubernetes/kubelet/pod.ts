@@ -38,7 +38,10 @@ export interface Container {
 export interface EnvVar {
   readonly name: string;
   readonly value?: string;
-  readonly valueFrom?: { readonly fieldRef?: { readonly fieldPath: string } };
+  readonly valueFrom?: {
+    readonly fieldRef?: { readonly fieldPath: string };
+    readonly secretKeyRef?: { readonly name: string; readonly key: string };
+  };
 }
 
 export interface SecurityContext {
@@ -105,6 +108,8 @@ export interface Sandbox {
   readonly etcFiles: readonly string[];
   /** The directory on the node that backs a volume, or a subdirectory of it. */
   pathOf(volume: Volume, subPath?: string): string;
+  /** The current value of an entry of a Secret. Static pods cannot refer to one. */
+  secretOf?(name: string, key: string): string | undefined;
 }
 
 export interface ContainerProcess {
@@ -169,11 +174,18 @@ export function processOf(
   };
 }
 
-function fieldOf({ metadata }: Pod, { ip }: Sandbox, source: NonNullable<EnvVar["valueFrom"]>): string {
+function fieldOf(
+  { metadata }: Pod,
+  { ip, secretOf }: Sandbox,
+  source: NonNullable<EnvVar["valueFrom"]>,
+): string {
+  const { fieldRef, secretKeyRef: secret } = source;
   const fields: Record<string, string> = {
     "metadata.name": metadata.name,
     "metadata.namespace": metadata.namespace,
     "status.podIP": ip,
   };
-  return fields[source.fieldRef?.fieldPath ?? ""] ?? unsupported(`valueFrom ${JSON.stringify(source)}`);
+  const value =
+    secret === undefined ? fields[fieldRef?.fieldPath ?? ""] : secretOf?.(secret.name, secret.key);
+  return value ?? unsupported(`valueFrom ${JSON.stringify(source)}`);
 }
