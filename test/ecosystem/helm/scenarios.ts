@@ -8,6 +8,8 @@ import { type Cluster, IMAGE, NEXT_IMAGE, POD_IDS, Release, UPGRADE } from "./re
 
 const PODS = ["etcd-0", "etcd-1", "etcd-2"];
 const SECRETS = "kubectl get secret etcd-server etcd-peer etcd-root -o jsonpath='{.items[*].data}'";
+/** A claim keeps the labels that the StatefulSet had when it was created, such as those of Bitnami's chart 8. */
+const UNLABEL_CLAIM = "kubectl label pvc data-etcd-0 app.kubernetes.io/component-";
 const LAST_RELEASE = "97b6ed83";
 
 /** The default values, from the install to the uninstall. */
@@ -38,6 +40,7 @@ export async function lifecycle(cluster: Cluster): Promise<void> {
   });
   await release.stage("the volumes grow", 3, async () => {
     const pods = await release.run(POD_IDS);
+    await release.run(UNLABEL_CLAIM);
     await release.run(release.steps("Growing the volumes", 1)[0], { SIZE: "16Gi" });
     const sizes = "kubectl get pvc,sts -o jsonpath='{..resources.requests.storage}'";
     assert.equal(await release.run(sizes), "16Gi 16Gi 16Gi 16Gi");
@@ -136,6 +139,7 @@ export async function recovery(cluster: Cluster): Promise<void> {
   await release.writer.stop();
 
   const [remove, restore] = release.steps("Restore", 2);
+  await release.run(UNLABEL_CLAIM);
   await release.run(remove);
   await eventually("three retained volumes", async () => assert.equal(await release.retainedMembers(), 3));
   // The hook that sets the password would wait for the members.
