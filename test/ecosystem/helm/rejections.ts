@@ -80,6 +80,9 @@ async function changedNames(cluster: Cluster): Promise<void> {
   const endRecovery = release.steps("Lost quorum", 4)[3].replace("--wait", "--wait --timeout 1s");
   await release.rejects(endRecovery, /UPGRADE FAILED/);
   assert.equal(await release.run(`${UPGRADE} >/dev/null; ${start}`), "0", "the survivor is forced again");
+  await release.run(`${UPGRADE} --set replicas=2 --no-hooks`);
+  await release.rejects(release.steps("A lost volume", 1)[0], /would lose quorum/, { POD: "etcd-1" });
+  await release.run(`${UPGRADE} --set replicas=3`);
   await release.rejects(`${UPGRADE} --set replicas=6 --wait --timeout 1s`, /UPGRADE FAILED/);
   await release.rejects(release.steps("Growing the volumes", 1)[0], /would lose quorum/, { SIZE: "2Gi" });
   await release.uninstall();
