@@ -32,8 +32,9 @@ import { makeCertificate } from "./tls.mjs";
 
 const run = promisify(execFile);
 
-/** How long the light client warms up, and runs on the calm cluster, as parts of the flood's duration. */
-const WARM_UP_PART = 0.2;
+/** Until V8 has optimized the members, calm calls take half as long again, which would flatter the ratios. */
+const WARM_UP_MS = 6000;
+/** How long the light client runs on the calm cluster, as a part of the flood's duration. */
 const CALM_PART = 0.5;
 /** The limits on the light client's latency, as multiples of that of the same calls on the calm cluster. */
 const FACTORS_MAX = { p50: 4, p99: 8 };
@@ -141,7 +142,7 @@ async function measure({ prepare, greedy, isLimited = false }, { name, command }
     client = await BurstingClient.connect(members.all, { ca: cert, cert, key });
     await prepare?.({ leader, client: client.clients[0] });
     await client.warmUp();
-    await client.during(() => sleep(WARM_UP_PART * seconds * 1000));
+    await client.during(() => sleep(WARM_UP_MS));
     const calm = await client.during(() => sleep(CALM_PART * seconds * 1000));
     let rate;
     const flooded = await client.during(async () => {
