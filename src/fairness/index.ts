@@ -20,8 +20,10 @@ export { Lane, type Task } from "./lane.js";
 export {
   COST_PER_CPU_MS,
   costOf,
+  LIGHT_CLIENT_EPOCH_MS,
   QUANTUM,
   REQUEST_COST,
+  REST_MS_MAX,
   THROTTLES_MAX,
   USAGE_PERIOD_MS,
   WINDOW_MAX,

@@ -7,9 +7,12 @@
 //
 // Sockets are read between iterations. So a waiting call that its client resets is dropped before its handler
 // runs, and a light client waits for a few milliseconds instead of for all the work of the others.
+//
+// A light call needs several iterations, and would wait for one long handler in each. So while there are other
+// clients, one whose handlers are long rests after each for as long as it took.
 
 import type { Clock } from "#base";
-import { type Account, COST_PER_CPU_MS, FairQueue } from "#fairness";
+import { type Account, COST_PER_CPU_MS, FairQueue, LIGHT_CLIENT_EPOCH_MS, REST_MS_MAX } from "#fairness";
 import { BUDGETS } from "../budgets.js";
 
 /** A connection with calls that wait for their handlers. */
@@ -26,6 +29,13 @@ export class Dispatcher {
   private scheduled = false;
   /** The time spent in this turn, or between two turns since the last one. */
   private spentMs = 0;
+  /** The connections of the clients that rest. */
+  private readonly resting = new Map<string, Waiting[]>();
+  /** The client that was served last, and since when no other one has been. */
+  private lastClient = "";
+  private aloneSinceMs = Number.NEGATIVE_INFINITY;
+  /** The client whose last quantum was long. A single one may have met a pause of the process. */
+  private slowClient: string | undefined = undefined;
 
   constructor(
     private readonly clock: Clock,
@@ -36,6 +46,7 @@ export class Dispatcher {
   /** Serves a connection that is not waiting and has just received calls, now or in a later turn. */
   serveOnArrival(connection: Waiting): void {
     const { queue, spentMs } = this;
+    if (this.resting.has(connection.account.client)) return connection.awaitTurn();
     if (queue.length === 0 && spentMs < BUDGETS.dispatchTurnMs) queue.forgive(connection.account);
     else if (spentMs >= queue.reserveFor(connection.account, 0) * BUDGETS.dispatchReserveMs)
       return connection.awaitTurn();
@@ -63,11 +74,32 @@ export class Dispatcher {
   }
 
   private serve(connection: Waiting): void {
+    const resting = this.resting.get(connection.account.client);
+    if (resting !== undefined) return void resting.push(connection);
     const beginMs = this.clock.now();
     const hasMore = connection.dispatchFrom(beginMs);
+    const tookMs = this.clock.now() - beginMs;
     // The account is read afterwards, because the handlers learn who the client is.
-    this.charge(connection.account, this.clock.now() - beginMs);
+    this.charge(connection.account, tookMs);
+    this.restIfLong(connection.account.client, beginMs, tookMs);
     if (hasMore) this.add(connection);
+  }
+
+  private restIfLong(client: string, beginMs: number, tookMs: number): void {
+    if (client !== this.lastClient) this.aloneSinceMs = beginMs;
+    this.lastClient = client;
+    const wasSlow = client === this.slowClient;
+    const isLong = tookMs >= BUDGETS.dispatchLongMs;
+    if (isLong) this.slowClient = client;
+    else if (wasSlow) this.slowClient = undefined;
+    const isAlone = beginMs - this.aloneSinceMs >= LIGHT_CLIENT_EPOCH_MS;
+    if (!wasSlow || !isLong || isAlone || this.resting.has(client)) return;
+    const resting: Waiting[] = [];
+    this.resting.set(client, resting);
+    this.clock.setTimer(Math.min(tookMs, REST_MS_MAX), () => {
+      this.resting.delete(client);
+      for (const connection of resting) this.add(connection);
+    });
   }
 
   private charge(account: Account, ms: number): void {

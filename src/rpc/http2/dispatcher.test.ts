@@ -1,0 +1,55 @@
+// Tests when the dispatcher lets a client with long handlers rest.
+
+import { expect, test } from "vitest";
+import { ManualClock } from "#testing";
+import { Dispatcher } from "./dispatcher.js";
+
+/** Its time passes only inside handlers, and while nothing but timers is left to run. */
+class BusyClock extends ManualClock {
+  workedMs = 0;
+  readonly next: (() => void)[] = [];
+  override now(): number {
+    return super.now() + this.workedMs;
+  }
+  override setNext(callback: () => void): void {
+    this.next.push(callback);
+  }
+}
+
+/** Serves calls of these durations from one client, and returns how long the event loop was idle meanwhile. */
+function idleMsBeside(hasOtherClient: boolean, durations: readonly number[]): number {
+  const clock = new BusyClock();
+  const dispatcher = new Dispatcher(clock, () => {});
+  const arrive = (client: string, calls: number[]): void => {
+    const dispatchFrom = (): boolean => {
+      clock.workedMs += calls.shift() ?? 0;
+      return calls.length > 0;
+    };
+    const waiting = { account: { client }, dispatchFrom, awaitTurn: () => dispatcher.add(waiting) };
+    dispatcher.serveOnArrival(waiting);
+  };
+  arrive("heavy", [0]);
+  clock.advance(5000);
+  if (hasOtherClient) arrive("light", [0]);
+  const calls = [...durations];
+  arrive("heavy", calls);
+  let idleMs = 0;
+  while (calls.length > 0 && idleMs < 10_000) {
+    if (clock.next.length > 0) clock.next.shift()?.();
+    else {
+      clock.advance(1);
+      idleMs++;
+    }
+  }
+  expect(calls).toEqual([]);
+  return idleMs;
+}
+
+test.each([
+  ["rests after each long handler from the second on", true, [20, 20, 30, 20], 50],
+  ["does not rest while it is alone", false, [20, 20, 30, 20], 0],
+  ["does not rest after single pauses", true, [20, 1, 20, 1, 20, 1], 0],
+  ["rests for a bounded time", true, [20, 900, 1], 150],
+])("a client %s", (_title, hasOtherClient, durations, idleMs) => {
+  expect(idleMsBeside(hasOtherClient, durations)).toBe(idleMs);
+});
