@@ -318,7 +318,7 @@ const UNSAFE = {
   /** Unsafe: starts a new one-member cluster with this member's data. */
   forceNewCluster: ["force-new-cluster", "bool", false, "Starts a new one-member cluster with this member's data. The other members must be permanently stopped."],
   /** Allows `forceNewCluster` even while members of the old cluster still respond. */
-  forceNewClusterBesideOthers: ["force-new-cluster-beside-others", "bool", false, "Allows --force-new-cluster even while other members respond. Two clusters then have the same data.", { isNew: true }],
+  forceNewClusterBesideOthers: ["force-new-cluster-beside-others", "bool", false, "Allows --force-new-cluster even while other members respond. They exit if they reach this member at its former peer URL.", { isNew: true }],
   /** Unsafe: disables fsync, so acknowledged writes can be lost. For tests. */
   unsafeNoFsync: ["unsafe-no-fsync", "bool", false, "Disables fsync, so acknowledged writes can be lost."],
 } as const satisfies Rows;

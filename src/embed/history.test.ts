@@ -495,6 +495,31 @@ test("a leftover --force-new-cluster that was rejected does not remove the other
   expect((await (await force()).client().cluster.list()).members).toHaveLength(1);
 });
 
+test("the override of --force-new-cluster leaves the others running only at another address, and its advice says so", async () => {
+  const members = await startAll("d");
+  await historyOf(members);
+  await stop([members[2]]);
+  cpSync(join(root, "d2"), join(root, "copy2"), { recursive: true });
+  await expect(start("d", 2, { forceNewCluster: true })).rejects.toThrow("they exit when they reach");
+
+  const override = { forceNewCluster: true, forceNewClusterBesideOthers: true };
+  const elsewhere = [`http://127.0.0.1:${await freePort()}`];
+  const copy = await start("copy", 2, {
+    ...override,
+    initialCluster: `m2=${elsewhere[0]}`,
+    listenPeerUrls: elsewhere,
+    initialAdvertisePeerUrls: elsewhere,
+  });
+  await copy.client().kv.put("copy", "");
+  await members[0].client().kv.put("original", "");
+  expect([await keysOf(copy), await keysOf(members[1])]).toEqual([["copy"], ["original"]]);
+  expect(fatal.size).toBe(0);
+
+  await start("d", 2, override);
+  await until(() => fatal.size === 2);
+  expect([...fatal.values()]).toEqual([expect.any(RemovedError), expect.any(RemovedError)]);
+});
+
 /** Has the flag of this member rejected twice, with five minutes in between. */
 async function rejectForMinutes(i: number) {
   const force = () => start("d", i, { forceNewCluster: true });

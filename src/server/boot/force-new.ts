@@ -66,7 +66,9 @@ async function rejectBesideOthers(
     .map(({ id, name, peerUrls }) => `${name} (${hexId(id)}, ${peerUrls.join(",")})`)
     .join(", ");
   throw new ConfigError(
-    `--force-new-cluster is only for a cluster whose other members are permanently lost, but these still answer: ${names}. Remedy: start without the flag; or stop them permanently first; or, if two clusters are meant to continue with the same data, add --force-new-cluster-beside-others`,
+    `--force-new-cluster is only for a cluster whose other members are permanently lost, but these still answer: ${names}. Remedy: start without the flag, or stop them permanently first. ` +
+      "--force-new-cluster-beside-others overrides this check, but they exit when they reach this member, even if they have a quorum. " +
+      "To get a second cluster instead, use it on a copy of the data at a peer URL that they do not know",
   );
 }
 
