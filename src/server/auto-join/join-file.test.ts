@@ -57,6 +57,15 @@ test("the files of a --wal-dir are moved aside within it, because it may be a mo
   expect(await disk.list("/fast/wal/outdated-1")).toEqual([SEGMENT, "history.json"]);
 });
 
+test("a --wal-dir inside the directory member stays in place too", async () => {
+  const disk = await diskWith("/data/member/snap/db", `/data/member/wal/${SEGMENT}`);
+  const file = new JoinFile(disk, { ...CONFIG, walDir: "/data/member/wal" }, SILENT);
+  await file.moveAside({ ...RECORD, movingTo: "outdated-1" });
+  expect(await disk.list("/data/member/outdated-1")).toEqual(["snap"]);
+  expect(await disk.list("/data/member/wal")).toEqual(["outdated-1"]);
+  expect(await disk.list("/data/member/wal/outdated-1")).toEqual([SEGMENT]);
+});
+
 test("a second move in the same second gets another name", async () => {
   const file = new JoinFile(await diskWith("/data/member/outdated-19700101T000000Z/db"), CONFIG, SILENT);
   expect(await file.asideName(0)).toBe("outdated-19700101T000001Z");

@@ -145,7 +145,7 @@ export class JoinFile {
   private async moveWal(asideName: string): Promise<void> {
     const { disk } = this;
     const { wal } = this.paths;
-    // A WAL inside `member` has been moved with the other files.
+    // Without the flag, the WAL has been moved with the other files.
     if ((await disk.stat(wal)) === undefined) return;
     await disk.makeDirectory(`${wal}/${asideName}`, 0o700);
     await disk.syncDirectory(wal);
@@ -154,8 +154,12 @@ export class JoinFile {
   }
 
   private async dataNames(): Promise<string[]> {
-    const names = await this.disk.list(this.paths.member);
-    return names.filter((name) => !BOOKKEEPING.has(name) && !name.startsWith(ASIDE_PREFIX));
+    const { member, wal } = this.paths;
+    const isWalDir = (name: string): boolean => Boolean(this.config.walDir) && `${member}/${name}` === wal;
+    const names = await this.disk.list(member);
+    return names.filter(
+      (name) => !BOOKKEEPING.has(name) && !name.startsWith(ASIDE_PREFIX) && !isWalDir(name),
+    );
   }
 
   private async move(from: string, to: string): Promise<void> {
