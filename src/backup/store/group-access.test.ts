@@ -16,7 +16,12 @@ const modeOf = (name: string): string => (statSync(join(root, name)).mode & 0o77
 test.each([
   ["2770", "770", "640"],
   ["2750", "700", "600"],
-  ["777", "700", "600"],
+  ["755", "700", "600"],
+  ["770", "770", "600"],
+  ["777", "777", "600"],
+  ["2777", "777", "640"],
+  ["1777", "700", "600"],
+  ["3777", "770", "640"],
 ])(
   "a backup directory with mode %s gets subdirectories with %s and files with %s",
   async (mode, inner, file) => {
