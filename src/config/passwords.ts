@@ -9,9 +9,9 @@ const HIDDEN = "***";
  *   ETCD_ROOT_PASSWORD, and backup scripts such variables as ETCD_S3_SECRET_KEY
  */
 export function withoutPassword(name: string, value: string): string {
-  if (/password|secret|access[-_]key|session[-_]token/i.test(name) || hasPrivateKey(value)) return HIDDEN;
+  if (/pass|pwd|secret|access[-_]key|session[-_]token/i.test(name) || hasPrivateKey(value)) return HIDDEN;
   if (/backup[-_]url$/i.test(name)) return withoutUrlPassword(value);
-  return /discovery[-_]user$/i.test(name) ? value.replace(/:.*/s, `:${HIDDEN}`) : value;
+  return /[-_]user$|_auth$/i.test(name) ? value.replace(/:.*/s, `:${HIDDEN}`) : value;
 }
 
 /** Redacts `SCHEME://USER:PASSWORD@`. A secret key often contains an unescaped slash. An ARN has no password. */

@@ -183,10 +183,10 @@ function applyVariables(
     notices.push({ level: "info", message: "recognized and used environment variable", fields });
   }
   for (const variable of report.unrecognized) {
-    const at = variable.indexOf("=");
-    const name = variable.slice(0, at);
+    const [name] = variable.split("=");
     const flag = name.slice("ETCD_".length).toLowerCase().replaceAll("_", "-");
-    const shown = `${name}=${withoutPassword(name, variable.slice(at + 1))}`;
+    // The variable may belong to another program, so its name does not tell whether it is a secret.
+    const shown = variable.replace(/=.+/s, "=***");
     notices.push(warning(UNRECOGNIZED_TEXT, { "environment-variable": shown, remedy: adviceFor(flag) }));
   }
   if (report.conflict !== undefined) {

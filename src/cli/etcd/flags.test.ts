@@ -105,6 +105,8 @@ test("passwords are never logged", () => {
     ETCD_ROOT_PASSWORD: "secret",
     ETCD_DISCOVERY_PASSWORD: "secret",
     ETCD_DISCOVERY_USER: "u:secret",
+    ETCD_USER: "root:secret",
+    ETCD_LOGIN: "secret",
   };
   const parsed = parseArguments([], env, "");
   const fields = JSON.stringify(parsed.kind === "print" ? "" : parsed.notices);
