@@ -85,6 +85,17 @@ test("a start deletes old files, and finishes the compressions of an earlier run
     expect(gunzipSync(readFileSync(join(folder, `${name}.gz`))).toString()).toBe(name);
 });
 
+test("a maxage beyond the range of dates does not turn off maxbackups", async () => {
+  const file = new LogFile(path, {
+    ...parseRotation('{"maxage": 2147483647, "maxbackups": 1}'),
+    maxBytes: 100,
+  });
+  for (let i = 0; i < 4; i++) file.write(LINE);
+  await file.settle();
+  file.close();
+  expect(readdirSync(folder)).toHaveLength(2);
+});
+
 test("after a rotation by a clock that was ahead, the newest files are still kept", async () => {
   vi.useFakeTimers({ toFake: ["Date"] });
   onTestFinished(() => void vi.useRealTimers());

@@ -83,7 +83,7 @@ export class RotatedFiles {
     const files = (await this.rotated()).filter(({ time }) => time <= latest);
     // A file and its compressed copy count as one.
     const times = [...new Set(files.map(({ time }) => time))];
-    const oldest = timeInName(new Date(Date.now() - maxAgeMs), isLocalTime);
+    const oldest = timeInName(new Date(Math.max(0, Date.now() - maxAgeMs)), isLocalTime);
     const isOld = (time: string): boolean =>
       (maxBackups > 0 && times.indexOf(time) >= maxBackups) || (maxAgeMs > 0 && time < oldest);
     for (const { path, time } of files) if (isOld(time)) await rm(path, { force: true });
