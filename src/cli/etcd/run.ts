@@ -14,11 +14,14 @@ import { notifyReady } from "./notify.js";
 const START_MS_MAX = 2000;
 /** The limit for a graceful shutdown, after which the process kills itself. */
 const STOP_MS_MAX = 30_000;
+/** How long a member that has stopped waits for a stalled log output. */
+const LOG_MS_MAX = 3000;
 
 export async function runMember(config: EtcdConfig, logger: ZapShapedLogger): Promise<void> {
   endOnDefects(logger);
   let stopping = false;
   let isStarted = false;
+  let finishLog = async (): Promise<unknown> => undefined;
   const start = new AbortController();
   const starting = startOrExit(config, logger, start.signal);
   const stopBy = (signal: NodeJS.Signals): void => {
@@ -32,7 +35,7 @@ export async function runMember(config: EtcdConfig, logger: ZapShapedLogger): Pr
     const ended = starting.then((etcd) => etcd?.stop());
     const stopped = isStarted ? ended : withDeadline(ended, NODE_CLOCK, START_MS_MAX);
     stopped.then(
-      () => raise(signal),
+      () => finishLog().then(() => raise(signal)),
       (error: unknown) => {
         logger.error("failed to stop cleanly", { error });
         process.exit(1);
@@ -45,7 +48,10 @@ export async function runMember(config: EtcdConfig, logger: ZapShapedLogger): Pr
   if (config.auditLog) process.on("SIGHUP", () => void starting.then((etcd) => etcd?.reopenAuditLog()));
   if ((await starting) === undefined) return;
   isStarted = true;
-  process.prependListener("exit", ZapShapedLogger.writeInBackground(logger));
+  const { flush, drained } = ZapShapedLogger.writeInBackground(logger);
+  process.prependListener("exit", flush);
+  // Flushing to a stalled output would block the process, and with it the timer that kills it.
+  finishLog = () => withDeadline(drained(), NODE_CLOCK, LOG_MS_MAX, () => process.off("exit", flush));
   notifyReady(process.env, logger);
   const collect = findCollector(logger);
   if (collect !== undefined) collectWhenIdle(collect);

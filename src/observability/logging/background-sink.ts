@@ -20,6 +20,8 @@ export interface AsyncLogSink extends LogSink {
 }
 
 export class BackgroundSink implements LogSink {
+  /** Resolves when the lines so far have been written. */
+  drained: Promise<void> = Promise.resolve();
   private readonly queue: string[] = [];
   private queuedChars = 0;
   private dropped = 0;
@@ -43,7 +45,7 @@ export class BackgroundSink implements LogSink {
     if (this.isWriting) return;
     this.isWriting = true;
     // Deferred, so that if the process exits in this iteration, `flush` writes the last lines in order.
-    setImmediate(() => void this.drain());
+    this.drained = new Promise((resolve) => setImmediate(() => resolve(this.drain())));
   }
 
   /** Writes the queued lines synchronously. It is called when the process exits. */

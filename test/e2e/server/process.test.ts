@@ -1,6 +1,7 @@
 // The process as scripts, supervisors and other tools see it: like etcd, not like Node.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -55,4 +56,25 @@ test.runIf(process.platform === "linux")(
       expect.stringMatching(/^For help/),
     ]);
   },
+);
+
+test.runIf(process.platform === "linux")(
+  "a member stops although the reader of its log has stalled",
+  async () => {
+    const root = mkdtempSync(join(tmpdir(), "etcd-process-"));
+    const pipe = join(root, "pipe");
+    execFileSync("mkfifo", [pipe]);
+    const reader = openSync(pipe, "r+");
+    const member = await newMember("process", [], join(root, "d")).reservePorts();
+    const etcd = member.launch([`--log-outputs=stderr,${pipe}`]);
+    onTestFinished(async () => {
+      await etcd.stop("SIGKILL");
+      closeSync(reader);
+      rmSync(root, { recursive: true });
+    });
+    await etcd.ready();
+    spawnSync("dd", ["if=/dev/zero", `of=${pipe}`, "bs=1", "oflag=nonblock"]);
+    expect(await etcd.stop()).toEqual({ code: null, signal: "SIGTERM" });
+  },
+  25_000,
 );
