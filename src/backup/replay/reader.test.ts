@@ -9,6 +9,7 @@ import { SeededRandom, utf8, utf8Text } from "#base";
 import { Operation } from "#proto";
 import { seeds } from "#testing";
 import { DirectoryStore } from "../store/directory-store.js";
+import { BackupFileError } from "../store/index.js";
 import { verifyLocation } from "../verify.js";
 import { KeyRanges } from "./key-ranges.js";
 import { openBackups } from "./reader.js";
@@ -100,6 +101,25 @@ test("an undo and a verification each read every segment once", async () => {
   read.mockClear();
   await verifyLocation(recording.location, {});
   expect(segmentsRead().sort()).toEqual(recording.segments.toSorted());
+});
+
+test("a verification passes over a deleted file even if the server denies access to missing files", async () => {
+  const recording = await (await Recording.open(newDirectory(), 1)).record(3);
+  const last = recording.segments.at(-1);
+  const { read } = DirectoryStore.prototype;
+  let isDeleted = false;
+  const spy = vi.spyOn(DirectoryStore.prototype, "read").mockImplementation(function (
+    this: DirectoryStore,
+    name,
+  ) {
+    if (name !== last) return read.call(this, name);
+    if (isDeleted) rmSync(join(recording.location, name), { force: true });
+    throw new BackupFileError(name, "Access Denied", { $metadata: { httpStatusCode: 403 } });
+  });
+  onTestFinished(() => spy.mockRestore());
+  await expect(verifyLocation(recording.location, {})).rejects.toThrow("Access Denied");
+  isDeleted = true;
+  expect((await verifyLocation(recording.location, {})).segments).toBe(recording.segments.length - 1);
 });
 
 test("full backups serve the revisions that their own history holds", async () => {
