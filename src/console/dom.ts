@@ -65,7 +65,7 @@ export function keyForm(
 }
 
 /** A button that does not submit a form. @param classes its CSS classes */
-export function button(text: string, classes: string, click: () => unknown): HTMLButtonElement {
+export function button(text: string, classes: string, click: Handler): HTMLButtonElement {
   return h("button", { type: "button", class: classes, click }, text);
 }
 
@@ -83,7 +83,9 @@ export function sureButton(text: string, question: string, work: () => Promise<u
     element.textContent = text;
     element.classList.remove("sure");
   };
-  const element = button(text, "danger", async () => {
+  const element = button(text, "danger", async (event) => {
+    // A double click is too fast for the user to have read the question.
+    if ((event as UIEvent).detail > 1) return;
     if (!element.classList.contains("sure")) {
       element.textContent = question;
       element.classList.add("sure");

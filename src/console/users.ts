@@ -137,7 +137,7 @@ function roleCard({ name, permissions }: Role, act: Act): HTMLElement {
           return act("auth/role/grant", { name, perm });
         },
         h("select", { name: "access", "aria-label": `Permission for ${name}` }, ...choices),
-        input("prefix", "Key prefix", "key prefix", { spellcheck: false }),
+        input("prefix", "Key prefix", "key prefix, or all keys", { spellcheck: false }),
       ),
   );
 }

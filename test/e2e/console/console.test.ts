@@ -208,6 +208,10 @@ describe.runIf(have("chromium"))("without users", () => {
     expect(await page.getByRole("button", { name: "Revoke" }).isVisible()).toBe(false);
     await page.getByRole("switch", { name: "Editing" }).check();
     await page.getByRole("button", { name: "Revoke" }).click();
+    // The second half of a double click is no confirmation.
+    await page.getByRole("button", { name: "Revoke" }).dispatchEvent("click", { detail: 2 });
+    await page.waitForTimeout(300);
+    expect((await client.must(rpcpb.Lease.method.leaseTimeToLive, { ID })).TTL).toBeGreaterThan(0n);
     await page.getByRole("button", { name: "Revoke, and delete 1 key" }).click();
     await page.getByText("There are no leases.").waitFor();
   });
