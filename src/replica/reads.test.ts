@@ -1,11 +1,15 @@
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "#base";
-import type { RpcError } from "#proto";
+import { ErrCanceled, type RpcError } from "#proto";
 import { ManualClock } from "#testing";
 import { LinearizableReads, ReadWaiter } from "./reads.js";
 
 class Probe extends ReadWaiter {
   outcome = "waiting";
+  isCancelled = false;
+  override get isAbandoned(): boolean {
+    return this.isCancelled;
+  }
   onReady(): void {
     this.outcome = "ready";
   }
@@ -36,6 +40,30 @@ describe("LinearizableReads", () => {
     all.onApplied(10);
     expect(read.outcome).toBe("ready");
   });
+
+  test.each([false, true])(
+    "drops abandoned reads, but still counts the stall (confirmed: %s)",
+    (isConfirmed) => {
+      const { reads: all, probe } = reads();
+      const early = [probe(0), probe(0), probe(0)];
+      const attempt = all.nextAttempt(0);
+      if (isConfirmed) all.onConfirmed(attempt, 10, 9);
+      const probes = [...early, probe(1)];
+      for (const i of [0, 1, 3]) probes[i].isCancelled = true;
+      all.expire(100);
+      expect(probes.map(({ outcome }) => outcome)).toEqual([
+        "waiting",
+        ErrCanceled.name,
+        "waiting",
+        ErrCanceled.name,
+      ]);
+      expect([all.waiting, all.slowReads]).toEqual([2, 0]);
+      probes[2].isCancelled = true;
+      all.expire(200);
+      all.expire(7000);
+      expect([all.waiting, all.slowReads]).toEqual([0, 1]);
+    },
+  );
 
   test("shares one attempt among all reads, and never serves a read that came after the attempt began", () => {
     const { reads: all, probe } = reads();

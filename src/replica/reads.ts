@@ -5,7 +5,7 @@
 // the retry interval.
 
 import { type Clock, type Random, Ring } from "#base";
-import { ErrNoLeader, ErrTimeout, type RpcError } from "#proto";
+import { ErrCanceled, ErrNoLeader, ErrTimeout, type RpcError } from "#proto";
 import { READ_INDEX_RETRY_MS } from "./limits.js";
 import { randomBits } from "./request-ids.js";
 
@@ -19,6 +19,11 @@ export abstract class ReadWaiter {
    * Fail with ErrNoLeader when this member is partitioned from the quorum, instead of waiting for a leader.
    */
   requiresLeader = false;
+
+  /** Whether its client has given up. */
+  get isAbandoned(): boolean {
+    return false;
+  }
 
   /**
    * The applied state now contains everything that was acknowledged before the read began.
@@ -152,15 +157,16 @@ export class LinearizableReads {
     this.confirmedAt = Number.NEGATIVE_INFINITY;
   }
 
-  /** Fails the reads whose deadline has passed. */
+  /**
+   * Fails the reads whose deadline has passed, and those that were abandoned, whose requests no longer count
+   * as request memory. The oldest read stays until its deadline, so that a stall is counted in `slowReads`.
+   */
   expire(now: number): void {
-    const late: ReadWaiter[] = [];
-    this.queued = removeExpired(this.queued, now, late);
-    this.asked = removeExpired(this.asked, now, late);
-    this.removeExpiredConfirmed(now, late);
-    if (late.length > 0) this.slowReads++;
+    const oldest = this.confirmed.peek()?.reads[0] ?? this.asked.at(0);
+    const over = this.remove((read) => read.deadline <= now || (read.isAbandoned && read !== oldest));
+    if (over.some(({ deadline }) => deadline <= now)) this.slowReads++;
     // Do this last, because the caller may retry a failed read immediately.
-    for (const read of late) read.onFailed(ErrTimeout);
+    for (const read of over) read.onFailed(read.deadline <= now ? ErrTimeout : ErrCanceled);
   }
 
   /**
@@ -168,51 +174,32 @@ export class LinearizableReads {
    * waiting.
    */
   onCutOff(): void {
-    const failed: ReadWaiter[] = [];
+    // The entries that confirmed reads wait for will not arrive either.
+    for (const read of this.remove(({ requiresLeader }) => requiresLeader)) read.onFailed(ErrNoLeader);
+  }
+
+  failAll(error: RpcError): void {
+    for (const read of this.remove(() => true)) read.onFailed(error);
+  }
+
+  /** Removes and returns the reads that `isMeant` accepts. */
+  private remove(isMeant: (read: ReadWaiter) => boolean): ReadWaiter[] {
+    const removed: ReadWaiter[] = [];
     const keep = (read: ReadWaiter): boolean => {
-      if (read.requiresLeader) failed.push(read);
-      return !read.requiresLeader;
+      if (!isMeant(read)) return true;
+      removed.push(read);
+      return false;
     };
     this.queued = this.queued.filter(keep);
     this.asked = this.asked.filter(keep);
-    // The entries that confirmed reads wait for will not arrive either.
     for (let left = this.confirmed.length; left > 0; left--) {
       const { index, reads } = this.confirmed.shift()!;
       const kept = reads.filter(keep);
       this.confirmedCount -= reads.length - kept.length;
       if (kept.length > 0) this.confirmed.push({ index, reads: kept });
     }
-    for (const read of failed) read.onFailed(ErrNoLeader);
+    return removed;
   }
-
-  failAll(error: RpcError): void {
-    const all = [...this.queued, ...this.asked];
-    for (let head = this.confirmed.shift(); head !== undefined; head = this.confirmed.shift())
-      for (const read of head.reads) all.push(read);
-    this.queued = [];
-    this.asked = [];
-    this.confirmedCount = 0;
-    for (const read of all) read.onFailed(error);
-  }
-
-  /** All reads have the same timeout, so those that were confirmed first expire first. */
-  private removeExpiredConfirmed(now: number, late: ReadWaiter[]): void {
-    for (let head = this.confirmed.peek(); head !== undefined; head = this.confirmed.peek()) {
-      const before = head.reads.length;
-      head.reads = removeExpired(head.reads, now, late);
-      this.confirmedCount -= before - head.reads.length;
-      if (head.reads.length > 0) return;
-      this.confirmed.shift();
-    }
-  }
-}
-
-/** Moves the reads whose deadline has passed to `late`. @returns the others */
-function removeExpired(reads: ReadWaiter[], now: number, late: ReadWaiter[]): ReadWaiter[] {
-  if (reads.length === 0 || reads[0].deadline > now) return reads;
-  const kept: ReadWaiter[] = [];
-  for (const read of reads) (read.deadline > now ? kept : late).push(read);
-  return kept;
 }
 
 interface ConfirmedReads {

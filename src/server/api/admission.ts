@@ -193,6 +193,10 @@ export class LateCall extends ReadWaiter implements CallObserver {
     this.requiresLeader = metadataOf(call).requiresLeader;
   }
 
+  override get isAbandoned(): boolean {
+    return this.call.cancelled;
+  }
+
   onReady(): void {
     if (this.isOver || this.call.cancelled) return;
     try {

@@ -196,6 +196,10 @@ class Read extends ReadWaiter implements Work {
     this.requiresLeader = waiter.requiresLeader;
   }
 
+  override get isAbandoned(): boolean {
+    return this.call.cancelled;
+  }
+
   start(): void {
     this.enteredMs = this.scheduler.clock.now();
     this.scheduler.replica.read(this);
