@@ -219,6 +219,7 @@ export class Etcd {
     const connections = this.rpc.group;
     connections.requests.limit = plan.requestBytes;
     connections.waiting.limit = plan.waitingRequestBytes;
+    connections.abandoned.limit = plan.waitingRequestBytes;
     const member = { store: this.server.state.store, connections };
     this.memoryGuard = new MemoryGuard(limit, plan, member, BACKGROUND_CLOCK, this.logger);
     this.server.services.scheduler.afterResponse = this.memoryGuard.afterTraffic;

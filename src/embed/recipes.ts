@@ -36,7 +36,8 @@ export class Recipes {
           if (!isLearner()) return this.handlerOf(name)(call, message);
           return call.fail(ErrNotSupportedForLearner.code, ErrNotSupportedForLearner.message);
         };
-        rpc.register(service, name, kind, handler, kind === "unary");
+        const method = rpc.register(service, name, kind, handler, kind === "unary");
+        method.cleansUp = name === "Lock" || name === "Campaign";
       }
   }
 

@@ -3,7 +3,7 @@
 // forwarded, how cancellation and backpressure propagate, and how errors map to a status.
 
 import { type DescMessage, fromBinary, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
-import { errorText, WireError } from "#base";
+import { BACKGROUND_CLOCK, errorText, listenForAbort, type Timer, WireError } from "#base";
 import { type Client, EtcdError, type SessionLease, type UnaryMethod } from "#client";
 import { messageBytes, StatusCode } from "#proto";
 import type { CallObserver, CallOrigin, Metadata } from "#rpc";
@@ -160,6 +160,11 @@ export interface CallContext {
 
 /** The TTL in seconds of the lease that is granted to a caller that has none. It is never renewed. */
 const LEASE_TTL = 60;
+/**
+ * How long a cancelled Lock or Campaign tries to delete its key, behind a throttle or during an election. That
+ * key would block the others for as long as its lease lives.
+ */
+const CLEANUP_MS = 30_000;
 /** A signal that never fires, because a service cannot know when the caller's lease is lost. */
 const NEVER = new AbortController().signal;
 
@@ -173,6 +178,30 @@ export async function leaseOfCaller(
 ): Promise<SessionLease> {
   const own = lease === 0n ? (await client.lease.grant(LEASE_TTL, { metadata, signal })).id : lease;
   return { client, lease: own, metadata, lost: NEVER };
+}
+
+/**
+ * Runs a Lock or a Campaign. If its caller gives up, it ends only once its key is deleted, or after CLEANUP_MS.
+ * Nothing is left running then, so the transport can count the memory of abandoned calls.
+ */
+export async function competing<T>(
+  lease: bigint,
+  context: CallContext,
+  compete: (session: SessionLease) => Promise<T>,
+): Promise<T> {
+  const session = await leaseOfCaller(lease, context);
+  context.signal.throwIfAborted();
+  const over = new AbortController();
+  let timer: Timer | undefined;
+  const stopListening = listenForAbort(context.signal, () => {
+    timer = BACKGROUND_CLOCK.setTimer(CLEANUP_MS, () => over.abort());
+  });
+  try {
+    return await compete({ ...session, cleanupOver: over.signal });
+  } finally {
+    stopListening();
+    BACKGROUND_CLOCK.clearTimer(timer);
+  }
 }
 
 /**

@@ -7,6 +7,7 @@ import { headerMessage, keyValueMessage, lockpb, messageBytes, electionpb as pb,
 import type { CallObserver } from "#rpc";
 import {
   type CallContext,
+  competing,
   decode,
   forwarded,
   leaseOfCaller,
@@ -23,9 +24,10 @@ export function lockMethods(withClient: WithClient): ProxyMethod[] {
   return [
     unaryMethod(lockpb.Lock.method.lock, withClient, async ({ name, lease }, context) => {
       const { signal } = context;
-      const mutex = new Mutex(await leaseOfCaller(lease, context), name);
       // The lease is what holds the lock, whichever request asks for it.
-      const { header, key } = await mutex.lock({ signal, reentrant: true });
+      const { header, key } = await competing(lease, context, (session) =>
+        new Mutex(session, name).lock({ signal, reentrant: true }),
+      );
       return { header: headerMessage(header), key };
     }),
     unaryMethod(lockpb.Lock.method.unlock, withClient, async ({ key }, { client, metadata, signal }) => {
@@ -62,15 +64,16 @@ export function electionMethods(withClient: WithClient): ProxyMethod[] {
   ];
 }
 
-async function campaign({ name, lease, value }: pb.CampaignRequest, context: CallContext) {
-  const session = await leaseOfCaller(lease, context);
-  const { header, key, revision } = await new Election(context.client, name).campaign(
-    session,
-    value,
-    context,
-  );
-  const leader = { name, key, rev: BigInt(revision), lease: session.lease };
-  return { header: headerMessage(header), leader };
+function campaign({ name, lease, value }: pb.CampaignRequest, context: CallContext) {
+  return competing(lease, context, async (session) => {
+    const { header, key, revision } = await new Election(context.client, name).campaign(
+      session,
+      value,
+      context,
+    );
+    const leader = { name, key, rev: BigInt(revision), lease: session.lease };
+    return { header: headerMessage(header), leader };
+  });
 }
 
 /** Resumes the leadership that an earlier Campaign call returned. */

@@ -4,7 +4,8 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import { afterEach, expect, test, vi } from "vitest";
 import { BACKGROUND_CLOCK } from "#base";
 import { lockpb, StatusCode } from "#proto";
-import { Metadata, RpcServer } from "#rpc";
+import { Metadata, RpcServer, type ServerCall } from "#rpc";
+import { turns, until } from "#testing";
 import type { ProxyCall } from "./call.js";
 import { lockMethods } from "./concurrency.js";
 import { InProcessClients } from "./in-process.js";
@@ -65,24 +66,20 @@ test("a lock that is retried on a new connection shares the client of the call t
   expect(new Set([first, ...others, await clientOf("10.0.0.1:5", 7n)]).size).toBe(5);
 });
 
-test("the client of a cancelled lock stays open while the deletion of its key may be delayed", async () => {
+test("a cancelled lock ends only with its cleanup, which is given up after 30 s", async () => {
+  const txns: ServerCall[] = [];
+  server.register("etcdserverpb.KV", "Txn", "unary", (call) => void txns.push(call));
   const timers = vi.spyOn(BACKGROUND_CLOCK, "setTimer");
-  const runTimers = (withinMs: number): void => {
-    for (const [ms, run] of [...timers.mock.calls]) if (ms <= withinMs) run();
-  };
-  const closed = vi.fn();
-  const cancelled = clients.withClient(
-    { connectionSlot: {} },
-    (client) => {
-      vi.spyOn(client, "close").mockImplementation(closed);
-      return Promise.reject(new Error("cancelled"));
-    },
-    7n,
-  );
-  await expect(cancelled).rejects.toThrow("cancelled");
-  runTimers(10_000);
-  expect(closed).not.toHaveBeenCalled();
-  runTimers(60_000);
-  runTimers(10_000);
-  expect(closed).toHaveBeenCalled();
+  const lock = lockMethods(clients.withClient).find(({ name }) => name === "Lock");
+  if (lock?.kind !== "unary") throw new Error("Lock.Lock is a unary method");
+  const fail = vi.fn();
+  const call: ProxyCall = { cancelled: false, reply: vi.fn(), fail };
+  lock.handler(call, toBinary(lockpb.LockRequestSchema, create(lockpb.LockRequestSchema, { lease: 7n })));
+  await until(() => txns.length > 0, "the transaction");
+  call.observer?.onCancel?.();
+  await turns(20);
+  expect([fail.mock.calls.length, txns[0].cancelled]).toEqual([0, false]);
+  for (const [ms, run] of [...timers.mock.calls]) if (ms === 30_000) run();
+  await until(() => fail.mock.calls.length > 0 && txns[0].cancelled, "the end of the cleanup");
+  expect(txns.length).toBe(1);
 });

@@ -9,11 +9,6 @@ import type { WithClient } from "./call.js";
 
 /** How long a client is kept after its caller's last call, for the next one. */
 const IDLE_MS = 1000;
-/**
- * How long it is kept after a failed Lock or Campaign. It may still be deleting the call's key, behind a
- * throttle or during an election, and that key would block the others for as long as its lease lives.
- */
-const CLEANUP_MS = 30_000;
 
 /**
  * Returns a connector that always connects to `server`, ignoring the endpoint.
@@ -60,24 +55,21 @@ export class InProcessClients {
     BACKGROUND_CLOCK.clearTimer(deputy.idleTimer);
     deputy.calls++;
     contender.calls++;
-    const release = (): void => {
-      if (--contender.calls === 0) this.contenders.delete(name);
-      if (--deputy.calls === 0)
-        deputy.idleTimer = BACKGROUND_CLOCK.setTimer(IDLE_MS, () => this.dismiss(deputy));
-    };
     try {
-      const result = await work(deputy.client);
-      release();
-      return result;
-    } catch (error) {
-      if (lease === undefined) release();
-      else BACKGROUND_CLOCK.setTimer(CLEANUP_MS, release);
-      throw error;
+      return await work(deputy.client);
+    } finally {
+      if (--contender.calls === 0) this.contenders.delete(name);
+      if (--deputy.calls === 0) this.dismissWhenIdle(deputy);
     }
   };
 
   close(): void {
     for (const deputy of this.deputies.values()) this.dismiss(deputy);
+  }
+
+  /** Separate from `withClient`, so that the timer does not keep the request in memory. */
+  private dismissWhenIdle(deputy: Deputy): void {
+    deputy.idleTimer = BACKGROUND_CLOCK.setTimer(IDLE_MS, () => this.dismiss(deputy));
   }
 
   private dismiss({ client, connection }: Deputy): void {

@@ -89,6 +89,8 @@ export const BUDGETS = {
   callBytesInFlightTotal: 32 * MIB,
   /** The approximate memory of a call, without its messages. */
   callOverheadBytes: KIB,
+  /** The same for the handler of a Lock or a Campaign, which makes calls of its own. */
+  waitingCallOverheadBytes: 8 * KIB,
   /** How many urgent calls of one connection may overtake its queue, and the maximum size of each. */
   urgentCalls: 16,
   urgentCallBytes: KIB,

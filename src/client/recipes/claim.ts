@@ -99,9 +99,9 @@ export class Claim {
   }
 
   /** Deletes the key, which lets the next session proceed. */
-  async release(): Promise<ResponseHeader> {
+  async release(signal?: AbortSignal): Promise<ResponseHeader> {
     const onGone = SharedKey.of(this.client, this.key).abandon(this);
-    const { header } = await this.whileHeld([op.delete(this.key)], { repeatable: true });
+    const { header } = await this.whileHeld([op.delete(this.key)], { repeatable: true, signal });
     onGone();
     return header;
   }
@@ -140,9 +140,9 @@ export class SharedKey {
   }
 
   /** Registers a call. Resolves once any leftover key of an earlier call is deleted. */
-  async enter(): Promise<void> {
+  async enter(signal?: AbortSignal): Promise<void> {
     this.calls++;
-    await this.leftover?.release();
+    await this.leftover?.release(signal);
   }
 
   onCreated(revision: number): void {

@@ -95,7 +95,7 @@ async function enter(
 ): Promise<Entered> {
   const key = Buffer.concat([contest.prefix, Buffer.from(session.lease.toString(16))]);
   const shared = SharedKey.of(session.client, key);
-  const entered = shared.enter().then(() => createKey(session, contest, key, value));
+  const entered = shared.enter(session.cleanupOver).then(() => createKey(session, contest, key, value));
   // Even if the caller has stopped waiting, the cleanup must wait for the response to learn about the key.
   const left = () =>
     entered.then(
@@ -105,7 +105,7 @@ async function enter(
   try {
     return await within(entered, undefined, signal);
   } catch (error) {
-    await tidied(left());
+    await tidied(left(), session.cleanupOver);
     throw error;
   }
 }
@@ -117,14 +117,14 @@ async function createKey(
   key: Uint8Array,
   value: BytesLike,
 ): Promise<Entered> {
-  const { client, lease, metadata } = session;
+  const { client, lease, metadata, cleanupOver: signal } = session;
   const first = op.get(prefix, { ...OLDEST, limit: holders, keysOnly: true });
   const txn = {
     compare: [compare.createRevision(key, "=", 0)],
     success: [op.put(key, value, { lease }), first],
     failure: [op.get(key), first],
   };
-  const { succeeded, header, responses } = await client.kv.txn(txn, { metadata, repeatable: true });
+  const { succeeded, header, responses } = await client.kv.txn(txn, { metadata, signal, repeatable: true });
   const existing = succeeded ? undefined : (responses[0] as GetResponse).kvs[0];
   const revision = existing?.createRevision ?? header.revision;
   if (succeeded) SharedKey.of(client, key).onCreated(revision);
@@ -138,13 +138,13 @@ async function createKey(
  * exits next.
  */
 function giveUp(session: SessionLease, claim: Claim): Promise<void> {
-  return tidied(leave(session, claim));
+  return tidied(leave(session, claim), session.cleanupOver);
 }
 
 async function leave(session: SessionLease, claim: Claim): Promise<void> {
   if (!sharedKey(session, claim).giveUp(session, claim) || session.lost.aborted) return;
   try {
-    await claim.release();
+    await claim.release(session.cleanupOver);
   } catch (error) {
     // Keep retrying, because the key would otherwise block all other sessions for as long as this one lives.
     if (session.ended === undefined || !isTransient(error)) throw error;

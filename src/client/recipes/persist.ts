@@ -57,9 +57,10 @@ export async function pause(ms: number, signal: AbortSignal | undefined): Promis
  * Waits briefly for the removal of a call's keys, because the process may exit as soon as the call returns.
  * It does not wait through an outage, and it ignores a failure, because the keys also expire with their
  * lease.
+ * @param over if given, it waits until this signal is aborted instead
  */
-export async function tidied(removal: Promise<unknown>): Promise<void> {
-  await within(removal, performance.now() + TIDY_MS, undefined).catch(() => {});
+export async function tidied(removal: Promise<unknown>, over?: AbortSignal): Promise<void> {
+  await within(removal, over === undefined ? performance.now() + TIDY_MS : undefined, over).catch(() => {});
 }
 
 export function isTransient(error: unknown): boolean {

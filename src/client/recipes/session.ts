@@ -33,7 +33,13 @@ const SESSION_OPTIONS: OptionNames<SessionOptions> = {
 
 /** The part of a session that locks and elections need. */
 export type SessionLease = Pick<BaseSession, "client" | "lease" | "metadata" | "lost"> &
-  Partial<Pick<BaseSession, "ended" | "remainingMs">>;
+  Partial<Pick<BaseSession, "ended" | "remainingMs">> & {
+    /**
+     * If set, a call that gives up waits for the removal of its key, and stops creating or removing that key
+     * once this signal is aborted. Otherwise the removal continues in the background.
+     */
+    readonly cleanupOver?: AbortSignal | undefined;
+  };
 
 export class BaseSession implements AsyncDisposable {
   /**

@@ -41,6 +41,7 @@ export class CallQueue {
   readonly memory: Holding;
   private readonly inFlight: Holding;
   readonly waiting: Holding;
+  readonly abandoned: Holding;
 
   constructor(
     private readonly group: ConnectionGroup,
@@ -49,6 +50,7 @@ export class CallQueue {
     this.memory = new Holding(group.requests, connection);
     this.inFlight = new Holding(group.inFlight, connection);
     this.waiting = new Holding(group.waiting, connection);
+    this.abandoned = new Holding(group.abandoned, connection);
   }
 
   get length(): number {

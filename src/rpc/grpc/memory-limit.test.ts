@@ -28,6 +28,7 @@ beforeEach(async () => {
   server.register("t.S", "Ping", "unary", (call, bytes) => call.reply(bytes)).isUrgent = true;
   server.register("t.S", "Hold", "unary", (call) => void held.push(call));
   server.register("t.S", "Wait", "unary", (call) => void held.push(call), true);
+  server.register("t.S", "Lock", "unary", (call) => void held.push(call), true).cleansUp = true;
   server.register("t.S", "LogIn", "unary", (call, bytes) => {
     call.connectionSlot.account = { client: "user=light" };
     call.reply(bytes);
@@ -96,6 +97,24 @@ test("calls that wait for others have a budget of their own, which rejects the h
   for (const call of held) call.reply(SMALL);
   expect(await unlock).toEqual(SMALL);
   expect(await Promise.all(outcomes)).toEqual(outcomes.map(() => "served"));
+});
+
+test("an abandoned call counts until its handler has cleaned up, and keeps out only its own kind", async () => {
+  const { abandoned } = server.group;
+  abandoned.limit = 150_000;
+  const [heavy, lost, light] = [await open(), await open(), await open()];
+  await light.unary("/t.S/LogIn", SMALL);
+  await expect(heavy.unary("/t.S/Lock", LARGE, { timeoutMs: 300 })).rejects.toThrow();
+  const outcomes = await hold(lost, 1, "Lock");
+  lost.close();
+  await Promise.all(outcomes);
+  await until(() => held.every(({ cancelled }) => cancelled), "the cancellations");
+  await expect(heavy.unary("/t.S/Lock", SMALL)).rejects.toMatchObject(REFUSED);
+  const served = [heavy.unary("/t.S/Wait", SMALL), light.unary("/t.S/Lock", SMALL)];
+  await until(() => held.length === 4, "the other calls");
+  held[0].fail(StatusCode.Canceled, "");
+  for (const call of held) call.reply(SMALL);
+  expect([await Promise.all(served), abandoned.bytes]).toEqual([[SMALL, SMALL], 0]);
 });
 
 test("sheds the connection with the most output, and never one without any", async () => {

@@ -81,6 +81,8 @@ export class Method {
   readonly isBounded: boolean;
   /** Whether the method's calls overtake those in their connection's queue. */
   isUrgent = false;
+  /** Whether its handler cleans up after a cancellation. It must then respond, although nobody receives that. */
+  cleansUp = false;
   readonly stats = new MethodStats();
   /** Set by the metrics to measure the latency of calls. */
   timer: CallTimer | undefined = undefined;
@@ -153,6 +155,8 @@ export class ServerCall extends GrpcStream implements InboxCall {
   private isInFlight = false;
   /** What the call holds of its connection's `waiting` memory. */
   private waitingBytes = 0;
+  /** For a method that `cleansUp`: the handler has been called, and has not responded yet. */
+  private isHandlerWaiting = false;
   /** The second in which the call was opened. */
   readonly openedAt: number;
   private headersSent = false;
@@ -210,6 +214,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   /** Completes a unary call with `message[start, end)` and OK. The bytes are copied before this returns. */
   reply(message: Uint8Array, start = 0, end = message.length): void {
+    if (this.isHandlerWaiting) this.onHandlerDone();
     if (this.ended) return;
     const size = end - start;
     if (size > this.owner.maxSendBytes) return this.failTooLarge(size);
@@ -332,6 +337,11 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   /** Ends the call with an error. */
   fail(code: StatusCode, text: string): void {
+    if (this.isHandlerWaiting) this.onHandlerDone();
+    this.endWith(code, text);
+  }
+
+  private endWith(code: StatusCode, text: string): void {
     if (this.ended) return;
     const block = statusBlock(code, text, this.headersSent ? undefined : RESPONSE_HEADERS);
     this.finish(code, block, text);
@@ -380,13 +390,27 @@ export class ServerCall extends GrpcStream implements InboxCall {
       this.isInFlight = true;
       this.owner.queue.countInFlight(1, this);
     }
+    this.isHandlerWaiting = this.method.cleansUp;
     this.callHandler(message);
     if (isLimited) this.armDeadline();
   }
 
-  /** A small call needs none, because it may be the Unlock that the others are waiting for. */
+  private get abandonedBytes(): number {
+    return this.messageBytes + BUDGETS.waitingCallOverheadBytes;
+  }
+
+  private onHandlerDone(): void {
+    this.isHandlerWaiting = false;
+    if (this.localClosed) this.owner.queue.abandoned.add(-this.abandonedBytes);
+  }
+
+  /**
+   * A small call needs none, because it may be the Unlock that the others are waiting for. Abandoned calls
+   * keep out only the calls that could become more of them.
+   */
   private takeWaitingMemory(): boolean {
-    const { waiting } = this.owner.queue;
+    const { abandoned, waiting } = this.owner.queue;
+    if (this.method.cleansUp && !abandoned.admits(this.abandonedBytes)) return false;
     if (this.messageBytes <= BUDGETS.urgentCallBytes) return true;
     if (!waiting.admits(this.messageBytes)) return false;
     this.waitingBytes = this.messageBytes;
@@ -495,7 +519,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   override onDeadline(): void {
     if (this.ended) return;
-    this.fail(StatusCode.DeadlineExceeded, "context deadline exceeded");
+    this.endWith(StatusCode.DeadlineExceeded, "context deadline exceeded");
     this.cancelled = true;
     this.notify("onCancel");
   }
@@ -548,6 +572,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   /** Records the final status. Nothing can be sent after it. */
   private close(code: StatusCode, text: string): void {
+    if (this.isHandlerWaiting && !this.localClosed) this.owner.queue.abandoned.add(this.abandonedBytes);
     this.localClosed = true;
     this.ended = true;
     if (this.isInFlight) {

@@ -56,6 +56,8 @@ export class ConnectionGroup {
   readonly requests = new Stock(Number.POSITIVE_INFINITY);
   /** The same for the calls that wait for other calls, which could never get memory from a shared budget. */
   readonly waiting = new Stock(Number.POSITIVE_INFINITY);
+  /** Such calls whose client has given up, until their handlers have cleaned up. */
+  readonly abandoned = new Stock(Number.POSITIVE_INFINITY);
   readonly overloadLog: OverloadLog;
   readonly dispatcher: Dispatcher;
   readonly members = new Set<GroupedConnection>();
