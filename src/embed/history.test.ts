@@ -1,6 +1,7 @@
 // Tests the history ID with members in one process, on real disks and sockets: how a cluster gets one, and
 // that the data of two histories never mixes.
 
+import { once } from "node:events";
 import {
   cpSync,
   createWriteStream,
@@ -12,6 +13,7 @@ import {
   utimesSync,
   writeFileSync,
 } from "node:fs";
+import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
@@ -562,6 +564,27 @@ test.each([
     expect((await (await force()).client().cluster.list()).members).toHaveLength(1);
   },
 );
+
+test("--force-new-cluster that a quorum has rejected does not take one lost request for its loss", async () => {
+  const force = () => start("d", 0, { forceNewCluster: true });
+  const [first, ...others] = await startAll("d");
+  await stop([first]);
+  await expect(force()).rejects.toThrow("these still answer");
+  const real = await fetch(`${urls[1]}/members`, { headers: { connection: "close" } });
+  const [headers, body] = [
+    { "X-Etcd-Cluster-ID": real.headers.get("X-Etcd-Cluster-ID")! },
+    await real.text(),
+  ];
+  await stop(others);
+  let requests = 0;
+  const flaky = createServer((_, response) =>
+    response.writeHead(requests++ === 0 ? 503 : 200, headers).end(body),
+  );
+  await once(flaky.listen(Number(new URL(urls[1]).port), "127.0.0.1"), "listening");
+  onTestFinished(() => flaky.close().closeAllConnections());
+  await expect(force()).rejects.toThrow("these still answer");
+  expect(requests).toBe(2);
+});
 
 test("--force-new-cluster is also left over on a member that has joined with it", async () => {
   initialCluster = `m0=${urls[0]}`;

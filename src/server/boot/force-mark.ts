@@ -32,6 +32,10 @@ export class ForceMark {
     return this.exists(this.rejected);
   }
 
+  isWaiting(): Promise<boolean> {
+    return this.exists(this.waiting);
+  }
+
   async onForced(): Promise<void> {
     await this.clear();
     await this.create(this.forced);

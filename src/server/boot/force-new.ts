@@ -7,7 +7,7 @@
 // remove another member. A member records commits with a delay, so these entries may have been acknowledged to
 // clients by a quorum that included it.
 
-import { WireWriter } from "#base";
+import { sleep, WireWriter } from "#base";
 import { changeContext, hexId, type Member, Membership, membersJson, parseMembers, quorumOf } from "#cluster";
 import { ConfigError } from "#config";
 import {
@@ -27,6 +27,9 @@ import type { MemberLog } from "./restart.js";
 
 /** A member that is starting accepts the connection, and responds once it has loaded its data. */
 const RESPONSE_TIMEOUT_MS = 3000;
+/** If a running quorum has rejected the flag before, one lost request must not pass for the loss of that quorum. */
+const REPEATED_POLLS = 3;
+const POLL_PAUSE_MS = 1000;
 
 /**
  * Rejects the flag if another member responds, because two clusters would continue with the same data, or if
@@ -45,12 +48,17 @@ async function rejectBesideOthers(
   const ownJson = membersJson(members).replace("{", `{"nonce":${random.uint32()},`);
   // Each member responds before it asks. Of two that start with the flag, at least one therefore finds the other.
   onForcing?.({ clusterId, json: ownJson });
-  const asking = others.map(async (member) => {
+  const poll = async (member: Member) => {
     const response = await ask.members(member.peerUrls, RESPONSE_TIMEOUT_MS);
     if (!response.ok || response.value.clusterId !== clusterId || response.value.json === ownJson) return [];
     return [{ ...member, list: parseMembers(response.value.json) ?? [] }];
-  });
-  const alive = (await Promise.all(asking)).flat();
+  };
+  const pollAll = async () => (await Promise.all(others.map(poll))).flat();
+  let alive = await pollAll();
+  for (let left = (await mark.isWaiting()) ? REPEATED_POLLS : 0; left > 0 && alive.length === 0; left--) {
+    await sleep(clock, POLL_PAUSE_MS);
+    alive = await pollAll();
+  }
   if (alive.length === 0) {
     if (!(await mark.isLeftOver())) return;
     throw new ConfigError(
