@@ -36,6 +36,8 @@ interface Bump extends BumpRequest {
   readonly file: string;
   /** The revision to which the amount is added. */
   readonly revision: number;
+  /** Whether `file` itself has later revisions than that. */
+  readonly isRewound?: boolean;
   /** Whether the arguments name one state, as those do that a restore prints for the other members. */
   readonly isPinned: boolean;
   /** Where later backups are downloaded, one at a time. */
@@ -95,7 +97,7 @@ async function servedRevisions(bump: Bump, listed: Inventory | undefined): Promi
   const served: Served[] = [];
   for (const line of successorsOf(inventory, name)) {
     served.push(...archivedIn(line));
-    const later = line.backups.filter(({ madeAt }) => madeAt > own.madeAt);
+    const later = line.backups.filter((one) => one.madeAt > own.madeAt || (bump.isRewound && one === own));
     if (inventory.converted.includes(later[0])) {
       skipping(later[0].name, bump)("it is in an unknown format");
       continue;

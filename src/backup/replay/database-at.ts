@@ -63,9 +63,11 @@ export async function withDatabaseAt(
     try {
       const route = await source.intact(wanted);
       const labeled = labeledHistory(source, route);
-      const isInDatabase = labeled?.id === (await source.startOf(route)).historyId;
+      const start = await source.startOf(route);
+      const isInDatabase = labeled?.id === start.historyId;
       const { revision, index } = await useEndOf(source, route, logger, async (path, reached) => {
-        await checkBump({ ...bump, file: source.pathOf(route.backup), revision: reached }, source.listed);
+        const [file, isRewound] = [source.pathOf(route.backup), reached < start.revision];
+        await checkBump({ ...bump, file, revision: reached, isRewound }, source.listed);
         return use(path, isInDatabase ? undefined : labeled);
       });
       const { history, backup, nextMs, completeMs } = route;

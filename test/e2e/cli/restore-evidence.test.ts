@@ -519,6 +519,16 @@ describe("at a location with several clusters", () => {
     expect((await restore(join(elsewhere, name), ...bumpBy(10))).code).toBe(0);
   });
 
+  test("--bump-revision must pass the revisions that --at-revision leaves out of a full backup", async () => {
+    const location = newPath();
+    const file = join(location, await saveAlone(location, A, 0, 14));
+    for (const source of [file, location]) {
+      const { code, stderr } = await restore(source, "--at-revision=3", ...bumpBy(10));
+      expect([code, stderr]).toEqual([1, expect.stringMatching(/seen revision 14: .* --bump-revision 21/)]);
+      expect((await restore(source, "--at-revision=3", ...bumpBy(21))).code).toBe(0);
+    }
+  });
+
   test.each(["full backup", "first segment"])(
     "--bump-revision must pass an archive whose %s is missing",
     async (missing) => {
