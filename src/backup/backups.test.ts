@@ -22,7 +22,7 @@ import { snapshotStatus } from "#offline";
 import type { DatabaseSnapshot } from "#proto";
 import { until } from "#testing";
 import { BackupDirectory, tryToLoad } from "./backup-directory.js";
-import { backupName, backupsIn } from "./backup-files.js";
+import { type Backup, backupName, backupsIn } from "./backup-files.js";
 import { backupLabelPath, loadLabels } from "./labels.js";
 import { DirectoryStore } from "./store/directory-store.js";
 
@@ -96,6 +96,23 @@ test("a backup from a clock that was ahead neither delays the next one nor takes
   await expect.poll(() => existsSync(join(root, first.name))).toBe(false);
   expect(existsSync(join(root, future))).toBe(true);
   expect(await metric(url, "etcd_backup_last_success_timestamp_seconds")).toBeLessThan(Date.now() / 1000);
+});
+
+test("backups go on while the dates of those from a clock that was ahead pass", async () => {
+  await start(root);
+  await expect.poll(() => backupsIn(root)).not.toEqual([]);
+  const [{ name, clusterId }] = await backupsIn(root);
+  const content = readFileSync(join(root, name));
+  const [{ id }] = (await loadLabels(new DirectoryStore(root))).histories;
+  const fromMs = Date.now() + 4000;
+  // Every other second stays free for the name of a new backup.
+  for (let second = 0; second < 120; second += 2) {
+    const backup = backupName(clusterId, fromMs + second * 1000);
+    writeFileSync(join(root, backupLabelPath({ backup, id, spanMs: 0, nonce: "1" })), "");
+    writeFileSync(join(root, `${backup}.gz`), content);
+  }
+  const isSavedLater = ({ name, madeAt }: Backup): boolean => name.endsWith(".db") && madeAt > fromMs + 1000;
+  await expect.poll(async () => (await backupsIn(root)).some(isSavedLater)).toBe(true);
 });
 
 test("a member keeps running and warns while its directory is missing, and saves a backup once it exists", async () => {

@@ -82,6 +82,7 @@ export class Backups {
   private quiet: { readonly atMs: number; readonly subject: string } | undefined;
   /** The backups of this history in the last listing, newest first. It is empty if that has failed. */
   private listed: Turn["own"] = [];
+  private misdated: Turn["misdated"] = new Set();
   private readonly keeper: Keeper;
   /** The values of the metrics. `newestAt` is in Unix milliseconds. */
   readonly figures = { newestAt: 0, newestBytes: 0, failures: 0, intervalMs: 0, unmanaged: 0 };
@@ -378,7 +379,9 @@ export class Backups {
       this.settings,
       clock.wallTime(),
       clock.now() - this.startedAtMs,
+      this.misdated,
     );
+    this.misdated = turn.misdated;
     this.listed = turn.own;
     figures.newestAt = turn.own.at(0)?.madeAt ?? 0;
     figures.newestBytes = turn.own.at(0)?.bytes ?? 0;

@@ -3,6 +3,9 @@
 // A backup is in turn when the newest one of this history has reached --backup-interval. A new history, and an
 // archive without a base, need one out of turn. Retention keeps those in addition to --backup-keep, so their
 // number is limited, or a member that restarts in a loop would fill the location.
+//
+// A backup that was once dated in the future never counts, not even when its date has come. Otherwise the backups
+// of a clock that was hours ahead would stand in for all those that are due in the hours after its correction.
 
 import { type Backup, stemOf } from "./backup-files.js";
 import { type Holdings, type Owner, Ownership } from "./ownership.js";
@@ -16,20 +19,29 @@ export interface Turn {
   readonly own: readonly Backup[];
   readonly isInTurn: boolean;
   readonly allowsOutOfTurn: boolean;
+  /** The stems of the backups that are, or have been, dated in the future. */
+  readonly misdated: ReadonlySet<string>;
 }
 
-/** @param runningMs how long this member has been saving backups */
+/**
+ * @param runningMs how long this member has been saving backups
+ * @param wereMisdated `misdated` of the previous turn
+ */
 export function turnOf(
   holdings: Holdings,
   owner: Owner,
   policy: Policy,
   nowMs: number,
   runningMs: number,
+  wereMisdated: ReadonlySet<string> = new Set(),
 ): Turn {
   const { keep, intervalMs } = policy;
   const ownership = new Ownership(holdings, owner);
-  const backups = [...holdings.backups, ...copiesOf(holdings)]
-    .filter((backup) => backup.bytes > 0 && !isInFuture(backup, policy, nowMs))
+  const all = [...holdings.backups, ...copiesOf(holdings)];
+  const isMisdated = (backup: Backup): boolean =>
+    isInFuture(backup, policy, nowMs) || wereMisdated.has(stemOf(backup.name));
+  const backups = all
+    .filter((backup) => backup.bytes > 0 && !isMisdated(backup))
     .sort((a, b) => b.madeAt - a.madeAt);
   // Without an ID, the members that share a location can take turns only by trusting the cluster ID.
   const isOwn = ({ name }: Backup): boolean => {
@@ -55,5 +67,6 @@ export function turnOf(
     own,
     isInTurn: own.length > 0 ? isOld(own[0]) : isOld(backups.at(0)) || runningMs >= intervalMs,
     allowsOutOfTurn: counted.size < keep + OUT_OF_TURN_MAX,
+    misdated: new Set(all.filter(isMisdated).map(({ name }) => stemOf(name))),
   };
 }

@@ -3,7 +3,7 @@
 
 import { expect, test } from "vitest";
 import { backupName, madeAtOf } from "./backup-files.js";
-import { turnOf } from "./due.js";
+import { type Turn, turnOf } from "./due.js";
 import { backupLabelPath, historyLabelPath, labelsOf, type Origin } from "./labels.js";
 import type { Holdings, Owner } from "./ownership.js";
 import { planRetention } from "./retention.js";
@@ -196,4 +196,17 @@ test.each<[string, Location, [number, boolean, boolean]]>([
   const { holdings, owner, nowMs } = situationOf(location);
   const { own, isInTurn, allowsOutOfTurn } = turnOf(holdings, owner, POLICY, nowMs, 0);
   expect([own.length, isInTurn, allowsOutOfTurn]).toEqual(expected);
+});
+
+test("the backups of a clock that was ahead do not fill the schedule when their dates arrive", () => {
+  const turnAt = (now: number, backups: string, misdated?: ReadonlySet<string>): Turn => {
+    const { holdings, owner, nowMs } = situationOf({ backups, now });
+    return turnOf(holdings, owner, POLICY, nowMs, 0, misdated);
+  };
+  const corrected = turnAt(100, "180a 240a 300a");
+  expect(corrected.own).toEqual([]);
+  const next = turnAt(190, "100a 180a 240a 300a", corrected.misdated);
+  expect([next.isInTurn, next.own.map(({ name }) => minuteOf(name))]).toEqual([true, [100]]);
+  const last = turnAt(310, "250a 300a", next.misdated);
+  expect([last.isInTurn, [...last.misdated].map(minuteOf)]).toEqual([true, [300]]);
 });
