@@ -18,8 +18,8 @@ export async function rejections(cluster: Cluster): Promise<void> {
   console.log(
     "ok        an adoption keeps the selector, the NodePort, the NetworkPolicy, the snapshots and the settings",
   );
-  await adoptionWithPeerTls(cluster);
-  console.log("ok        an adoption keeps the peers' CA");
+  await impossibleAdoptions(cluster);
+  console.log("ok        an adoption is rejected if the members would not start, or be cut off");
   await passwordAfterRestore(cluster);
   console.log("ok        a restore gets its own Job for the password");
 }
@@ -93,7 +93,8 @@ async function customizedAdoption(cluster: Cluster): Promise<void> {
   const variables = { IMAGE: NO_IMAGE, RELEASE: "store", NAME: "store-etcd" };
   await release.createNamespace();
   const previous = join(cluster.root, "test/ecosystem/helm/previous-chart");
-  await release.run(`helm install store ${previous} --set isChart8=true,isCustomized=true,image.tag=missing`);
+  const install = `helm upgrade --install store ${previous} --set isChart8=true,isCustomized=true,image.tag=missing`;
+  await release.run(install);
   const [before, service] = [await release.run(OBJECTS), await serviceOf(release)];
   const [keepSecrets, writeValues] = release.steps("Adopting a release of Bitnami's chart", 3);
   await release.run(keepSecrets + writeValues, variables);
@@ -108,6 +109,9 @@ async function customizedAdoption(cluster: Cluster): Promise<void> {
   await release.run("kubectl annotate pvc store-etcd-snapshotter helm.sh/resource-policy=keep");
   await release.rejects(upgrade, /ends the monitoring/);
   upgrade += String.raw` --set-string 'podAnnotations.prometheus\.io/scrape=true'`;
+  await release.run(`${install},metricsPort=9090`);
+  await release.rejects(upgrade, /^(?!.*metricsFrom).*clientsFrom/s);
+  await release.run(install);
   await release.run(`! ${upgrade} 2>rejection; sed '1d; /^$/,$d' rejection >kept.yaml`);
   assert.equal(await release.run(OBJECTS), before, "a rejected upgrade has changed an object");
 
@@ -138,8 +142,8 @@ async function customizedAdoption(cluster: Cluster): Promise<void> {
   await release.uninstall("store");
 }
 
-async function adoptionWithPeerTls(cluster: Cluster): Promise<void> {
-  const release = new Release(cluster, "peer-tls", "store-etcd");
+async function impossibleAdoptions(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "impossible", "store-etcd");
   await release.createNamespace();
   const chart = join(cluster.root, "test/ecosystem/helm/previous-chart");
   const previous = `helm upgrade --install store ${chart} --set image.tag=missing`;
@@ -153,6 +157,16 @@ async function adoptionWithPeerTls(cluster: Cluster): Promise<void> {
   await release.run(`${previous},peerTls=files`);
   await release.rejects(`${upgrade}generated`, /the other members do not trust/);
   await release.run(`${upgrade}secret,tls.peer.secretName=peers`);
+  await release.run("kubectl create secret generic peers --from-literal=cert.pem=x");
+  await release.rejects(`${upgrade}secret,tls.peer.secretName=peers`, /entry tls.crt of the Secret peers/);
+
+  for (const [values, reason] of [
+    ["signMethod=ES256", /with an RSA key/],
+    ["clientPort=4001", /use port 2379/],
+    ["isRoot=true", /runs as root/],
+  ] as const)
+    await release.rejects(`${previous},${values}; ${upgrade}none`, reason);
+  await release.rejects(`${upgrade}none,auth.jwtKey.key=key.pem`, /which has only jwt-token.pem/);
   await release.uninstall("store");
 }
 

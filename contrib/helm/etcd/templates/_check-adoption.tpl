@@ -17,6 +17,10 @@ values must repeat what the release has. These templates take the same dict as t
 {{- if ne (hasPrefix "jwt" ($settings.ETCD_AUTH_TOKEN | default "")) (not (empty $values.auth.jwtKey.secretName)) }}
   {{- fail "all members must issue the same kind of token. Set auth.jwtKey.secretName if, and only if, Bitnami's release uses JWTs" }}
 {{- end }}
+{{- with regexFind "sign-method=(ES|HS|Ed)[^,]*" ($settings.ETCD_AUTH_TOKEN | default "") }}
+  {{- fail (printf "the members would not start, because this chart signs JWTs with an RSA key, and the release has %s. First upgrade that release with auth.token.signMethod=RS256 and such a key" .) }}
+{{- end }}
+{{- include "etcd-ts.checkSecrets" .chart }}
 {{- $dataDir := "" }}
 {{- range .container.volumeMounts }}
   {{- if eq .name "data" }}{{ $dataDir = print .mountPath "/data" | clean }}{{ end }}
@@ -25,6 +29,9 @@ values must repeat what the release has. These templates take the same dict as t
   {{- fail (printf "the members would not find their data, because it is not all in %s. Restore a snapshot into a new release" $dataDir) }}
 {{- end }}
 {{- with $settings.ETCD_LISTEN_CLIENT_URLS }}
+  {{- if not (regexMatch ":2379(,|$)" .) }}
+    {{- fail (printf "the members listen at %s, but in this chart they use port 2379. First upgrade that release with containerPorts.client=2379" .) }}
+  {{- end }}
   {{- $hasTls := ne $values.tls.client.source "none" }}
   {{- /* A trusted CA alone makes etcd require certificates. */}}
   {{- $needsCertificate := or (eq (toString $settings.ETCD_CLIENT_CERT_AUTH) "true") (not (empty $settings.ETCD_TRUSTED_CA_FILE)) }}
@@ -56,6 +63,9 @@ values must repeat what the release has. These templates take the same dict as t
 {{- include "etcd-ts.checkMonitoring" . }}
 
 {{- $kept := include "etcd-ts.valuesOfPods" . | fromJson }}
+{{- if eq (dig "podSecurityContext" "runAsUser" "" $kept | toString) "0" }}
+  {{- fail "the release runs as root, and this chart's pods may not. Restore a snapshot into a new release" }}
+{{- end }}
 {{- $_ := set $kept "env" (pick $settings "ETCD_AUTO_COMPACTION_MODE" "ETCD_AUTO_COMPACTION_RETENTION" "ETCD_QUOTA_BACKEND_BYTES" "ETCD_MAX_REQUEST_BYTES" "ETCD_MAX_TXN_OPS" "ETCD_HEARTBEAT_INTERVAL" "ETCD_ELECTION_TIMEOUT" "ETCD_CIPHER_SUITES" "ETCD_TLS_MIN_VERSION" "ETCD_CLIENT_CRL_FILE" "ETCD_PEER_CRL_FILE" "ETCD_CLIENT_CERT_ALLOWED_HOSTNAME" "ETCD_PEER_CERT_ALLOWED_HOSTNAME" "ETCD_PEER_CERT_ALLOWED_CN") }}
 {{- $_ := set $kept "service" (include "etcd-ts.valuesOfService" . | fromJson) }}
 {{- $_ := set $kept "networkPolicy" (include "etcd-ts.valuesOfPolicy" . | fromJson) }}
@@ -77,6 +87,27 @@ values must repeat what the release has. These templates take the same dict as t
 {{- end }}
 {{- with $missing }}
   {{- fail (printf "the adoption would change the release's Service, NetworkPolicy or pods. Add these values, and change them afterwards if you wish:\n%s\n" (toYaml .)) }}
+{{- end }}
+{{- end -}}
+
+{{/* Bitnami's chart lets a Secret's entries have any names. One that does not exist yet may come with a parent chart. */}}
+{{- define "etcd-ts.checkSecrets" -}}
+{{- $needs := list }}
+{{- range list .Values.auth.rootPassword .Values.auth.jwtKey }}
+  {{- $needs = append $needs (list .secretName .key) }}
+{{- end }}
+{{- range .Values.tls }}
+  {{- $needs = append $needs (list .secretName "tls.crt" "tls.key" "ca.crt") }}
+{{- end }}
+{{- range $need := $needs }}
+  {{- with and (first $need) (lookup "v1" "Secret" $.Release.Namespace (first $need)).data }}
+    {{- $entries := keys . | sortAlpha }}
+    {{- range rest $need }}
+      {{- if not (has . $entries) }}
+        {{- fail (printf "the pods need the entry %s of the Secret %s, which has only %s" . (first $need) (join ", " $entries)) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
 {{- end }}
 {{- end -}}
 
@@ -111,7 +142,10 @@ values must repeat what the release has. These templates take the same dict as t
   {{- end }}
 {{- end }}
 {{- /* Only their owner can read the members' files. */}}
-{{- $ids := merge (pick (.container.securityContext | default dict) "runAsUser") (pick ($pod.spec.securityContext | default dict) "runAsUser" "fsGroup") }}
+{{- $ids := pick ($pod.spec.securityContext | default dict) "runAsUser" "fsGroup" }}
+{{- range $name, $id := pick (.container.securityContext | default dict) "runAsUser" }}
+  {{- $_ := set $ids $name $id }}
+{{- end }}
 {{- $annotations := dict }}
 {{- range $name, $value := $pod.metadata.annotations }}
   {{- if not (regexMatch "^(checksum|prometheus.io|kubectl.kubernetes.io)/" $name) }}
@@ -158,22 +192,27 @@ values must repeat what the release has. These templates take the same dict as t
 {{- define "etcd-ts.valuesOfPolicy" -}}
 {{- $kept := dict }}
 {{- with (lookup "networking.k8s.io/v1" "NetworkPolicy" .set.metadata.namespace .set.metadata.name).spec }}
-  {{- $from := list }}
-  {{- $isOpen := false }}
-  {{- range .ingress }}
-    {{- $isForClients := empty .ports }}
-    {{- range .ports }}
-      {{- $isForClients = or $isForClients (has (toString .port) (list "2379" "client")) }}
+  {{- /* The Go etcd serves its metrics on the client port, and may have another port for them. */}}
+  {{- $clientPorts := list "2379" "client" }}
+  {{- $metricsUrl := (include "etcd-ts.previousSettings" $ | fromJson).ETCD_LISTEN_METRICS_URLS | default "" }}
+  {{- $metricsPorts := concat $clientPorts (list "metrics" (regexFind "[0-9]+$" $metricsUrl)) }}
+  {{- $policy := . }}
+  {{- range $name, $ports := dict "clientsFrom" $clientPorts "metricsFrom" $metricsPorts }}
+    {{- $from := list }}
+    {{- $isOpen := false }}
+    {{- range $policy.ingress }}
+      {{- $applies := empty .ports }}
+      {{- range .ports }}
+        {{- $applies = or $applies (has (toString .port) $ports) }}
+      {{- end }}
+      {{- if $applies }}
+        {{- $from = concat $from (.from | default list) }}
+        {{- $isOpen = or $isOpen (empty .from) }}
+      {{- end }}
     {{- end }}
-    {{- if $isForClients }}
-      {{- $from = concat $from (.from | default list) }}
-      {{- $isOpen = or $isOpen (empty .from) }}
+    {{- if not $isOpen }}
+      {{- $_ := set $kept $name ($from | default (list (dict "podSelector" $policy.podSelector))) }}
     {{- end }}
-  {{- end }}
-  {{- if not $isOpen }}
-    {{- /* The Go etcd serves its metrics on the client port. */}}
-    {{- $from = $from | default (list (dict "podSelector" .podSelector)) }}
-    {{- $kept = dict "clientsFrom" $from "metricsFrom" $from }}
   {{- end }}
   {{- /* The rule {} allows everything, which must stay so in a namespace that denies egress by default. */}}
   {{- $hasOthers := gt (len (lookup "networking.k8s.io/v1" "NetworkPolicy" $.set.metadata.namespace "").items) 1 }}

@@ -15,6 +15,9 @@ spec:
   ingress:
     - ports: [{port: 2379}, {port: 2380}]
       from: [{podSelector: {matchLabels: {etcd-client: "true"}}}, {podSelector: {matchLabels: {{ $labels }}}}]
+    {{- with .Values.metricsPort }}
+    - ports: [{port: {{ . }}}]
+    {{- end }}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -103,7 +106,7 @@ spec:
         - name: etcd
           image: {{ with .Values.image }}{{ .registry }}/{{ .repository }}:{{ .tag }}{{ end }}
           command: {{ toJson .Values.command }}
-          securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}{{ if .Values.isRoot }}, runAsUser: 0{{ end }}}
           readinessProbe: {{ toJson .Values.customReadinessProbe }}
           {{- if .Values.isCustomized }}
           args: [--max-txn-ops, "500"]
@@ -117,8 +120,11 @@ spec:
             - {name: ETCD_ELECTION_TIMEOUT, valueFrom: {configMapKeyRef: {name: {{ $name }}-settings, key: timeout}}}
             {{- end }}
             - {name: ETCD_DATA_DIR, value: /bitnami/etcd/data}
-            - {name: ETCD_AUTH_TOKEN, value: "jwt,priv-key=/token/jwt-token.pem,sign-method=RS256"}
-            - {name: ETCD_LISTEN_CLIENT_URLS, value: "http://0.0.0.0:2379"}
+            - {name: ETCD_AUTH_TOKEN, value: "jwt,priv-key=/token/jwt-token.pem,sign-method={{ .Values.signMethod | default "RS256" }}"}
+            - {name: ETCD_LISTEN_CLIENT_URLS, value: "http://0.0.0.0:{{ .Values.clientPort | default 2379 }}"}
+            {{- with .Values.metricsPort }}
+            - {name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:{{ . }}"}
+            {{- end }}
             - {name: ETCD_LISTEN_PEER_URLS, value: "{{ $peerScheme }}://0.0.0.0:2380"}
             {{- if eq (toString .Values.peerTls) "auto" }}
             - {name: ETCD_PEER_AUTO_TLS, value: "true"}
