@@ -48,10 +48,10 @@ export async function runMember(config: EtcdConfig, logger: ZapShapedLogger): Pr
   if (config.auditLog) process.on("SIGHUP", () => void starting.then((etcd) => etcd?.reopenAuditLog()));
   if ((await starting) === undefined) return;
   isStarted = true;
-  const { flush, drained } = ZapShapedLogger.writeInBackground(logger);
+  const flush = ZapShapedLogger.writeInBackground(logger);
   process.prependListener("exit", flush);
   // Flushing to a stalled output would block the process, and with it the timer that kills it.
-  finishLog = () => withDeadline(drained(), NODE_CLOCK, LOG_MS_MAX, () => process.off("exit", flush));
+  finishLog = () => withDeadline(flush.drained(), NODE_CLOCK, LOG_MS_MAX, () => process.off("exit", flush));
   notifyReady(process.env, logger);
   const collect = findCollector(logger);
   if (collect !== undefined) collectWhenIdle(collect);

@@ -39,20 +39,18 @@ export class ZapShapedLogger implements Logger {
 
   /**
    * From now on, a stalled output no longer blocks the event loop (background-sink.ts). To be called once.
-   * @returns `flush`, which writes the queued lines synchronously and must run when the process exits, and
-   * `drained`, which waits for them without blocking
+   * @returns a function that writes the queued lines synchronously, which must run when the process exits. Its
+   * `drained` waits for them without blocking.
    */
-  static writeInBackground(logger: ZapShapedLogger): { flush: () => void; drained: () => Promise<unknown> } {
+  static writeInBackground(logger: ZapShapedLogger): (() => void) & { drained: () => Promise<unknown> } {
     const onDropped = (lines: number): void =>
       logger.warn("dropped log lines, because an output had stalled", { lines });
     const sinks = logger.outputs.map((output) => new BackgroundSink(output, onDropped));
     if (sinks.length > 0) logger.sink = allOf(sinks);
-    return {
-      flush: () => {
-        for (const sink of sinks) sink.flush();
-      },
-      drained: () => Promise.all(sinks.map((sink) => sink.drained)),
+    const flush = (): void => {
+      for (const sink of sinks) sink.flush();
     };
+    return Object.assign(flush, { drained: () => Promise.all(sinks.map((sink) => sink.drained)) });
   }
 
   setLevel(level: LogLevel): void {
