@@ -138,6 +138,7 @@ describe("two members", () => {
     ).record;
   const restored = recordOf(2n, { base: BACKUP, directory: "new" });
   const founder = recordOf(2n, { base: EMPTY_BASE });
+  const withoutFile = { ...own, base: "", directories: [{ memberId: 2n, directory: "" }] };
   test.each([
     ["a forced member and a restored one", force(own), restored, true],
     [
@@ -166,6 +167,9 @@ describe("two members", () => {
       false,
     ],
     ["a forced member and one that joins it", force(own), recordOf(4n), false],
+    ["a history that began while m2 had no file, and a restored m2", withoutFile, restored, true],
+    ["that history and an m2 that has bootstrapped again", withoutFile, founder, true],
+    ["that history and the same m2", withoutFile, recordOf(2n, { directory: "" }), false],
   ])("%s conflict only with proof", (_, first, second, conflicts) => {
     expect(conflictOf(first, second) !== undefined).toBe(conflicts);
     expect(conflictOf(second, first) !== undefined).toBe(conflicts);

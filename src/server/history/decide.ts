@@ -93,9 +93,11 @@ function isOtherFounder({ history, base, directories }: HistoryRecord, peer: His
   return !directories.some(({ memberId }) => memberId === peer.memberId);
 }
 
-function isOtherDirectory({ directories }: HistoryRecord, { memberId, directory }: HistoryRecord): boolean {
-  const expected = directories.find((entry) => entry.memberId === memberId)?.directory ?? "";
-  return expected !== "" && directory !== "" && expected !== directory;
+function isOtherDirectory({ directories }: HistoryRecord, peer: HistoryRecord): boolean {
+  const expected = directories.find(({ memberId }) => memberId === peer.memberId)?.directory;
+  // A directory that had no file gets a `base` only when a log begins in it.
+  if (expected === "") return peer.base !== "";
+  return expected !== undefined && peer.directory !== "" && expected !== peer.directory;
 }
 
 /**
