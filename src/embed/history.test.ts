@@ -468,6 +468,17 @@ test("--force-new-cluster also asks the members that only the WAL names", async 
   await expect(start("d", 0, { forceNewCluster: true })).rejects.toThrow("these still answer");
 });
 
+test("--force-new-cluster on a copy from before the cluster grew asks the members that --auto-join lists", async () => {
+  const autoJoin = true;
+  await stop([await start("d", 0, { initialCluster: `m0=${urls[0]}` })]);
+  cpSync(join(root, "d0"), join(root, "copy0"), { recursive: true });
+  const [first] = await Promise.all(ALL.map((i) => start("d", i, { autoJoin })));
+  await stop([first]);
+  await expect(start("copy", 0, { autoJoin, forceNewCluster: true })).rejects.toThrow(
+    /still answer: m1 .* m2 /,
+  );
+});
+
 test("a learner without its database can be forced", async () => {
   initialCluster = `m0=${urls[0]}`;
   const first = await start("d", 0);

@@ -21,6 +21,8 @@ import {
   type MemberId,
 } from "#proto";
 import { readApplied, readConfState } from "#replica";
+import { listOf } from "../auto-join/poll.js";
+import { type Address, sharesUrl } from "../auto-join/report.js";
 import { ForceMark } from "./force-mark.js";
 import type { BootContext, LocalMember } from "./open-files.js";
 import type { MemberLog } from "./restart.js";
@@ -37,23 +39,32 @@ const POLL_PAUSE_MS = 1000;
  * @throws ConfigError
  */
 async function rejectBesideOthers(
-  { ask, clock, onForcing, random }: BootContext,
+  { ask, clock, config, onForcing, random }: BootContext,
   { clusterId, localId }: MemberLog,
-  members: readonly Member[],
+  { members, isRemoved }: Replayed,
   mark: ForceMark,
 ): Promise<void> {
   const others = members.filter(({ id }) => id !== localId);
+  // Data from before the cluster grew does not know the members that have joined since.
+  const unknown = (config.autoJoin ? listOf(config) : []).filter(
+    (entry) => entry.name !== config.name && !others.some((member) => sharesUrl(member, entry)),
+  );
   // Another member's address leads to this process if the data has moved to that member's machine. The process
   // recognizes its own response by a random field, which others ignore. A clone would have the same member ID.
   const ownJson = membersJson(members).replace("{", `{"nonce":${random.uint32()},`);
   // Each member responds before it asks. Of two that start with the flag, at least one therefore finds the other.
   onForcing?.({ clusterId, json: ownJson });
-  const poll = async (member: Member) => {
-    const response = await ask.members(member.peerUrls, RESPONSE_TIMEOUT_MS);
+  const poll = async (address: Member | Address) => {
+    const response = await ask.members(address.peerUrls, RESPONSE_TIMEOUT_MS);
     if (!response.ok || response.value.clusterId !== clusterId || response.value.json === ownJson) return [];
-    return [{ ...member, list: parseMembers(response.value.json) ?? [] }];
+    const list = parseMembers(response.value.json) ?? [];
+    if ("id" in address) return [{ ...address, list }];
+    // A member that an earlier force has removed stops when it reaches this one.
+    return list
+      .filter((one) => sharesUrl(one, address) && !isRemoved(one.id))
+      .map((one) => ({ ...one, list }));
   };
-  const pollAll = async () => (await Promise.all(others.map(poll))).flat();
+  const pollAll = async () => (await Promise.all([...others, ...unknown].map(poll))).flat();
   let alive = await pollAll();
   for (let left = (await mark.isWaiting()) ? REPEATED_POLLS : 0; left > 0 && alive.length === 0; left--) {
     await sleep(clock, POLL_PAUSE_MS);
@@ -95,9 +106,10 @@ export async function forceNewCluster(
   const mark = new ForceMark(disk, dataDir.memberDirectory);
   const { term, vote, commit } = contents.hardState;
   const committed = Math.max(commit, readApplied(backend).index);
-  const { kept, ids, local, members } = replayChanges(parts, log, committed);
+  const replayed = replayChanges(parts, log, committed);
+  const { kept, ids, local } = replayed;
   const last = Math.max(committed, kept.at(-1)?.index ?? 0);
-  if (!config.forceNewClusterBesideOthers) await rejectBesideOthers(parts, log, members, mark);
+  if (!config.forceNewClusterBesideOthers) await rejectBesideOthers(parts, log, replayed, mark);
   if (!ids.has(localId))
     throw new ConfigError(
       "--force-new-cluster continues the cluster of a member, but this one was removed from its cluster. Remedy: " +
@@ -128,6 +140,7 @@ interface Replayed {
   readonly local: Member | undefined;
   /** Every member that may still run, whether or not the others have committed the end of this log. */
   readonly members: readonly Member[];
+  readonly isRemoved: (id: MemberId) => boolean;
 }
 
 /** Replays the configuration changes without changing the database, which may lag or be empty. */
@@ -169,6 +182,7 @@ function replayChanges(
     ids,
     local,
     members: [...members, ...added],
+    isRemoved: (id) => membership.isRemoved(id),
   };
 }
 
