@@ -4,6 +4,8 @@
 // the last `keep - 1` intervals. Both follow from measuring age in a way that suits a schedule: back from the
 // newest backup, with the time between two backups counting as one interval at most. So an outage does not
 // age the backups, and additional backups in quick succession age them only by the time that really passed.
+// Members whose clocks differ each keep their own schedule, so their backups cover the same time twice. A backup
+// therefore adds no age if it has more entries than one with a later date.
 //
 // Only files that are provably this cluster's are deleted (ownership.ts), and only for their age. That a file
 // is missing proves nothing, because another program may have moved it for a while. So a missing backup does
@@ -46,15 +48,18 @@ export interface Cut {
 export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, nowMs: number): Plan {
   const ownership = new Ownership(holdings, owner);
   const managed = holdings.backups.filter(({ name }) => ownership.manages(ownership.ofBackup(name)));
-  const ages = new Ages(timesOf(managed), policy, nowMs, ownership.inherited);
+  const saved = savedOf(managed, holdings);
+  const ages = new Ages(saved, policy, nowMs, ownership.inherited);
   const directories = holdings.directories.filter(({ name }) =>
     ownership.manages(ownership.ofDirectory(name)),
   );
   const recorded = [
-    ...holdings.labels.backups.flatMap(({ backup, id }) => (ownership.manages(id) ? backup : [])),
-    ...directories.flatMap(({ bases }) => bases.map(({ name }) => name)),
-  ].map(madeAtOf);
-  const archiveAges = new Ages([...timesOf(managed), ...recorded], policy, nowMs, ownership.inherited);
+    ...holdings.labels.backups.flatMap(({ backup, id, index }) =>
+      ownership.manages(id) ? { name: backup, index } : [],
+    ),
+    ...directories.flatMap(({ bases }) => bases),
+  ].map(({ name, index }) => ({ madeAt: madeAtOf(name), index }));
+  const archiveAges = new Ages([...saved, ...recorded], policy, nowMs, ownership.inherited);
   const present = stemsOf(holdings.backups);
   const needed = new Set(
     directories.flatMap((one) => neededBases(one, present, ages, ownership.ofDirectory(one.name))),
@@ -140,20 +145,30 @@ function furthestOf({ backups, labels }: Holdings, ownership: Ownership): Backup
   return furthest;
 }
 
+/** The date of a backup, and the index of its last entry if that is known. */
+interface Saved {
+  readonly madeAt: number;
+  readonly index: number | undefined;
+}
+
 /** Measures ages against a series of backups. */
 class Ages {
   /** Newest first. */
   private readonly series: { readonly madeAt: number; readonly ageMs: number }[] = [];
 
-  /** @param times those of the backups, in any order */
+  /** @param backups in any order */
   constructor(
-    times: readonly number[],
+    backups: readonly Saved[],
     private readonly policy: Policy,
     nowMs: number,
     private readonly inherited: Ownership["inherited"] = new Map(),
   ) {
-    for (const madeAt of times.toSorted((a, b) => b - a))
-      if (!isInFuture({ madeAt }, policy, nowMs)) this.series.push({ madeAt, ageMs: this.ageOf(madeAt) });
+    let lowest = Number.POSITIVE_INFINITY;
+    for (const { madeAt, index = lowest } of backups.toSorted((a, b) => b.madeAt - a.madeAt)) {
+      if (index > lowest || isInFuture({ madeAt }, policy, nowMs)) continue;
+      lowest = index;
+      this.series.push({ madeAt, ageMs: this.ageOf(madeAt) });
+    }
   }
 
   /** Whether a backup of this time and history has expired. */
@@ -243,11 +258,11 @@ function unusedLabels({ labels, directories }: Holdings, ownership: Ownership): 
 /**
  * Files of another history are reported at once, because they may mean that this cluster has lost its data.
  * Files that may well be this cluster's are reported when they would have expired.
- * @param recorded the times of the backups that labels and bases show to have been saved
+ * @param recorded the backups that labels and bases show to have been saved
  */
 function unmanagedOf(
   holdings: Holdings,
-  recorded: readonly number[],
+  recorded: readonly Saved[],
   { history }: Owner,
   ownership: Ownership,
   policy: Policy,
@@ -256,7 +271,9 @@ function unmanagedOf(
   const { backups, directories } = holdings;
   const copies = copiesOf(holdings);
   const all = [...backups, ...copies].sort((a, b) => b.madeAt - a.madeAt);
-  const ages = new Ages([...timesOf(all), ...recorded], policy, nowMs);
+  // The indexes of different histories cannot be compared.
+  const dates = [...savedOf(all, holdings), ...recorded].map(({ madeAt }) => ({ madeAt, index: undefined }));
+  const ages = new Ages(dates, policy, nowMs);
   const spared = new Set([...copies, furthestOf(holdings, ownership)]);
   const isOther = (id: string | undefined): boolean =>
     history !== null && id !== undefined && !ownership.manages(id);
@@ -276,8 +293,10 @@ function unmanagedOf(
 }
 
 /** An empty file is no backup. */
-function timesOf(backups: readonly Backup[]): number[] {
-  return backups.flatMap(({ bytes, madeAt }) => (bytes > 0 ? madeAt : []));
+function savedOf(backups: readonly Backup[], { labels }: Holdings): Saved[] {
+  return backups.flatMap(({ name, bytes, madeAt }) =>
+    bytes > 0 ? { madeAt, index: indexOfBackup(labels, name) } : [],
+  );
 }
 
 function stemsOf(backups: readonly Backup[]): Set<string> {
