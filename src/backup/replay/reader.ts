@@ -95,12 +95,20 @@ class Reader implements BackupReader {
     const { oldestRevision: revision } = await this.source.startOf(route);
     const { listed } = this.source;
     const own = listed?.backups.find(({ name }) => name === route.backup);
-    if (listed === undefined || own === undefined) return { revision, earlier: [] };
+    if (listed === undefined || own === undefined) return { revision, earlier: [], underOtherIds: [] };
     const clusters = new Set(this.source.inventory!.backups.map(({ clusterId }) => clusterId));
     const startMs = route.base?.timeMs ?? own.madeAt;
     const spans = periodsOf(listed).filter(({ kind, from }) => kind === "span" && from.timeMs < startMs);
     const backups = loneBackups(listed).filter(({ madeAt }) => madeAt < own.madeAt);
-    return { revision, earlier: [...spans, ...backups].filter(({ clusterId }) => clusters.has(clusterId)) };
+    const excluded = new Set(clusters);
+    for (const { clusterId, lineage, endMs } of linesOf(listed))
+      if (lineage !== undefined || endMs >= startMs) excluded.add(clusterId);
+    const parts = [...spans, ...backups];
+    return {
+      revision,
+      earlier: parts.filter(({ clusterId }) => clusters.has(clusterId)),
+      underOtherIds: parts.filter(({ clusterId }) => !excluded.has(clusterId)),
+    };
   }
 
   async *changes(

@@ -58,6 +58,11 @@ export interface Beginning {
   readonly revision: number;
   /** The spans that ended earlier, and the full backups outside of them, newest first. */
   readonly earlier: readonly (Period | Backup)[];
+  /**
+   * The same for other cluster IDs that had ended by then, and have no history ID. The cluster may have been
+   * restored from them with a new token, which only a history ID would show.
+   */
+  readonly underOtherIds: readonly (Period | Backup)[];
 }
 
 /** All methods throw an OfflineError if a point cannot be restored, or if a file is corrupt. */

@@ -299,10 +299,12 @@ describe("from backups", () => {
     });
   });
 
-  test("history names the earlier histories, with arguments that list them", async () => {
-    const location = join(directory, "two-histories");
+  // A restore with a new token changes the cluster ID, and backups without a history ID do not record that.
+  test.each(["c1", "c2"])("history prints arguments that list an earlier history of %s", async (earlier) => {
+    const location = join(directory, `two-histories-${earlier}`);
     for (const number of [1, 2]) {
-      const options = { history: `00000${number}-new-00000000`, startMs: number * 3_600_000 };
+      const clusterId = number === 1 ? earlier : "c1";
+      const options = { clusterId, history: `00000${number}-new-00000000`, startMs: number * 3_600_000 };
       const recording = await Recording.open(location, 1, options);
       recording.apply(Operation.Put, { key: Buffer.from("/app/a") });
       if (number === 1) await recording.begin();
@@ -317,7 +319,7 @@ describe("from backups", () => {
     const { stdout, stderr } = await ctl(...args);
     expect(stdout).not.toContain("deleted");
     expect(stderr).toContain("The list begins after revision 3.\nThe backups have earlier changes");
-    const words = /--history \S+ --until-revision \d+/.exec(stderr)![0].split(" ");
+    const words = /--.* --until-revision \d+/.exec(stderr)![0].split(" ");
     expect((await ctl(...args, ...words)).stdout).toContain("deleted");
   });
 

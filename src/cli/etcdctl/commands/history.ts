@@ -112,11 +112,16 @@ async function backedUpChanges(
 
 /** The list covers one unbroken part of the backups. This says what else there is, and how to see it. */
 async function reportOmitted(reader: BackupReader, to: RestorePoint, { streams }: Context): Promise<void> {
-  const { revision, earlier } = await orExit(ExitCode.IO, () => reader.beginning(to));
+  const beginning = await orExit(ExitCode.IO, () => reader.beginning(to));
+  const { revision } = beginning;
+  const earlier = [
+    ...beginning.earlier.map((part) => argumentsFor(part)),
+    ...beginning.underOtherIds.map((part) => `--cluster-id ${part.clusterId} ${argumentsFor(part)}`),
+  ];
   if (revision > 1) streams.err(`The list begins after revision ${revision}.\n`);
   if (earlier.length > 0)
     streams.err("The backups have earlier changes, which are not listed. To list them, use:\n");
-  for (const one of earlier.slice(0, EARLIER_SHOWN)) streams.err(`  ${argumentsFor(one)}\n`);
+  for (const one of earlier.slice(0, EARLIER_SHOWN)) streams.err(`  ${one}\n`);
   if (earlier.length > EARLIER_SHOWN)
     streams.err(
       `  or one of the ${earlier.length - EARLIER_SHOWN} others that "etcdctl backup list" shows\n`,
