@@ -107,6 +107,7 @@ function concernsKeys(error: EtcdError): boolean {
 }
 
 function reasonOf({ row, text }: EtcdError, { wanted }: Step): string {
+  if (text.includes("trying to send message")) return `${text}; raise etcdctl's --max-request-bytes`;
   const isLeased = row === ErrPermissionDenied && (wanted?.lease ?? NO_LEASE) !== NO_LEASE;
   return isLeased ? `${text}; this needs write permission for all keys of its lease` : text;
 }

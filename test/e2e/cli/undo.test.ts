@@ -220,6 +220,14 @@ test("a user needs permissions only for the prefix, and a denied key does not st
   await expect(kv.get("/app/a")).rejects.toThrow("user name is empty");
 });
 
+test("a value above etcdctl's own limit is listed with the flag that raises it", async () => {
+  const { kv, ctl } = await start();
+  await kv.put("/app/a", "x".repeat(2000));
+  await kv.delete("/app/a");
+  const { code, stdout } = await ctl("undo", "/app/", "--to-revision=2", "--yes", "--max-request-bytes=1000");
+  expect([code, stdout]).toEqual([1, expect.stringContaining("raise etcdctl's --max-request-bytes")]);
+});
+
 test("values that exceed the server's request limit together are written in several transactions", async () => {
   const { kv, ctl, keys } = await start(["--max-request-bytes=3000"]);
   for (let i = 0; i < 5; i++) await kv.put(`/app/${i}`, "x".repeat(2000));
