@@ -24,7 +24,9 @@ import type { ServerConnection } from "./server-connection.js";
 
 vi.mock("../budgets.js", async (original) => {
   const budgets = await original<typeof import("../budgets.js")>();
-  return { ...budgets, BUDGETS: { ...budgets.BUDGETS, callBytesInFlightTotal: 6 * 1024 * 1024 } };
+  // No timer fires on this clock, so a client that rests would never go on. dispatcher.test.ts tests the rests.
+  const changed = { callBytesInFlightTotal: 6 * 1024 * 1024, dispatchLongMs: Number.POSITIVE_INFINITY };
+  return { ...budgets, BUDGETS: { ...budgets.BUDGETS, ...changed } };
 });
 
 /** `work` adds the time that a handler takes. */

@@ -28,7 +28,7 @@ function idleMsBeside(hasOtherClient: boolean, durations: readonly number[]): nu
     const waiting = { account: { client }, dispatchFrom, awaitTurn: () => dispatcher.add(waiting) };
     dispatcher.serveOnArrival(waiting);
   };
-  arrive("heavy", [0]);
+  arrive("earlier", [0]);
   clock.advance(5000);
   if (hasOtherClient) arrive("light", [0]);
   const calls = [...durations];

@@ -31,9 +31,10 @@ export class Dispatcher {
   private spentMs = 0;
   /** The connections of the clients that rest. */
   private readonly resting = new Map<string, Waiting[]>();
-  /** The client that was served last, and since when no other one has been. */
+  /** The client that was served last, when that was, and when another one was last served. */
   private lastClient = "";
-  private aloneSinceMs = Number.NEGATIVE_INFINITY;
+  private servedMs = Number.NEGATIVE_INFINITY;
+  private otherServedMs = Number.NEGATIVE_INFINITY;
   /** The client whose last quantum was long. A single one may have met a pause of the process. */
   private slowClient: string | undefined = undefined;
 
@@ -86,13 +87,14 @@ export class Dispatcher {
   }
 
   private restIfLong(client: string, beginMs: number, tookMs: number): void {
-    if (client !== this.lastClient) this.aloneSinceMs = beginMs;
+    if (client !== this.lastClient) this.otherServedMs = this.servedMs;
     this.lastClient = client;
+    this.servedMs = beginMs;
     const wasSlow = client === this.slowClient;
     const isLong = tookMs >= BUDGETS.dispatchLongMs;
     if (isLong) this.slowClient = client;
     else if (wasSlow) this.slowClient = undefined;
-    const isAlone = beginMs - this.aloneSinceMs >= LIGHT_CLIENT_EPOCH_MS;
+    const isAlone = beginMs - this.otherServedMs >= LIGHT_CLIENT_EPOCH_MS;
     if (!wasSlow || !isLong || isAlone || this.resting.has(client)) return;
     const resting: Waiting[] = [];
     this.resting.set(client, resting);
