@@ -2,7 +2,7 @@
 // the operator has made the directory a shared one in the usual way: writable by its group, and setgid.
 //
 // Members never read each other's files, but they all list and write the subdirectories. So those are open to
-// whoever may write to the backup directory, and could therefore replace them anyway.
+// every user who may write to the backup directory, and could therefore replace them anyway.
 
 import { constants } from "node:fs";
 import { open, stat } from "node:fs/promises";

@@ -81,7 +81,7 @@ export class Method {
   readonly isBounded: boolean;
   /** Whether the method's calls overtake those in their connection's queue. */
   isUrgent = false;
-  /** Whether its handler cleans up after a cancellation. It must then respond, although nobody receives that. */
+  /** Whether its handler cleans up after a cancellation. It must still respond, to release its memory. */
   cleansUp = false;
   readonly stats = new MethodStats();
   /** Set by the metrics to measure the latency of calls. */
