@@ -1,7 +1,7 @@
 // The fairness module shares a member between its clients, with fair queues, admission control, rate limits
 // and usage counters. It is pure: the time is passed in. Start reading at DESIGN.md and fair-queue.ts.
 
-export { type Account, OWN_ACCOUNT } from "./account.js";
+export { type Account, ClientTable, OWN_ACCOUNT } from "./account.js";
 export type { Work } from "./backlog.js";
 export {
   ANY_CLIENT,

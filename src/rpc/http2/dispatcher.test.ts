@@ -16,8 +16,8 @@ class BusyClock extends ManualClock {
   }
 }
 
-/** Serves calls of these durations from one client, and returns how long the event loop was idle meanwhile. */
-function idleMsBeside(hasOtherClient: boolean, durations: readonly number[]): number {
+/** Serves calls of these durations from each heavy client, and returns how long the event loop was idle meanwhile. */
+function idleMsBeside(hasOtherClient: boolean, durations: readonly number[], heavyClients = 1): number {
   const clock = new BusyClock();
   const dispatcher = new Dispatcher(clock, () => {});
   const arrive = (client: string, calls: number[]): void => {
@@ -31,17 +31,17 @@ function idleMsBeside(hasOtherClient: boolean, durations: readonly number[]): nu
   arrive("earlier", [0]);
   clock.advance(5000);
   if (hasOtherClient) arrive("light", [0]);
-  const calls = [...durations];
-  arrive("heavy", calls);
+  const calls = Array.from({ length: heavyClients }, () => [...durations]);
+  for (const [i, own] of calls.entries()) arrive(`heavy ${i}`, own);
   let idleMs = 0;
-  while (calls.length > 0 && idleMs < 10_000) {
+  while (calls.flat().length > 0 && idleMs < 10_000) {
     if (clock.next.length > 0) clock.next.shift()?.();
     else {
       clock.advance(1);
       idleMs++;
     }
   }
-  expect(calls).toEqual([]);
+  expect(calls.flat()).toEqual([]);
   return idleMs;
 }
 
@@ -52,4 +52,9 @@ test.each([
   ["rests for a bounded time", true, [20, 900, 1], 150],
 ])("a client %s", (_title, hasOtherClient, durations, idleMs) => {
   expect(idleMsBeside(hasOtherClient, durations)).toBe(idleMs);
+});
+
+test("two clients with long handlers do not fill each other's rests", () => {
+  // Each client's first two handlers show that it is slow, and no rest follows the very last one.
+  expect(idleMsBeside(true, [20, 20, 20, 20, 20], 2)).toBe(6 * 20);
 });

@@ -9,10 +9,17 @@
 // runs, and a light client waits for a few milliseconds instead of for all the work of the others.
 //
 // A light call needs several iterations, and would wait for one long handler in each. So while there are other
-// clients, one whose handlers are long rests after each for as long as it took.
+// clients, those whose handlers are long all rest after each, for as long as it took.
 
 import type { Clock } from "#base";
-import { type Account, COST_PER_CPU_MS, FairQueue, LIGHT_CLIENT_EPOCH_MS, REST_MS_MAX } from "#fairness";
+import {
+  type Account,
+  ClientTable,
+  COST_PER_CPU_MS,
+  FairQueue,
+  LIGHT_CLIENT_EPOCH_MS,
+  REST_MS_MAX,
+} from "#fairness";
 import { BUDGETS } from "../budgets.js";
 
 /** A connection with calls that wait for their handlers. */
@@ -24,19 +31,21 @@ interface Waiting {
   awaitTurn(): void;
 }
 
+/** How many long quanta in a row make a client slow. A single one may have met a pause of the process. */
+const SLOW_QUANTA = 2;
+
 export class Dispatcher {
   private readonly queue = new FairQueue<Waiting>();
   private scheduled = false;
   /** The time spent in this turn, or between two turns since the last one. */
   private spentMs = 0;
-  /** The connections of the clients that rest. */
-  private readonly resting = new Map<string, Waiting[]>();
+  private readonly clients = new ClientTable(() => ({ longQuanta: 0, isIdle: true }));
+  /** During a rest, the connections of slow clients that wait for its end. */
+  private resting: Waiting[] | undefined = undefined;
   /** The client that was served last, when that was, and when another one was last served. */
   private lastClient = "";
   private servedMs = Number.NEGATIVE_INFINITY;
   private otherServedMs = Number.NEGATIVE_INFINITY;
-  /** The client whose last quantum was long. A single one may have met a pause of the process. */
-  private slowClient: string | undefined = undefined;
 
   constructor(
     private readonly clock: Clock,
@@ -47,7 +56,7 @@ export class Dispatcher {
   /** Serves a connection that is not waiting and has just received calls, now or in a later turn. */
   serveOnArrival(connection: Waiting): void {
     const { queue, spentMs } = this;
-    if (this.resting.has(connection.account.client)) return connection.awaitTurn();
+    if (this.mustRest(connection)) return connection.awaitTurn();
     if (queue.length === 0 && spentMs < BUDGETS.dispatchTurnMs) queue.forgive(connection.account);
     else if (spentMs >= queue.reserveFor(connection.account, 0) * BUDGETS.dispatchReserveMs)
       return connection.awaitTurn();
@@ -75,8 +84,7 @@ export class Dispatcher {
   }
 
   private serve(connection: Waiting): void {
-    const resting = this.resting.get(connection.account.client);
-    if (resting !== undefined) return void resting.push(connection);
+    if (this.mustRest(connection)) return void this.resting?.push(connection);
     const beginMs = this.clock.now();
     const hasMore = connection.dispatchFrom(beginMs);
     const tookMs = this.clock.now() - beginMs;
@@ -86,20 +94,22 @@ export class Dispatcher {
     if (hasMore) this.add(connection);
   }
 
+  private mustRest({ account }: Waiting): boolean {
+    return this.resting !== undefined && this.clients.rowOf(account.client).longQuanta >= SLOW_QUANTA;
+  }
+
   private restIfLong(client: string, beginMs: number, tookMs: number): void {
     if (client !== this.lastClient) this.otherServedMs = this.servedMs;
     this.lastClient = client;
     this.servedMs = beginMs;
-    const wasSlow = client === this.slowClient;
-    const isLong = tookMs >= BUDGETS.dispatchLongMs;
-    if (isLong) this.slowClient = client;
-    else if (wasSlow) this.slowClient = undefined;
+    const row = this.clients.rowOf(client);
+    row.longQuanta = tookMs >= BUDGETS.dispatchLongMs ? row.longQuanta + 1 : 0;
     const isAlone = beginMs - this.otherServedMs >= LIGHT_CLIENT_EPOCH_MS;
-    if (!wasSlow || !isLong || isAlone || this.resting.has(client)) return;
+    if (row.longQuanta < SLOW_QUANTA || isAlone || this.resting !== undefined) return;
     const resting: Waiting[] = [];
-    this.resting.set(client, resting);
+    this.resting = resting;
     this.clock.setTimer(Math.min(tookMs, REST_MS_MAX), () => {
-      this.resting.delete(client);
+      this.resting = undefined;
       for (const connection of resting) this.add(connection);
     });
   }
