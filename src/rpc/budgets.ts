@@ -91,6 +91,8 @@ export const BUDGETS = {
   callOverheadBytes: KIB,
   /** The same for the handler of a Lock or a Campaign, which makes calls of its own. */
   waitingCallOverheadBytes: 8 * KIB,
+  /** A call of the Lock and Election services up to this size is never rejected for the size of others. */
+  smallWaitingCallBytes: KIB,
   /** How many urgent calls of one connection may overtake its queue, and the maximum size of each. */
   urgentCalls: 16,
   urgentCallBytes: KIB,

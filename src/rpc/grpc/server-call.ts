@@ -22,6 +22,7 @@ import type { Metadata } from "./metadata.js";
 import type { RequestHead } from "./request-head.js";
 import type { InboxCall, StreamInbox } from "./stream-inbox.js";
 import { writeUnaryResponse } from "./unary-response.js";
+import { WaitingMemory } from "./waiting-memory.js";
 
 export type MethodKind = "unary" | "serverStream" | "clientStream" | "bidi";
 
@@ -153,10 +154,8 @@ export class ServerCall extends GrpcStream implements InboxCall {
   private early: Uint8Array[] | undefined = undefined;
   /** The call is counted against its connection's `callsInFlight`. */
   private isInFlight = false;
-  /** What the call holds of its connection's `waiting` memory. */
-  private waitingBytes = 0;
-  /** For a method that `cleansUp`: the handler has been called, and has not responded yet. */
-  private isHandlerWaiting = false;
+  /** For a method that waits for other calls, from the call of its handler on. */
+  private waitingMemory: WaitingMemory | undefined = undefined;
   /** The second in which the call was opened. */
   readonly openedAt: number;
   private headersSent = false;
@@ -214,7 +213,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   /** Completes a unary call with `message[start, end)` and OK. The bytes are copied before this returns. */
   reply(message: Uint8Array, start = 0, end = message.length): void {
-    if (this.isHandlerWaiting) this.onHandlerDone();
+    this.waitingMemory?.onHandlerDone();
     if (this.ended) return;
     const size = end - start;
     if (size > this.owner.maxSendBytes) return this.failTooLarge(size);
@@ -337,7 +336,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   /** Ends the call with an error. */
   fail(code: StatusCode, text: string): void {
-    if (this.isHandlerWaiting) this.onHandlerDone();
+    this.waitingMemory?.onHandlerDone();
     this.endWith(code, text);
   }
 
@@ -382,40 +381,20 @@ export class ServerCall extends GrpcStream implements InboxCall {
   dispatch(): void {
     const message = this.pending!;
     this.pending = undefined;
-    if (this.method.waitsForOthers && !this.takeWaitingMemory()) return this.onCrowded();
-    this.dispatched = true;
     const isLimited = this.deadline !== Number.POSITIVE_INFINITY;
-    if (isLimited && this.deadline <= this.owner.group.clock.now()) return this.onDeadline();
+    const isLate = isLimited && this.deadline <= this.owner.group.clock.now();
+    if (this.method.waitsForOthers && !isLate) {
+      this.waitingMemory = WaitingMemory.take(this.owner.queue, this.messageBytes, this.method.cleansUp);
+      if (this.waitingMemory === undefined) return this.onCrowded();
+    }
+    this.dispatched = true;
+    if (isLate) return this.onDeadline();
     if (this.method.isBounded) {
       this.isInFlight = true;
       this.owner.queue.countInFlight(1, this);
     }
-    this.isHandlerWaiting = this.method.cleansUp;
     this.callHandler(message);
     if (isLimited) this.armDeadline();
-  }
-
-  private get abandonedBytes(): number {
-    return this.messageBytes + BUDGETS.waitingCallOverheadBytes;
-  }
-
-  private onHandlerDone(): void {
-    this.isHandlerWaiting = false;
-    if (this.localClosed) this.owner.queue.abandoned.add(-this.abandonedBytes);
-  }
-
-  /**
-   * A small call needs none, because it may be the Unlock that the others are waiting for. Abandoned calls
-   * keep out only the calls that could become more of them.
-   */
-  private takeWaitingMemory(): boolean {
-    const { abandoned, waiting } = this.owner.queue;
-    if (this.method.cleansUp && !abandoned.admits(this.abandonedBytes)) return false;
-    if (this.messageBytes <= BUDGETS.urgentCallBytes) return true;
-    if (!waiting.admits(this.messageBytes)) return false;
-    this.waitingBytes = this.messageBytes;
-    waiting.add(this.waitingBytes);
-    return true;
   }
 
   /** @param message empty for a client-streaming method */
@@ -572,7 +551,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   /** Records the final status. Nothing can be sent after it. */
   private close(code: StatusCode, text: string): void {
-    if (this.isHandlerWaiting && !this.localClosed) this.owner.queue.abandoned.add(this.abandonedBytes);
+    this.waitingMemory?.onClosed();
     this.localClosed = true;
     this.ended = true;
     if (this.isInFlight) {
@@ -581,8 +560,6 @@ export class ServerCall extends GrpcStream implements InboxCall {
       queue.countInFlight(-1, this);
       if (queue.length > 0) this.owner.awaitTurn();
     }
-    if (this.waitingBytes > 0) this.owner.queue.waiting.add(-this.waitingBytes);
-    this.waitingBytes = 0;
     const { stats, timer } = this.method;
     stats.handled[code]++;
     this.audit?.onEnded(code, text);
