@@ -75,3 +75,24 @@ test("a body takes all its request memory at once, and one that does not fit get
   second.write("a".repeat(100_000));
   await until(() => rpc.group.counters.bytesRead >= readBytes + 100_000, "the rejected body");
 });
+
+test("pipelined requests on a new connection share one in-process connection", async () => {
+  const rpc = new RpcServer();
+  let calls = 0;
+  rpc.register("etcdserverpb.KV", "Range", "unary", (call) => {
+    calls++;
+    call.reply(new Uint8Array());
+  });
+  const gateway = new JsonGateway(rpc, () => false);
+  const http = createServer((request, response) => void gateway.serve(request, response, "kv/range"));
+  const [client, socket] = duplexPair();
+  onTestFinished(() => {
+    socket.destroy();
+    http.close();
+    rpc.close();
+  });
+  http.emit("connection", socket);
+  client.resume().write("POST / HTTP/1.1\r\nHost: test\r\nContent-Length: 2\r\n\r\n{}".repeat(20));
+  await until(() => calls === 20, "all calls");
+  expect(rpc.group.members.size).toBe(1);
+});

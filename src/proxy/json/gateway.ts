@@ -80,6 +80,8 @@ class Link implements Relay {
 
 export class JsonGateway {
   private readonly links = new WeakMap<Socket, Link>();
+  /** Pipelined requests arrive while their link is still being made, and must share it. */
+  private readonly connecting = new WeakMap<Socket, Promise<Link>>();
 
   /**
    * @param certificatesNameUsers returns true if client certificates currently identify users. The gateway
@@ -206,7 +208,10 @@ export class JsonGateway {
     const bytes = Math.min(Number(headers["content-length"] ?? 0), READ_AHEAD_BYTES);
     const holding = holdRequestMemory(this.rpc, this.accountOf(socket), bytes);
     if (holding === undefined) throw failure(StatusCode.ResourceExhausted, ErrRequestTooManyRequests.message);
-    return this.connect(socket).finally(() => holding.add(-bytes));
+    const link =
+      this.connecting.get(socket) ?? this.connect(socket).finally(() => this.connecting.delete(socket));
+    this.connecting.set(socket, link);
+    return link.finally(() => holding.add(-bytes));
   }
 
   private async connect(socket: Socket): Promise<Link> {
