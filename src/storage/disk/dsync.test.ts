@@ -4,14 +4,12 @@ import { join } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
 import { NodeDisk } from "./node-disk.js";
 
-const mounted = vi.hoisted(() => ({ type: undefined as number | undefined, syncs: 0 }));
+const mounted = vi.hoisted(() => ({ type: undefined as number | undefined, dev: 0, syncs: 0 }));
 
 vi.mock("node:fs", async (original) => {
   const real = await original<typeof fs>();
   return {
     ...real,
-    statfs: (_path: string, done: (error: Error | null, stats?: object) => void) =>
-      mounted.type === undefined ? done(new Error("ENOSYS")) : done(null, { type: mounted.type }),
     fdatasync: (fd: number, done: fs.NoParamCallback) => {
       mounted.syncs++;
       real.fdatasync(fd, done);
@@ -19,12 +17,22 @@ vi.mock("node:fs", async (original) => {
   };
 });
 
+vi.mock("node:fs/promises", async (original) => ({
+  ...(await original<typeof fs.promises>()),
+  statfs: () => (mounted.type === undefined ? Promise.reject(new Error("ENOSYS")) : Promise.resolve(mounted)),
+  stat: () => Promise.resolve(mounted),
+}));
+
+const EXT4 = 0xef53;
+/** The device numbers 259:1 and 0:300. */
+const [BLOCK_DEVICE, NO_DEVICE] = [0x10301, 0x10002c];
+
 const directory = fs.mkdtempSync(join(tmpdir(), "dsync-"));
 afterAll(() => fs.rmSync(directory, { recursive: true }));
 
 /** Appends to a WAL segment 20 times, on a file system of this type. */
-async function append(type: number | undefined): Promise<{ syncs: number; isDirect: boolean }> {
-  Object.assign(mounted, { type, syncs: 0 });
+async function append(type: number | undefined, dev: number): Promise<{ syncs: number; isDirect: boolean }> {
+  Object.assign(mounted, { type, dev, syncs: 0 });
   const path = join(directory, "segment");
   fs.writeFileSync(path, "");
   const file = await new NodeDisk().openDirect(path);
@@ -37,17 +45,18 @@ async function append(type: number | undefined): Promise<{ syncs: number; isDire
 }
 
 test.runIf(process.platform === "linux").each([
-  ["FUSE", 0x65735546],
-  ["NFS", 0x6969],
-  ["9P", 0x01021997],
-  ["overlayfs", 0x794c7630],
-  ["a file system without statfs", undefined],
-])("on %s, every write of the WAL is followed by an fdatasync", async (_, type) => {
-  expect(await append(type)).toEqual({ syncs: 20, isDirect: false });
+  ["FUSE", 0x65735546, NO_DEVICE],
+  ["FUSE on a block device", 0x65735546, BLOCK_DEVICE],
+  ["NFS", 0x6969, NO_DEVICE],
+  ["9P that reports its server's ext4", EXT4, NO_DEVICE],
+  ["overlayfs", 0x794c7630, NO_DEVICE],
+  ["a file system without statfs", undefined, BLOCK_DEVICE],
+])("on %s, every write of the WAL is followed by an fdatasync", async (_, type, dev) => {
+  expect(await append(type, dev)).toEqual({ syncs: 20, isDirect: false });
 });
 
 test.runIf(process.platform === "linux")("on ext4, a direct write needs no fdatasync", async () => {
-  const { syncs, isDirect } = await append(0xef53);
+  const { syncs, isDirect } = await append(EXT4, BLOCK_DEVICE);
   // The temporary directory may really be on a file system that rejects O_DIRECT.
   expect(syncs).toBe(isDirect ? 1 : 20);
 });

@@ -3,20 +3,23 @@
 // stacked or network file system depends on what is behind it. So only the local file systems listed here are
 // trusted, and all others get an explicit fdatasync, as from etcd.
 
-import * as fs from "node:fs";
+import { stat, statfs } from "node:fs/promises";
 
 /** The `f_type` values of statfs(2) on Linux. */
 const TRUSTED = new Set([
   0xef53, // ext2, ext3 and ext4
   0x58465342, // XFS
-  0x9123683e, // Btrfs
-  0x01021994, // tmpfs, on which an fsync does nothing either
 ]);
 
+/** The bits of `st_dev` that hold the major number, which is 0 unless the file is on a block device. */
+const MAJOR_BITS = 0xfff00;
+
 /** Whether the file system of `path` is known to honor O_DSYNC. One that cannot be identified is not. */
-export function honorsDsync(path: string): Promise<boolean> {
-  if (process.platform !== "linux") return Promise.resolve(false);
-  return new Promise((resolve) =>
-    fs.statfs(path, (error, stats) => resolve(error === null && TRUSTED.has(stats.type))),
+export async function honorsDsync(path: string): Promise<boolean> {
+  if (process.platform !== "linux") return false;
+  // A 9P mount reports the type of its server's file system, so the type alone proves nothing.
+  return Promise.all([statfs(path), stat(path)]).then(
+    ([{ type }, { dev }]) => TRUSTED.has(type) && (dev & MAJOR_BITS) !== 0,
+    () => false,
   );
 }
