@@ -15,3 +15,4 @@ export { ApplyResult, Store, type StoreOptions, type WriteTrace } from "./store.
 export { isTxnReadOnly, isTxnSerializable } from "./txn.js";
 export { checkDelete, checkPut, checkRange, checkTxn } from "./validate.js";
 export * from "./watch/index.js";
+export { isSmallWrite } from "./write-size.js";

@@ -76,7 +76,7 @@ export class WriteSize {
   /** Returns an error if the write exceeds a limit and must not be proposed. */
   rejection(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
     this.reset();
-    if (isSmall(req)) return undefined;
+    if (isSmallWrite(req)) return undefined;
     const { keys, responseBytes, copyBytes = Number.POSITIVE_INFINITY } = this.limits;
     const isReadOnly = req instanceof TxnRequest && isTxnReadOnly(req);
     this.estimableBytes = isReadOnly ? ESTIMATED_PART * Math.min(responseBytes, copyBytes) : 0;
@@ -218,7 +218,7 @@ function rangeOf(key: Uint8Array, rangeEnd: Uint8Array, withRecords: boolean): R
  * A fast path that reads nothing: true for a few single-key operations, or a delete, if at most one value is
  * read. A put with `ignore_value` is never small, because it writes the stored value again.
  */
-function isSmall(req: TxnRequest | DeleteRangeRequest): boolean {
+export function isSmallWrite(req: TxnRequest | DeleteRangeRequest): boolean {
   if (req instanceof DeleteRangeRequest) return !req.prevKv || req.rangeEnd.length === 0;
   const ops = req.compare.length + req.success.length + req.failure.length;
   return (

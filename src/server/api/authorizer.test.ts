@@ -1,11 +1,18 @@
 // Tests permissions that change while a request is being served.
 
 import { type DescMessage, fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { Identity } from "#auth";
 import { utf8 } from "#base";
 import { defaultConfig } from "#config";
-import { type LogOperation, messageBytes, Operation, type RpcError, rpcpb } from "#proto";
+import {
+  ErrPermissionDenied,
+  type LogOperation,
+  messageBytes,
+  Operation,
+  type RpcError,
+  rpcpb,
+} from "#proto";
 import { OutcomeCallbacks } from "#replica";
 import { Metadata } from "#rpc";
 import { MemoryDisk } from "#storage";
@@ -90,17 +97,50 @@ test.each([
 ])("at cluster version %s, a denied transaction leaves %i entries in the log", async (version, entries) => {
   const { replica, state } = life.server;
   const put = { request: { case: "requestPut", value: { key: utf8("k") } } } as const;
-  const nested: MessageInitShape<typeof rpcpb.TxnRequestSchema> = {
-    success: [{ request: { case: "requestTxn", value: { success: [put] } } }],
-  };
+  const txn = { success: [put] };
   const [before, rootToken] = [replica.appliedIndex, token];
   state.members.setVersion(version);
   token = "";
-  const outcome = call("/etcdserverpb.KV/Txn", rpcpb.TxnRequestSchema, nested);
+  const outcome = call("/etcdserverpb.KV/Txn", rpcpb.TxnRequestSchema, txn);
   token = rootToken;
   expect(await outcome).toBe("etcdserver: user name is empty");
   expect(replica.appliedIndex - before).toBe(entries);
-  expect(await call("/etcdserverpb.KV/Txn", rpcpb.TxnRequestSchema, nested)).toBe("permitted");
+  expect(await call("/etcdserverpb.KV/Txn", rpcpb.TxnRequestSchema, txn)).toBe("permitted");
+});
+
+test("a request that is denied reads no keys to be measured", async () => {
+  const { state, replica } = life.server;
+  const measure = vi.spyOn(state.store, "writeRefusal");
+  onTestFinished(() => measure.mockRestore());
+  const read = (serializable: boolean) =>
+    ({ request: { case: "requestRange", value: { ...everything, serializable } } }) as const;
+  const put = { request: { case: "requestPut", value: { key: utf8("k") } } } as const;
+  const txn = (...success: MessageInitShape<typeof rpcpb.RequestOpSchema>[]) =>
+    call("/etcdserverpb.KV/Txn", rpcpb.TxnRequestSchema, { success });
+  const [before, rootToken] = [replica.appliedIndex, token];
+  token = "";
+  const outcomes = [
+    txn(read(true)),
+    txn(read(false)),
+    txn(read(false), put),
+    call("/etcdserverpb.KV/DeleteRange", rpcpb.DeleteRangeRequestSchema, { ...everything, prevKv: true }),
+  ];
+  token = rootToken;
+  expect(await Promise.all(outcomes)).toEqual(outcomes.map(() => "etcdserver: user name is empty"));
+  expect([measure.mock.calls.length, replica.appliedIndex]).toEqual([0, before]);
+});
+
+test("a write that only outdated permissions deny is measured and applied", async () => {
+  const { auth, store } = life.server.state;
+  const check = vi.spyOn(auth, "checkRequest").mockReturnValueOnce(ErrPermissionDenied);
+  const measure = vi.spyOn(store, "writeRefusal");
+  onTestFinished(() => check.mockRestore());
+  onTestFinished(() => measure.mockRestore());
+  const request = { key: utf8("x"), rangeEnd: utf8("y"), prevKv: true };
+  expect(await call("/etcdserverpb.KV/DeleteRange", rpcpb.DeleteRangeRequestSchema, request)).toBe(
+    "permitted",
+  );
+  expect(measure).toHaveBeenCalledOnce();
 });
 
 test("an entry without a user is rejected when it is applied", async () => {

@@ -95,10 +95,15 @@ export class Authorizer {
    *   which case the error has been sent
    */
   authorize<Call>(call: Unauthorized<Call>, request: RequestOp): Call | undefined {
-    if (!this.auth.enabled) return call as Call;
+    return settle(call, this.requestRejection(call, request));
+  }
+
+  /** Returns an error unless the permissions that this member has applied so far allow the request. */
+  requestRejection(caller: Caller, request: RequestOp): RpcError | undefined {
+    if (!this.auth.enabled) return undefined;
     // A token with a newer auth revision is rejected: this member does not know its permissions yet.
     const check = (user: Identity) => this.auth.checkRequest(user, request) ?? this.auth.checkUnchanged(user);
-    return settle(call, this.judge(call, check));
+    return this.judge(caller, check);
   }
 
   /** Like `authorize`, for a request that needs only a valid user, or the root role. */

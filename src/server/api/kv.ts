@@ -14,6 +14,7 @@ import {
   checkPut,
   checkRange,
   checkTxn,
+  isSmallWrite,
   isTxnReadOnly,
   isTxnSerializable,
   putCost,
@@ -27,7 +28,7 @@ import {
   canonicalPut,
   canonicalTxn,
   closeReversedRanges,
-  type DeleteRangeRequest,
+  DeleteRangeRequest,
   decodeDeleteRangeRequest,
   decodePutHead,
   decodePutRequest,
@@ -145,15 +146,17 @@ export class KvService {
     this.responder.authorizer.propose(call, Operation.Put, body, new WriteReply(call, this.responder), cost);
   };
 
-  deleteRange(call: Unauthorized<UnaryCall>, message: Uint8Array): void {
+  /** @param isCurrent whether this member has caught up since the call arrived */
+  deleteRange(call: Unauthorized<UnaryCall>, message: Uint8Array, isCurrent = false): void {
     const request = decodeDeleteRangeRequest(message, 0, message.length);
     const rejection = checkDelete(request);
     if (rejection !== undefined) return failWith(call, rejection);
-    if (this.rejectIfTooLarge(call, request)) return;
+    if (!this.measure(call, message, request, isCurrent)) return;
     this.propose(call, Operation.DeleteRange, canonicalDeleteRange(message, request));
   }
 
-  txn(call: Unauthorized<UnaryCall>, message: Uint8Array): void {
+  /** @param isCurrent whether this member has caught up since the call arrived */
+  txn(call: Unauthorized<UnaryCall>, message: Uint8Array, isCurrent = false): void {
     const request = decodeTxnRequest(
       message,
       0,
@@ -164,10 +167,12 @@ export class KvService {
     const fault = checkTxn(request, this.environment.config.maxTxnOps);
     const rejection = this.tasks.noSpace.rejection(txnCost(request), fault);
     if (rejection !== undefined) return failWith(call, rejection);
-    if (this.rejectIfTooLarge(call, request)) return;
-    if (!isTxnReadOnly(request)) return this.proposeTxn(call, message, request);
-    call.context = READONLY_TXN;
-    if (isTxnSerializable(request) || this.responder.replica.readableNow) return this.serveTxn(call, request);
+    const isReadOnly = isTxnReadOnly(request);
+    if (isReadOnly) call.context = READONLY_TXN;
+    const isLocal = isReadOnly && (isTxnSerializable(request) || this.responder.replica.readableNow);
+    if (!this.measure(call, message, request, isCurrent || isLocal)) return;
+    if (!isReadOnly) return this.proposeTxn(call, message, request);
+    if (isLocal) return this.serveTxn(call, request);
     const kept = decodeTxnRequest(copyBytes(message));
     if (kept !== undefined) this.responder.read(call, kept, this.serveTxn, READ_COST + this.measuredCost);
   }
@@ -240,19 +245,35 @@ export class KvService {
   }
 
   /**
-   * Fails a call whose request is too large to execute. A client that lacks the permissions for it gets the
-   * permission error instead.
+   * Measures a request, and returns whether it may go on. Otherwise the call has failed, or will be handled
+   * again. Measuring can take as long as executing, so it needs the same permissions. This member may not have
+   * applied their grant yet, so it catches up before it denies the request.
+   * @param isCurrent whether a denial is final
    */
-  private rejectIfTooLarge(
-    asked: Unauthorized<UnaryCall>,
+  private measure(
+    call: Unauthorized<UnaryCall>,
+    message: Uint8Array,
     request: TxnRequest | DeleteRangeRequest,
+    isCurrent: boolean,
   ): boolean {
-    const rejection = this.store.writeRefusal(request);
-    if (rejection === undefined) return false;
-    const call = this.responder.authorizer.authorize(asked, request);
-    if (call !== undefined) failWith(call, rejection);
-    return true;
+    const { authorizer } = this.responder;
+    const needsCheck = authorizer.auth.enabled && !isSmallWrite(request);
+    const denial = needsCheck ? authorizer.requestRejection(call, request) : undefined;
+    if (denial !== undefined && !isCurrent) {
+      const again = request instanceof DeleteRangeRequest ? this.deleteRangeAgain : this.txnAgain;
+      this.responder.read(call, copyBytes(message), again);
+      return false;
+    }
+    const rejection = denial ?? this.store.writeRefusal(request);
+    if (rejection !== undefined) failWith(call, rejection);
+    return rejection === undefined;
   }
+
+  private readonly deleteRangeAgain = (call: Unauthorized<UnaryCall>, message: Uint8Array): void =>
+    this.deleteRange(call, message, true);
+
+  private readonly txnAgain = (call: Unauthorized<UnaryCall>, message: Uint8Array): void =>
+    this.txn(call, message, true);
 }
 
 /** Responds to a transaction that was proposed with range guards, which its client must not see. */
