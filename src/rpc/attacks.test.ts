@@ -615,6 +615,19 @@ test("memory is allocated for the bytes received, not for the claimed length", a
   expect(server.group.partial.bytes).toBe(0);
 });
 
+test("the first frames of many requests stay within the memory for requests", async () => {
+  const { counters, requests } = server.group;
+  requests.limit = MIB;
+  const client = await open();
+  const first = message(Buffer.alloc(100_000)).subarray(0, 1000);
+  const before = counters.streamsOpened;
+  await flood(client, 300, (i) => Buffer.concat([headers(1 + 2 * i), data(1 + 2 * i, first)]));
+  await expect.poll(() => counters.streamsOpened).toBeGreaterThanOrEqual(before + 300);
+  expect(requests.bytes).toBeLessThanOrEqual(MIB + BUDGETS.assemblyFirstBytes);
+  const refused = await client.until((f) => f.type === RST_STREAM);
+  expect(refused?.payload).toEqual(uint32(ErrorCode.RefusedStream));
+});
+
 test("streams are rejected once half-sent messages exceed the budget", async () => {
   const client = await open();
   const part = message(Buffer.alloc(2 * MIB)).subarray(0, 2 * MIB - 10);

@@ -93,6 +93,11 @@ export abstract class GrpcStream extends Http2Stream {
         return end;
       }
       partial.expectBody(length);
+      // A client sends its streams in turns, so thousands of messages may begin before one grows.
+      if (length > BUDGETS.urgentCallBytes && !this.mayAssemble(partial.need)) {
+        this.onCrowded();
+        return end;
+      }
       pos = partial.append(buf, pos, end);
     }
     if (partial.bodyExpected && partial.length === partial.need) {
@@ -107,7 +112,7 @@ export abstract class GrpcStream extends Http2Stream {
     return end;
   }
 
-  /** Whether the buffer of a partial message of this size may grow. */
+  /** Whether the buffer of a partial message of this size may be allocated, or grow. */
   protected mayAssemble(_bytes: number): boolean {
     return true;
   }
