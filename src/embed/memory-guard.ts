@@ -37,9 +37,10 @@ export interface GuardedMember {
     readonly counters: { readonly bytesRead: number; readonly messageBytesSent: number };
     /**
      * Closes connections that together hold about this many bytes, and returns their number. Idle streams
-     * count only if they take `streamBytesMin` in total.
+     * count only if they take `streamBytesMin` in total. The lightest connections, which together hold at
+     * most `sparedBytes`, stay open.
      */
-    shed(bytes: number, streamBytesMin: number): number;
+    shed(bytes: number, streamBytesMin: number, sparedBytes: number): number;
   };
 }
 
@@ -115,7 +116,8 @@ export class MemoryGuard {
     this.checkRelief(liveBytes, garbageBytesMin / 2);
     const excessBytes = liveBytes - shedAtBytes + garbageBytesMin;
     const mayShed = isOver && !this.backsOff(liveBytes);
-    const closed = mayShed ? this.member.connections.shed(excessBytes, garbageBytesMin / 2) : 0;
+    const { connections } = this.member;
+    const closed = mayShed ? connections.shed(excessBytes, garbageBytesMin / 2, RELIEF_BYTES_MIN) : 0;
     if (closed > 0) this.shedFromBytes = liveBytes;
     // If nothing could be freed, another collection is useless until there is new garbage.
     this.collectAtBytes = isOver && closed === 0 ? liveBytes + garbageBytesMin : collectAtBytes;

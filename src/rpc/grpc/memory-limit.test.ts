@@ -141,6 +141,16 @@ test("sheds the heaviest client first, even if each of its connections holds les
   expect(await Promise.all(outcomes)).toEqual(["served", "failed", "served"]);
 });
 
+test("spares the lightest connections if closing them all would free next to nothing", async () => {
+  const [heavy, light] = [await open(), await open()];
+  await light.unary("/t.S/LogIn", SMALL);
+  const outcomes = [...(await hold(heavy, 1)), ...(await hold(light, 1))];
+  for (const [i, kib] of [4096, 800].entries()) held[i].observer = { backlogBytes: kib << 10 };
+  expect(server.group.shed(Number.POSITIVE_INFINITY, 0, 1 << 20)).toBe(1);
+  held[1].reply(SMALL);
+  expect(await Promise.all(outcomes)).toEqual(["failed", "served"]);
+});
+
 test("sheds a connection for its idle streams only if the streams take much memory", async () => {
   server.group.requests.limit = Number.POSITIVE_INFINITY;
   const idle = await open();

@@ -122,8 +122,9 @@ export class ConnectionGroup {
    * Frees about `bytes` of memory by closing connections, and returns their number. Each time it takes the
    * heaviest one of the heaviest client. A connection that holds less than one stream may queue is never closed.
    * @param streamBytesMin open streams count only if those of all connections together take this much memory
+   * @param sparedBytes no more connections are closed once the remaining ones hold at most this together
    */
-  shed(bytes: number, streamBytesMin = 0): number {
+  shed(bytes: number, streamBytesMin = 0, sparedBytes = 0): number {
     const all = [...this.members];
     const streamBytes =
       all.reduce((sum, { openStreams }) => sum + openStreams, 0) * BUDGETS.callOverheadBytes;
@@ -145,7 +146,8 @@ export class ConnectionGroup {
       })
       .sort((a, b) => b.clientHeld - a.clientHeld);
     let closed = 0;
-    for (let freed = 0; freed < bytes && closed < heavy.length; closed++) {
+    const freeable = heavy.reduce((sum, { held }) => sum + held, 0) - sparedBytes;
+    for (let freed = 0; freed < Math.min(bytes, freeable); closed++) {
       freed += heavy[closed].held;
       heavy[closed].connection.cut("queued-bytes", "the server is close to its memory limit");
     }
