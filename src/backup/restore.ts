@@ -4,14 +4,18 @@
 // same member list. For a backup location or an earlier point, replay/ builds the snapshot file first.
 //
 // The files have etcd's formats, so both etcd-ts and the Go etcd start on them. Everything is written to
-// `member.tmp` and renamed at the end, so a partial restore cannot be mistaken for a member. A separate WAL
-// directory is renamed last, because a member rejects a database without a WAL, but not a WAL without a
+// `member.tmp-RANDOM` and renamed at the end, so a partial restore cannot be mistaken for a member. A separate
+// WAL directory is renamed last, because a member rejects a database without a WAL, but not a WAL without a
 // database.
+//
+// The data directory is not locked. While a restore runs, a member may start there, a volume may be mounted, or
+// another restore may finish. So a restore that fails deletes only what it has written itself.
 
+import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync, renameSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
-import { type Logger, readUint64BE, uint64Bytes, utf8, utf8Text, WireWriter } from "#base";
+import { errorCode, type Logger, readUint64BE, uint64Bytes, utf8, utf8Text, WireWriter } from "#base";
 import {
   bootstrapContext,
   clusterIdOf,
@@ -147,7 +151,7 @@ async function restoreFile(
 ): Promise<void> {
   const { snapshotPath, dataDir } = options;
   const final = `${dataDir}/member`;
-  const building = `${final}.tmp`;
+  const building = `${final}.tmp-${randomBytes(4).toString("hex")}`;
   const walDir = options.walDir || `${final}/wal`;
   // A WAL inside the member directory is built along with the rest of it, however its path is spelled.
   const below = relative(final, walDir);
@@ -161,7 +165,7 @@ async function restoreFile(
   };
   logger.info("restoring snapshot", fields);
   const disk = new NodeDisk();
-  await allOrNothing([building, buildingWal, final], async () => {
+  await allOrNothing([building, buildingWal], async () => {
     await disk.removeTree(buildingWal); // A power failure may have interrupted an earlier restore.
     await disk.makeDirectory(`${building}/snap`);
     await writeDatabase(database, options, members, `${building}/snap`, logger);
@@ -171,13 +175,28 @@ async function restoreFile(
       throw new OfflineError(`expected ${JSON.stringify(walDir)} to be empty, got ${found}`);
     }
     await writeWal(members, local, buildingWal, `${building}/snap`);
-    renameSync(building, final);
-    await disk.syncDirectory(dataDir);
-    if (!isElsewhere) return;
-    renameSync(buildingWal, resolve(walDir));
+    moveIntoPlace(building, final);
+    if (!isElsewhere) return disk.syncDirectory(dataDir);
+    // Without its WAL, no member can have started on this directory.
+    await allOrNothing([final], async () => {
+      await disk.syncDirectory(dataDir);
+      moveIntoPlace(buildingWal, resolve(walDir));
+    });
     await disk.syncDirectory(dirname(resolve(walDir)));
   });
   logger.info("restored snapshot", fields);
+}
+
+function moveIntoPlace(from: string, to: string): void {
+  try {
+    renameSync(from, to);
+  } catch (error) {
+    if (errorCode(error) !== "ENOTEMPTY" && errorCode(error) !== "EEXIST") throw error;
+    throw new OfflineError(
+      `${to} has appeared during the restore, so nothing was restored. If a member has started there, stop it and ` +
+        "disable its automatic restart. Then move that directory away, and restore again",
+    );
+  }
 }
 
 interface NewMembers {

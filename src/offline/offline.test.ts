@@ -269,6 +269,52 @@ test("a restore that cannot put its WAL in place leaves nothing behind", async (
   expect(readdirSync(join(root, "unplaced"))).toEqual([]);
 });
 
+/** Returns a logger that calls `act` once, when the restore has written its database. */
+function duringRestore(act: () => void): Logger {
+  return { ...SILENT, info: (message) => void (message === "added member" && act()) };
+}
+
+function backupLocation(): string {
+  cpSync(snapshot, join(root, "location/etcd-c-20250102T030405Z.db"));
+  return join(root, "location");
+}
+
+test.each([
+  ["a file", "fails"],
+  ["a file", "is interrupted"],
+  ["a location", "fails"],
+  ["a location", "is interrupted"],
+])("a restore from %s that %s keeps the data that has appeared in its directory", async (source, end) => {
+  const kill = vi.spyOn(process, "kill").mockReturnValue(true);
+  onTestFinished(() => kill.mockRestore());
+  const name = `overtaken ${source} ${end}`;
+  const logger = duringRestore(() => {
+    cpSync(dataDir, join(root, name), { recursive: true });
+    if (end === "is interrupted") process.emit("SIGINT", "SIGINT");
+  });
+  const snapshotPath = source === "a file" ? snapshot : backupLocation();
+  await expect(restoreTo(name, { snapshotPath }, logger)).rejects.toThrow(
+    end === "fails" ? "has appeared during the restore" : "ENOENT",
+  );
+  expect(readdirSync(join(root, name))).toEqual(["member"]);
+  expect(readdirSync(join(root, name, "member"))).toEqual(readdirSync(join(dataDir, "member")));
+});
+
+test("a restore from a location removes the data directory that it has created if it is interrupted", async () => {
+  const kill = vi.spyOn(process, "kill").mockReturnValue(true);
+  onTestFinished(() => kill.mockRestore());
+  let isLeft = true;
+  const logger = duringRestore(() => {
+    process.emit("SIGINT", "SIGINT");
+    isLeft = existsSync(join(root, "abandoned"));
+  });
+  const options = { snapshotPath: backupLocation(), point: { revision: KEYS } };
+  await expect(restoreTo("abandoned", options, logger)).rejects.toThrow("ENOENT");
+  expect(isLeft).toBe(false);
+  await expect(restoreTo("abandoned", { ...options, point: { revision: 1000 } })).rejects.toThrow("1000");
+  expect(existsSync(join(root, "abandoned"))).toBe(false);
+});
+
 test("a restore that a signal interrupts leaves nothing behind", async () => {
   const kill = vi.spyOn(process, "kill").mockReturnValue(true);
   onTestFinished(() => kill.mockRestore());
@@ -281,7 +327,7 @@ test("a restore that a signal interrupts leaves nothing behind", async () => {
   };
   const restoring = restoreTo("interrupted", {}, { ...SILENT, info: interrupt });
   await expect(restoring).rejects.toThrow("ENOENT");
-  expect(left).toEqual([["member.tmp"], []]);
+  expect(left).toEqual([[expect.stringMatching(/^member\.tmp-/)], []]);
   expect(kill).toHaveBeenCalledWith(process.pid, "SIGINT");
 });
 

@@ -34,7 +34,8 @@ interface Request extends SourceOptions, BumpRequest {
 
 /**
  * Calls `use` with a verified database file. Temporary files go into the data directory, because its parent
- * may be a small or read-only file system. It is removed again if it was created here and the restore fails.
+ * may be a small or read-only file system. If it was created here and the restore fails, it is removed again,
+ * unless another program has put something into it.
  * @param use also gets the history of the state, if the labels know it and the database does not
  */
 export async function withDatabaseAt(
@@ -78,7 +79,8 @@ export async function withDatabaseAt(
       throw await source.explained(error, wanted.backup);
     }
   };
-  return allOrNothing(existsSync(dataDir) ? [] : [dataDir], build).finally(() => source.close());
+  const created = existsSync(dataDir) ? [] : [dataDir];
+  return allOrNothing([], () => build().finally(() => source.close()), created);
 }
 
 async function useEndOf(

@@ -1,24 +1,39 @@
 // Removes a tool's unfinished output files when it fails, or when it is interrupted by Ctrl-C, SIGTERM or
 // SIGHUP. A backup or a restored data directory then either is complete or does not exist.
 
-import { rmSync } from "node:fs";
+import { rmdirSync, rmSync } from "node:fs";
+import { errorCode } from "#base";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** The paths that all calls are currently writing. */
-const unfinished = new Set<string>();
+interface Output {
+  readonly paths: readonly string[];
+  readonly parents: readonly string[];
+}
 
-/** Removes `paths` if `work` fails, or if a signal terminates the process before it is done. */
-export async function allOrNothing<T>(paths: readonly string[], work: () => Promise<T>): Promise<T> {
+/** What all calls are currently writing. */
+const unfinished = new Set<Output>();
+
+/**
+ * Removes `paths` if `work` fails, or if a signal terminates the process before it is done.
+ * @param paths are removed with all their contents, so they must not be names that a member's data can have
+ * @param parents directories that are removed after that, but only if they are empty
+ */
+export async function allOrNothing<T>(
+  paths: readonly string[],
+  work: () => Promise<T>,
+  parents: readonly string[] = [],
+): Promise<T> {
+  const output = { paths, parents };
   if (unfinished.size === 0) for (const signal of SIGNALS) process.on(signal, endBy);
-  for (const path of paths) unfinished.add(path);
+  unfinished.add(output);
   try {
     return await work();
   } catch (error) {
-    remove(paths);
+    remove([output]);
     throw error;
   } finally {
-    for (const path of paths) unfinished.delete(path);
+    unfinished.delete(output);
     if (unfinished.size === 0) stopListening();
   }
 }
@@ -26,7 +41,7 @@ export async function allOrNothing<T>(paths: readonly string[], work: () => Prom
 function endBy(signal: NodeJS.Signals): void {
   // An application with its own listener decides for itself what the signal means.
   if (process.listenerCount(signal) > 1) return;
-  remove(unfinished);
+  remove([...unfinished]);
   stopListening();
   process.kill(process.pid, signal);
 }
@@ -35,7 +50,18 @@ function stopListening(): void {
   for (const signal of SIGNALS) process.removeListener(signal, endBy);
 }
 
-function remove(paths: Iterable<string>): void {
+function remove(outputs: readonly Output[]): void {
   // Retry, because a write in flight may still add a file.
-  for (const path of paths) rmSync(path, { recursive: true, force: true, maxRetries: 5 });
+  for (const path of outputs.flatMap(({ paths }) => paths))
+    rmSync(path, { recursive: true, force: true, maxRetries: 5 });
+  for (const parent of outputs.flatMap(({ parents }) => parents)) removeIfEmpty(parent);
+}
+
+function removeIfEmpty(directory: string): void {
+  try {
+    rmdirSync(directory);
+  } catch (error) {
+    // It was never created, or another program has filled, replaced or mounted it.
+    if (!["ENOENT", "ENOTEMPTY", "EEXIST", "ENOTDIR", "EBUSY"].includes(errorCode(error) ?? "")) throw error;
+  }
 }
