@@ -156,6 +156,31 @@ test("a snapshot that is corrupted in transit does not get its final name", asyn
   expect(readdirSync(folder).filter((name) => name.startsWith("on-its-way"))).toEqual([]);
 });
 
+test("a snapshot does not take the unfinished file of a second save for its own", async () => {
+  const file = join(folder, "overlapping.db");
+  writeFileSync(file, "earlier");
+  const pages = Buffer.alloc(4096, "page");
+  const blob = Buffer.concat([pages, createHash("sha256").update(pages).digest()]);
+  const begin = async () => {
+    const member = new FakeCluster();
+    const saving = runOurs({ args: ["--endpoints=127.0.0.1:1", "snapshot", "save", file] }, member);
+    await expect.poll(() => member.streams.length).toBe(1);
+    return () => {
+      const [{ observer }] = member.streams;
+      observer.onMessage(
+        toBinary(rpcpb.SnapshotResponseSchema, create(rpcpb.SnapshotResponseSchema, { blob })),
+      );
+      observer.onEnd(undefined);
+      return saving;
+    };
+  };
+  const [finishFirst, finishSecond] = [await begin(), await begin()];
+  expect(await finishFirst()).toMatchObject({ code: 5, stderr: expect.stringContaining("has replaced") });
+  expect(readFileSync(file, "utf8")).toBe("earlier");
+  expect((await finishSecond()).code).toBe(0);
+  expect(readFileSync(file)).toEqual(blob);
+});
+
 test("a snapshot that a signal interrupts leaves no file", async () => {
   const kill = vi.spyOn(process, "kill").mockReturnValue(true);
   onTestFinished(() => kill.mockRestore());

@@ -2,7 +2,8 @@
 // under a temporary name, fsynced, verified against its checksum, and only then renamed. A file with the
 // requested name is therefore always a complete snapshot.
 
-import { realpath, rename, stat } from "node:fs/promises";
+import { renameSync, statSync } from "node:fs";
+import { realpath, stat } from "node:fs/promises";
 import { type DiskFile, errorCode, errorText } from "#base";
 import { type Client, EtcdError } from "#client";
 import { allOrNothing, hasTrailer, NodeDisk, readBack, writeLong } from "#storage";
@@ -80,14 +81,23 @@ async function download(context: Context, part: string, target: string): Promise
   // Another user may have left a link under this name, which must not be followed.
   await disk.remove(part);
   const file = await disk.open(part, "wx+");
-  return allOrNothing([part], async () => {
-    const version = await receive(context, client, file).finally(() => file.close());
-    await rename(part, target);
+  const version = await allOrNothing([part], async () => {
+    const { version, size } = await receive(context, client, file).finally(() => file.close());
+    // A second save to this path puts its own unfinished file under that name. The size shows that, also on file
+    // systems without stable inode numbers.
+    if (statSync(part, { throwIfNoEntry: false })?.size !== size) return undefined;
+    renameSync(part, target);
     return version;
   });
+  if (version !== undefined) return version;
+  throw interrupted(`another process has replaced or removed ${part}, so this snapshot was not saved`);
 }
 
-async function receive(context: Context, client: Client, file: DiskFile): Promise<string> {
+async function receive(
+  context: Context,
+  client: Client,
+  file: DiskFile,
+): Promise<{ version: string; size: number }> {
   // The default of --command-timeout is meant for short calls, so only an explicit value applies here.
   const options = context.flags.has("command-timeout") ? context.timeout : {};
   let version = "";
@@ -104,7 +114,7 @@ async function receive(context: Context, client: Client, file: DiskFile): Promis
   await file.datasync();
   const mismatch = await readBack(file);
   if (mismatch !== undefined) throw interrupted(`the snapshot was corrupted in transit: ${mismatch}`);
-  return version;
+  return { version, size };
 }
 
 function interrupted(message: string): ExitError {
