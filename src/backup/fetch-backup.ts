@@ -5,7 +5,7 @@ import { open, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { errorCode, systemReason } from "#base";
 import { checkSnapshotHash, OfflineError } from "#offline";
-import { allOrNothing, CorruptImageError } from "#storage";
+import { allOrNothing, CorruptImageError, temporaryName } from "#storage";
 import { AGE_MAGIC } from "./store/decoding.js";
 import { BackupFileError, type Identities, openStore, readDecoded, splitEncoding } from "./store/index.js";
 
@@ -28,7 +28,7 @@ export async function fetchBackup(
   target: string,
   identities: Identities = [],
 ): Promise<void> {
-  const part = `${target}.part`;
+  const part = temporaryName(target);
   const source = `${place}/${name}`;
   await allOrNothing([part], async () => {
     await copyTo(part, source, identities);

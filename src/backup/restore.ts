@@ -11,7 +11,6 @@
 // The data directory is not locked. While a restore runs, a member may start there, a volume may be mounted, or
 // another restore may finish. So a restore that fails deletes only what it has written itself.
 
-import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync, renameSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
@@ -52,6 +51,7 @@ import {
   openDatabaseFile,
   rewriteDatabase,
   Snapshotter,
+  temporaryName,
   Wal,
   WalSnapshot,
 } from "#storage";
@@ -119,7 +119,7 @@ export async function restoreBackup(
   }
   // The data directory may be a volume whose parent is small or read-only.
   const isInside = existsSync(dataDir) && freeDiskBytes(dataDir) >= freeDiskBytes(dirname(resolve(dataDir)));
-  const copy = isInside ? join(dataDir, "snapshot.download") : `${resolve(dataDir)}.download`;
+  const copy = temporaryName(isInside ? join(dataDir, "snapshot") : resolve(dataDir));
   await new NodeDisk().makeDirectory(dirname(copy));
   const warn = (message: string): void => logger.warn(message);
   const bumping = { ...request, file: snapshotPath, isPinned: true, scratchParent: dirname(copy), warn };
@@ -151,12 +151,12 @@ async function restoreFile(
 ): Promise<void> {
   const { snapshotPath, dataDir } = options;
   const final = `${dataDir}/member`;
-  const building = `${final}.tmp-${randomBytes(4).toString("hex")}`;
+  const building = temporaryName(final);
   const walDir = options.walDir || `${final}/wal`;
   // A WAL inside the member directory is built along with the rest of it, however its path is spelled.
   const below = relative(final, walDir);
   const isElsewhere = /^\.\.(?:\/|$)/.test(below);
-  const buildingWal = isElsewhere ? `${resolve(walDir)}.tmp` : join(building, below);
+  const buildingWal = isElsewhere ? temporaryName(resolve(walDir)) : join(building, below);
   const fields = {
     path: snapshotPath,
     "wal-dir": walDir,
@@ -166,7 +166,6 @@ async function restoreFile(
   logger.info("restoring snapshot", fields);
   const disk = new NodeDisk();
   await allOrNothing([building, buildingWal], async () => {
-    await disk.removeTree(buildingWal); // A power failure may have interrupted an earlier restore.
     await disk.makeDirectory(`${building}/snap`);
     await writeDatabase(database, options, members, `${building}/snap`, logger);
     logMembers(members, logger);

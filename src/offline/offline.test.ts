@@ -315,6 +315,13 @@ test("a restore from a location removes the data directory that it has created i
   expect(existsSync(join(root, "abandoned"))).toBe(false);
 });
 
+test("a restore keeps the old WAL that an operator has moved to WAL_DIR.tmp", async () => {
+  const walDir = join(root, "moved wal");
+  cpSync(join(dataDir, "member/wal"), `${walDir}.tmp`, { recursive: true });
+  await restoreTo("beside a moved wal", { walDir });
+  expect(readdirSync(`${walDir}.tmp`)).toEqual(readdirSync(join(dataDir, "member/wal")));
+});
+
 test("a restore that a signal interrupts leaves nothing behind", async () => {
   const kill = vi.spyOn(process, "kill").mockReturnValue(true);
   onTestFinished(() => kill.mockRestore());

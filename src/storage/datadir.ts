@@ -100,7 +100,6 @@ export async function openDataDir(disk: Disk, options: DataDirOptions): Promise<
     else if (existed)
       for (const path of [paths.snap, paths.wal])
         await attempt("cannot access data directory", () => syncAncestors(disk, path));
-    await attempt(complaint, () => disk.removeTree(`${paths.wal}.tmp`));
     return new DataDir(disk, paths, hasWal, locks);
   } catch (error) {
     for (const lock of locks) await lock.release();

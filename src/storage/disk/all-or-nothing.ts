@@ -1,6 +1,7 @@
 // Removes a tool's unfinished output files when it fails, or when it is interrupted by Ctrl-C, SIGTERM or
 // SIGHUP. A backup or a restored data directory then either is complete or does not exist.
 
+import { randomBytes } from "node:crypto";
 import { rmdirSync, rmSync } from "node:fs";
 import { errorCode } from "#base";
 
@@ -13,6 +14,11 @@ interface Output {
 
 /** What all calls are currently writing. */
 const unfinished = new Set<Output>();
+
+/** Returns a name beside `path` that neither an operator nor a second run of the tool would choose. */
+export function temporaryName(path: string): string {
+  return `${path}.tmp-${randomBytes(4).toString("hex")}`;
+}
 
 /**
  * Removes `paths` if `work` fails, or if a signal terminates the process before it is done.

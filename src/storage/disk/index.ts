@@ -1,7 +1,7 @@
 // The two implementations of the Disk port, on real files and in memory, and the file helpers that other
 // modules use.
 
-export { allOrNothing } from "./all-or-nothing.js";
+export { allOrNothing, temporaryName } from "./all-or-nothing.js";
 export { cgroupMemoryLimit } from "./cgroup-limit.js";
 export { DirectFile } from "./direct-file.js";
 export { parentOf } from "./directories.js";

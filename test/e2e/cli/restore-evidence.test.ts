@@ -14,7 +14,7 @@ import fs, {
 } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
 import { inventoryOf, openBackups } from "#backup";
@@ -652,10 +652,14 @@ test("a compressed file is restored without writing beside an existing data dire
     bavail: Number(path === dataDir),
     bsize: 1,
   })) as never);
+  const open = vi.spyOn(fs.promises, "open");
   syncBuiltinESMExports();
-  // This directory would make a download beside the data directory fail.
-  for (const path of [dataDir, `${dataDir}.download`]) mkdirSync(path);
+  mkdirSync(dataDir);
   const { code } = await runOurUtl("snapshot", "restore", file, "--data-dir", dataDir);
+  const created = open.mock.calls
+    .filter(([, flags]) => flags === "wx")
+    .map(([path]) => dirname(String(path)));
+  expect(created).toEqual([dataDir]);
   expect([code, readdirSync(dataDir)]).toEqual([0, ["member"]]);
 });
 
