@@ -18,7 +18,13 @@ import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import { connect, isIP, isIPv6, type Socket } from "node:net";
 import { unescape as percentDecoded } from "node:querystring";
 import type { Duplex } from "node:stream";
-import { connect as connectTls, createSecureContext, rootCertificates, type SecureContext } from "node:tls";
+import {
+  type ConnectionOptions,
+  connect as connectTls,
+  createSecureContext,
+  rootCertificates,
+  type SecureContext,
+} from "node:tls";
 import { type Clock, errorCode, errorText } from "#base";
 import { trustOptions } from "#rpc";
 import { SILENCE_MS } from "./deadlines.js";
@@ -115,8 +121,7 @@ export class S3Connections {
 
   private async open(isTls: boolean, host: string, port: number): Promise<Socket> {
     const proxy = proxyFor(this.env, isTls, host, port);
-    const secured = (socket: Socket): Socket =>
-      isTls ? connectTls({ socket, ...this.tlsOptions(host) }) : socket;
+    const secured = (socket: Socket): Socket => (isTls ? withTls(socket, this.tlsOptions(host)) : socket);
     if (proxy === undefined) return secured(await this.direct(host, port));
     this.hasTwoRoutes = true;
     if (this.prefersDirect) {
@@ -208,4 +213,17 @@ export class S3Connections {
       this.connecting.delete(attempt);
     }
   }
+}
+
+/**
+ * Starts the handshake only after the request has got the socket. Node 26 fails a request whose socket has unread
+ * bytes at that moment, such as a prompt response to the handshake.
+ */
+function withTls(socket: Socket, options: ConnectionOptions): Socket {
+  Object.assign(socket, { connecting: true });
+  setImmediate(() => {
+    Object.assign(socket, { connecting: false });
+    if (!socket.destroyed) socket.emit("connect");
+  });
+  return connectTls({ socket, ...options });
 }

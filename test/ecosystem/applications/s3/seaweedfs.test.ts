@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { createServer, type RequestListener } from "node:http";
+import { ClientRequest, createServer, type RequestListener } from "node:http";
 import { type AddressInfo, connect, createServer as createTcpServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -265,6 +265,19 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     await open().write("proxied", [randomBytes(3 * MIB)]);
     expect(targets).toEqual([`localhost:${port}`, `backups.localhost:${port}`]);
     expect(await open().list("", "proxied")).toMatchObject([{ bytes: 3 * MIB }]);
+  });
+
+  // Node 20 does not check for unread bytes, so only the Node of the release packages can fail this test.
+  test("a request succeeds even if the server is faster than the process", async () => {
+    vi.stubEnv("AWS_MAX_ATTEMPTS", "1");
+    const { onSocket } = ClientRequest.prototype;
+    const spy = vi.spyOn(ClientRequest.prototype, "onSocket");
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementation(function (this: ClientRequest, ...args) {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, SHORT_MS);
+      onSocket.apply(this, args);
+    });
+    expect(await open().list("", "first")).toHaveLength(1);
   });
 
   test("if the proxy grants a tunnel that leads nowhere, the server is tried directly", async () => {
