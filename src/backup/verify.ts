@@ -21,7 +21,7 @@ import { temporaryDirectory } from "./replay/scratch.js";
 import { BackupSource, type SourceOptions } from "./replay/source.js";
 import { missingFiles, routeAfter } from "./replay/verify-archive.js";
 import { restoreSnapshot } from "./restore.js";
-import { BackupFileError, type Identities, isDenied } from "./store/index.js";
+import { BackupFileError, type Identities } from "./store/index.js";
 
 /** The snapshot is restored as the only member of a new cluster. */
 const MEMBER = {
@@ -109,9 +109,9 @@ async function verifyListed(source: BackupSource, options: SourceOptions): Promi
   if (missing.length > 0) missing = missingFiles(await listAgain()).filter((one) => missing.includes(one));
   const [before, after] = [new Set(filesOf(inventory)), new Set(filesOf(latest))];
   const gone = [...before].filter((name) => !after.has(name));
-  // Some S3 servers deny access to a missing object unless the key may list the whole bucket.
+  // For a missing object, some S3 servers deny access, or report that it has changed since the download began.
   const isGone = (error: unknown): boolean =>
-    (errorCode(error) === "ENOENT" || (error instanceof BackupFileError && isDenied(error.cause))) &&
+    (errorCode(error) === "ENOENT" || error instanceof BackupFileError) &&
     gone.some((name) => errorText(error).includes(name));
   const problems = new Set([
     ...failures.filter((error) => !isGone(error)).map((error) => errorText(error)),

@@ -103,7 +103,7 @@ test("an undo and a verification each read every segment once", async () => {
   expect(segmentsRead().sort()).toEqual(recording.segments.toSorted());
 });
 
-test("a verification passes over a deleted file even if the server denies access to missing files", async () => {
+test.each([403, 412])("a verification passes over a deleted file that gets the status %d", async (status) => {
   const recording = await (await Recording.open(newDirectory(), 1)).record(3);
   const last = recording.segments.at(-1);
   const { read } = DirectoryStore.prototype;
@@ -114,10 +114,10 @@ test("a verification passes over a deleted file even if the server denies access
   ) {
     if (name !== last) return read.call(this, name);
     if (isDeleted) rmSync(join(recording.location, name), { force: true });
-    throw new BackupFileError(name, "Access Denied", { $metadata: { httpStatusCode: 403 } });
+    throw new BackupFileError(name, "rejected", { $metadata: { httpStatusCode: status } });
   });
   onTestFinished(() => spy.mockRestore());
-  await expect(verifyLocation(recording.location, {})).rejects.toThrow("Access Denied");
+  await expect(verifyLocation(recording.location, {})).rejects.toThrow("rejected");
   isDeleted = true;
   expect((await verifyLocation(recording.location, {})).segments).toBe(recording.segments.length - 1);
 });
