@@ -16,6 +16,7 @@ export { type DatabaseChanges, rewriteDatabase } from "./backend/rewrite.js";
 export { lowerThreadPriority, serveRequests, WorkerHost, workerFile } from "./backend/worker-host.js";
 export { CorruptImageError, hasTrailer, TRAILER_BYTES } from "./bbolt/format.js";
 export { mismatchOf, readBack } from "./bbolt/read-back.js";
+export { ScratchMemory } from "./bbolt/scratch-memory.js";
 export { writeSnapshot } from "./bbolt/snapshot.js";
 export { DataReserve } from "./data-reserve.js";
 export * from "./datadir.js";

@@ -5,7 +5,7 @@ import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { Logger } from "#base";
 import type { EmbedOptions } from "#embed";
-import { cgroupMemoryLimit } from "#storage";
+import { cgroupMemoryLimit, ScratchMemory } from "#storage";
 import { type Collect, findCollector } from "./node-internals.js";
 
 const CHECK_MS = 1000;
@@ -19,13 +19,15 @@ export function findMemoryLimit(logger: Logger): EmbedOptions["memoryLimit"] {
   const bytes = cgroupMemoryLimit();
   if (bytes >= totalmem()) return undefined;
   const collect = findCollector(logger);
+  let collectedBytes = 0;
   return {
     bytes,
     used: () => {
       const heap = getHeapStatistics();
-      return heap.total_physical_size + heap.external_memory;
+      return heap.total_physical_size + heap.external_memory + ScratchMemory.discardedBytes - collectedBytes;
     },
     collect: () => {
+      collectedBytes = ScratchMemory.discardedBytes;
       collect?.();
       // V8 frees buffers in the background. The next collection waits for that, and a minor one is cheap.
       collect?.({ type: "minor" });

@@ -3,6 +3,7 @@
 
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "#base";
+import { ScratchMemory } from "../bbolt/scratch-memory.js";
 import { NodeFile } from "../disk/node-file.js";
 import {
   type CommitRequest,
@@ -14,6 +15,7 @@ import { serveRequests } from "./worker-host.js";
 
 const { path, descriptor, unsafeNoFsync } = workerData as CommitWorkerData;
 let committer: TreeCommitter;
+let collectedBytes = 0;
 
 assert(parentPort !== null, "commits run in a worker thread");
 serveRequests(parentPort, async (kind, body) => {
@@ -24,8 +26,11 @@ serveRequests(parentPort, async (kind, body) => {
 
 /**
  * V8 does not count shared memory, and a commit of large values leaves little other garbage, so this thread
- * would hold the buffers of many commits. A minor collection frees them. `gc` exists in the `etcd` process.
+ * would hold the buffers of many commits. A minor collection frees them, but not the chunks that its own
+ * arenas have discarded, which are old. `gc` exists in the `etcd` process.
  */
 function freeBuffers(): void {
+  if (ScratchMemory.discardedBytes > collectedBytes) globalThis.gc?.();
+  collectedBytes = ScratchMemory.discardedBytes;
   globalThis.gc?.({ type: "minor" });
 }

@@ -6,13 +6,13 @@ import { EMPTY_BYTES } from "#base";
 import { mappedMemory } from "../disk/mapped-memory.js";
 
 const CHUNK_BYTES = 1 << 20;
-/**
- * The number of chunks retained by `reset`: about what is written between two commits under a load of large
- * values.
- */
-const CHUNKS_KEPT = 32;
+/** What `reset` retains: about what is written between two commits under a load of large values. */
+const KEPT_BYTES = 32 * CHUNK_BYTES;
 
 export class ScratchMemory {
+  /** What this thread's arenas have left to the garbage collector so far. V8 does not count shared memory. */
+  static discardedBytes = 0;
+
   /** The chunk that contains the latest allocation. */
   chunk: Uint8Array = EMPTY_BYTES;
   private chunks: Uint8Array[] = [];
@@ -22,8 +22,13 @@ export class ScratchMemory {
 
   /** Allocates uninitialized bytes, and returns their offset in `chunk`. */
   allocate(bytes: number): number {
-    while (this.used + bytes > this.chunk.length) {
-      if (this.count === this.chunks.length) this.chunks.push(mappedMemory(Math.max(CHUNK_BYTES, bytes)));
+    if (this.used + bytes > this.chunk.length) {
+      // A chunk that is too small is replaced, so that the next transaction finds one that fits.
+      const length = this.chunks.at(this.count)?.length ?? 0;
+      if (length < bytes) {
+        ScratchMemory.discardedBytes += length;
+        this.chunks[this.count] = mappedMemory(Math.max(CHUNK_BYTES, bytes));
+      }
       this.chunk = this.chunks[this.count++];
       this.used = 0;
     }
@@ -39,7 +44,12 @@ export class ScratchMemory {
 
   /** Releases all allocations. */
   reset(): void {
-    this.chunks = this.chunks.filter(({ length }) => length === CHUNK_BYTES).slice(0, CHUNKS_KEPT);
+    let bytes = 0;
+    this.chunks = this.chunks.filter(({ length }) => {
+      bytes += length;
+      if (bytes > KEPT_BYTES) ScratchMemory.discardedBytes += length;
+      return bytes <= KEPT_BYTES;
+    });
     this.chunk = EMPTY_BYTES;
     this.count = 0;
     this.used = 0;
