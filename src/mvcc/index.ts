@@ -12,7 +12,7 @@ export { rangeStreamRejection } from "./range-stream.js";
 export { keyOfRecord } from "./record.js";
 export type { StoreCounters } from "./state.js";
 export { ApplyResult, Store, type StoreOptions, type WriteTrace } from "./store.js";
-export { isTxnReadOnly, isTxnSerializable } from "./txn.js";
+export { isTxnReadOnly, isTxnSerializable, keepsValues } from "./txn.js";
 export { checkDelete, checkPut, checkRange, checkTxn } from "./validate.js";
 export * from "./watch/index.js";
 export { isSmallWrite } from "./write-size.js";

@@ -112,6 +112,7 @@ export class WriteSize {
     let bytes = 0;
     for (const op of ops) {
       if (this.keys > this.limits.keys || bytes > this.limits.responseBytes) break;
+      if (this.keptBytes > (this.limits.copyBytes ?? Number.POSITIVE_INFINITY)) break;
       bytes += this.opBytes(op);
     }
     return bytes;

@@ -30,6 +30,8 @@ export abstract class Waiter {
    * Fail with ErrNoLeader when this member is partitioned from the quorum, instead of waiting for a leader.
    */
   requiresLeader = false;
+  /** For the few requests whose checks can become outdated while they wait to be proposed. */
+  declare recheck?: () => RpcError | undefined;
   /**
    * The client's call, if there is one. An entry that has had to wait is not proposed once its call is
    * cancelled.

@@ -17,6 +17,7 @@ import {
   isSmallWrite,
   isTxnReadOnly,
   isTxnSerializable,
+  keepsValues,
   putCost,
   rangeStreamRejection,
   type Store,
@@ -46,6 +47,7 @@ import {
   Operation,
   PutHead,
   type RangeRequest,
+  type RpcError,
   rpcpb,
   StatusCode,
   type TxnRequest,
@@ -169,6 +171,8 @@ export class KvService {
     if (rejection !== undefined) return failWith(call, rejection);
     const isReadOnly = isTxnReadOnly(request);
     if (isReadOnly) call.context = READONLY_TXN;
+    if (!isCurrent && this.needsCurrentSize(request))
+      return this.responder.read(call, copyBytes(message), this.txnAgain);
     const isLocal = isReadOnly && (isTxnSerializable(request) || this.responder.replica.readableNow);
     if (!this.measure(call, message, request, isCurrent || isLocal)) return;
     if (!isReadOnly) return this.proposeTxn(call, message, request);
@@ -182,10 +186,27 @@ export class KvService {
     const { enabled } = responder.authorizer.auth;
     const isChanged = enabled && closeReversedRanges(request);
     const cost = this.checksLeases(call) ? costOfLeases(this.leases, leasesOf(request)) : 0;
-    if (needsRangeGuards(request, enabled) && this.members.mayBeBefore37)
-      this.propose(call, Operation.Txn, withRangeGuards(request), cost, new GuardedTxnReply(call, responder));
-    else if (isChanged) this.propose(call, Operation.Txn, encodedTxn(request, message.length), cost);
-    else this.propose(call, Operation.Txn, canonicalTxn(message, request), cost);
+    const isGuarded = needsRangeGuards(request, enabled) && this.members.mayBeBefore37;
+    const reply = isGuarded ? new GuardedTxnReply(call, responder) : new WriteReply(call, responder);
+    if (this.needsCurrentSize(request)) reply.recheck = this.measurerOf(copyBytes(message));
+    if (isGuarded) this.propose(call, Operation.Txn, withRangeGuards(request), cost, reply);
+    else if (isChanged) this.propose(call, Operation.Txn, encodedTxn(request, message.length), cost, reply);
+    else this.propose(call, Operation.Txn, canonicalTxn(message, request), cost, reply);
+  }
+
+  /**
+   * Every member copies the values that a transaction keeps, and does so again at each start if that has killed
+   * it. So this member catches up before it measures them, and measures again if the write has had to wait.
+   */
+  private needsCurrentSize(request: TxnRequest): boolean {
+    return this.environment.bounds?.memory !== undefined && keepsValues(request);
+  }
+
+  private measurerOf(message: Uint8Array): () => RpcError | undefined {
+    return () => {
+      const request = decodeTxnRequest(message);
+      return request === undefined ? ErrTooManyOps : this.store.writeRefusal(request);
+    };
   }
 
   /** Whether every member checks the caller's permissions for all keys of a lease that it attaches a key to. */

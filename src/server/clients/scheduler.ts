@@ -75,7 +75,7 @@ export class Scheduler {
     bindToCall(waiter, call);
     this.reads.lightClients.noteDependentClient();
     const write = new Write(this, call, operation, body, waiter, caller, costOf(body.length) + workCost);
-    if (this.writes.tryEnter(write.account, write.cost)) return write.start();
+    if (this.writes.tryEnter(write.account, write.cost)) return write.propose();
     write.keepBody();
     this.writes.enqueue(write);
   }
@@ -149,6 +149,12 @@ class Write extends Waiter implements Work {
   }
 
   start(): void {
+    const rejection = this.waiter.recheck?.();
+    if (rejection === undefined) this.propose();
+    else this.onFailed(rejection);
+  }
+
+  propose(): void {
     const { body, scheduler } = this;
     this.body = EMPTY_BYTES;
     this.enteredMs = scheduler.clock.now();
