@@ -2,7 +2,10 @@
 // clusters.
 
 import { once } from "node:events";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { freePort } from "../../test/support/index.js";
 import { Etcd } from "./etcd.js";
@@ -75,3 +78,26 @@ test.each([
   });
   await expect.poll(report).toContain('"hasSeenCluster":true');
 });
+
+const BACKUP = "etcd-c1-20261226T140500Z.db";
+const SEGMENT =
+  "archive-c1/000001-new-5f3a9c01/00000000/0000000001-6-8-5-1798293900000-0cd04e74363e3ca1-a.seg";
+
+test.each([
+  [`${BACKUP}.zst`, 1000, `convert ${BACKUP}.zst back`],
+  [SEGMENT, 1000, "put the full backups back"],
+  [`${BACKUP}.sha256`, 100, "started"],
+])(
+  "an empty member finds only %s at its backup location",
+  { timeout: 20_000 },
+  async (name, bytes, outcome) => {
+    const backupDir = mkdtempSync(join(tmpdir(), "etcd-auto-join-"));
+    onTestFinished(() => rmSync(backupDir, { recursive: true, force: true }));
+    mkdirSync(dirname(join(backupDir, name)), { recursive: true });
+    writeFileSync(join(backupDir, name), Buffer.alloc(bytes));
+    const settings = await settingsOfOneOfTwo();
+    const alone = { ...settings, initialCluster: `a=${settings.listenPeerUrls[0]}`, backupDir };
+    const starting = Etcd.start(alone, { memory: true });
+    expect(await starting.then((etcd) => etcd.stop().then(() => "started"), String)).toContain(outcome);
+  },
+);

@@ -23,6 +23,8 @@ import type { Listeners } from "./listeners.js";
 
 export type AutoJoinOptions = BootOptions & Environment & { readonly ask: Questions };
 
+const START_EMPTY = "To start an empty cluster instead, use a backup location without backups";
+
 /** One attempt to start a member with --auto-join. */
 export class AutoJoin {
   private joiner: Joiner | undefined;
@@ -130,7 +132,8 @@ async function restoreInstructions(given: EtcdConfig): Promise<string | undefine
   const config = withDefaults(given);
   const location = config.backupDir || config.backupUrl;
   const inventory = location === "" ? undefined : await inventoryOf(location);
-  if (inventory === undefined || inventory.backups.length === 0) return undefined;
+  if (inventory === undefined) return undefined;
+  if (inventory.backups.length === 0) return recoveryInstructions(inventory);
   const { source, what } = restoreSource(inventory);
   const command = [
     "etcdutl snapshot restore",
@@ -145,8 +148,18 @@ async function restoreInstructions(given: EtcdConfig): Promise<string | undefine
   ].join(" ");
   return (
     `restore the same backup on every member, then start them again. For this member and ${what}: ` +
-    `\`${command}\`. To start an empty cluster instead, use a backup location without backups`
+    `\`${command}\`. ${START_EMPTY}`
   );
+}
+
+/** Another program may have converted or moved every full backup. What is left still proves that there was data. */
+function recoveryInstructions({ location, converted, histories }: Inventory): string | undefined {
+  const restore = `restore the same backup from ${location} on every member, then start them again`;
+  if (converted.length > 0)
+    return `convert ${converted[0].name} back from its unknown format, ${restore}. ${START_EMPTY}`;
+  if (histories.some(({ segments }) => segments.length > 0))
+    return `put the full backups back beside their archive, ${restore}. ${START_EMPTY} or an archive`;
+  return undefined;
 }
 
 /** Returns the arguments that name the newest state, and a description of it. */
