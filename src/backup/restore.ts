@@ -62,6 +62,8 @@ import { isLocation, type RestorePoint, type SourceOptions } from "./replay/inde
 import { freeDiskBytes } from "./replay/scratch.js";
 
 const TERM = 1;
+/** Revisions are exact only below 2^53. A bump up to this one leaves room for 7 trillion writes. */
+const BUMPED_REVISION_MAX = 9e15;
 
 type DatabaseEntry = NonNullable<DatabaseChanges["entries"]>[number];
 
@@ -227,6 +229,7 @@ async function writeDatabase(
   logger: Logger,
 ): Promise<void> {
   await withDatabase(snapshotPath, { skipHashCheck }, logger, async (source) => {
+    checkRevision(revisionOf(source), bumpRevision);
     warnOfOldIds(source, members, logger);
     warnOfCorruption(source, logger);
     const entries = [...members.map(recordOf), ...metaOf(members)];
@@ -241,6 +244,16 @@ async function writeDatabase(
     const path = databasePaths(snapDirectory).bbolt;
     await rewriteDatabase(new NodeDisk(), source.records(), path, { ...changes, ...bumped });
   });
+}
+
+/** @throws OfflineError if a member could not start on the restored revision, or would fail at a write */
+function checkRevision(revision: number, bumpRevision: number): void {
+  if (revision >= Number.MAX_SAFE_INTEGER)
+    throw new OfflineError("the snapshot has a revision of 2^53 or more, which only the Go etcd supports");
+  if (bumpRevision > 0 && revision + bumpRevision > BUMPED_REVISION_MAX)
+    throw new OfflineError(
+      `a restore can raise the revision to at most ${BUMPED_REVISION_MAX}: use a smaller --bump-revision`,
+    );
 }
 
 async function withDatabase<T>(

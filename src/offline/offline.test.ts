@@ -196,6 +196,18 @@ test("a second restore bumps the revision from where the first one left it", asy
   expect(await revisionIn("bumped-again")).toBe(first + 10);
 });
 
+test("a restore rejects a revision from which no member could continue", async () => {
+  for (const bumpRevision of [9e15, Number.MAX_SAFE_INTEGER])
+    await expect(restoreTo("too-high", { bumpRevision })).rejects.toThrow("use a smaller --bump-revision");
+  const source = openDatabaseFile(snapshot);
+  const snapshotPath = join(root, "too-high.db");
+  await rewriteDatabase(new NodeDisk(), source.records(), snapshotPath, { emptyRevision: 1e18 });
+  source.close();
+  await expect(restoreTo("too-high", { snapshotPath, skipHashCheck: true })).rejects.toThrow("2^53");
+  await restoreTo("too-high", { bumpRevision: 8e15 });
+  await running(join(root, "too-high"), (client) => client.kv.put("key", "value"));
+});
+
 test("a trial restore reports what a snapshot contains, and leaves nothing behind", async () => {
   const content = { revision: KEYS + 2, keys: 49, users: 1, members: 1 };
   const temporary = join(root, "temporary");
