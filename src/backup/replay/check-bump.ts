@@ -3,6 +3,7 @@
 // amount is never raised here, because all members must use the same one, whatever their copies of the backups
 // contain.
 
+import { realpathSync } from "node:fs";
 import { errorText } from "#base";
 import { OfflineError } from "#offline";
 import { IDLE_WAIT_MS } from "../archive/schedule.js";
@@ -62,7 +63,7 @@ export async function checkBump(bump: Bump, listed?: Inventory): Promise<void> {
   const { bumpRevision, revision, newClusterId } = bump;
   if (bumpRevision === 0) return;
   const bumped = revision + bumpRevision;
-  const [, name] = splitSource(bump.file);
+  const [, name] = placeOf(bump.file);
   // Without a history ID, a line may be that of the other members of this restore, which has to be matched.
   const safeAbove = ({ line, to }: Served): number =>
     line.lineage === undefined || hasBackup(line, { name })
@@ -88,8 +89,15 @@ export async function checkBump(bump: Bump, listed?: Inventory): Promise<void> {
   bump.warn(`${problem}, unless this member joins others that were restored with the same arguments`);
 }
 
+/** Follows a symbolic link such as `latest.db` to the backup that it stands for. */
+function placeOf(file: string): [location: string, name: string] {
+  const place = splitSource(file);
+  const isNamed = file.startsWith("s3://") || backupOf(place[1], 0) !== undefined;
+  return isNamed ? place : splitSource(realpathSync(file));
+}
+
 async function servedRevisions(bump: Bump, listed: Inventory | undefined): Promise<Served[]> {
-  const [location, name] = splitSource(bump.file);
+  const [location, name] = placeOf(bump.file);
   if (backupOf(name, 0) === undefined) return [];
   const inventory = listed ?? (await inventoryOf(location).catch(skipping(location, bump)));
   const own = inventory?.backups.find((backup) => backup.name === name);

@@ -517,6 +517,8 @@ describe("at a location with several clusters", () => {
     }
     cpSync(file, join(elsewhere, name));
     expect((await restore(join(elsewhere, name), ...bumpBy(10))).code).toBe(0);
+    fs.symlinkSync(join(location, name), join(elsewhere, "latest.db"));
+    expect((await restore(join(elsewhere, "latest.db"), ...bumpBy(10))).stderr).toContain("seen revision 14");
   });
 
   test("--bump-revision must pass the revisions that --at-revision leaves out of a full backup", async () => {
