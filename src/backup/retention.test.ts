@@ -118,6 +118,7 @@ const CASES: readonly [string, Location, string][] = [
   ["such a backup keeps its archive", { backups: "70a 130a 190a 250a 9000a", now: 250, indexes: { 9000: 5 }, archives: { a: { bases: [9000, 70, 130, 190, 250], end: 250 } } }, "70 a<5 reports 9000"],
   ["once it is deleted, its base expires with the next one", { backups: "70a 130a 190a 250a", indexes: { 9000: 5 }, archives: { a: { bases: [9000, 70, 130, 190, 250], end: 250 } } }, "70 a<130"],
   ["the backup with the most entries stays, whatever its date", { backups: "10a 70a 130a 190a 250a", indexes: { 70: 900 } }, "10 reports 70"],
+  ["the newest backup is not reported because later ones are missing", { backups: "10a", now: 190, archives: { a: { bases: [10, 70, 130, 190], end: 190 } } }, "a<10"],
   ["the backups of two clocks do not count the same time twice", { backups: "10a 70a 130a 190a 610a 670a", indexes: { 610: 125, 670: 185 } }, "10"],
   ["nor do their bases", { backups: "190a 250a 610a 670a", indexes: { 610: 185, 670: 245 }, archives: { a: { bases: [10, 70, 130, 610, 190, 670, 250], end: 250 } } }, "a<130"],
   ["such backups still expire", { backups: "130a 190a 250a 310a 610a 670a 730a 790a", indexes: { 610: 125, 670: 185, 730: 245, 790: 315 } }, "130 190 250 310 610"],

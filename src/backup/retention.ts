@@ -66,13 +66,13 @@ export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, 
   );
   const furthest = furthestOf(holdings, ownership);
   if (furthest !== undefined) needed.add(stemOf(furthest.name));
+  const overdue = managed.filter(({ name, madeAt }) => ages.isExpired(madeAt, ownership.ofBackup(name)));
   const expired = byStem(
-    managed.filter(
-      ({ name, madeAt }) => ages.isExpired(madeAt, ownership.ofBackup(name)) && !needed.has(stemOf(name)),
-    ),
+    overdue.filter(({ name }) => !needed.has(stemOf(name))),
     ({ name }) => name,
   );
   const copies = copiesOf(holdings);
+  const spared = new Set([...copies, ...overdue.filter((backup) => backup === furthest)]);
   const remaining = stemsOf([
     ...holdings.backups.filter(({ name }) => !expired.has(stemOf(name))),
     ...copies,
@@ -112,7 +112,7 @@ export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, 
       ...oldLabels.filter(({ backup }) => !present.has(stemOf(backup))).map(({ path }) => path),
       ...unusedLabels(holdings, ownership),
     ],
-    unmanaged: unmanagedOf(holdings, recorded, owner, ownership, policy, nowMs),
+    unmanaged: unmanagedOf(holdings, recorded, spared, owner, ownership, policy, nowMs),
   };
 }
 
@@ -258,11 +258,13 @@ function unusedLabels({ labels, directories }: Holdings, ownership: Ownership): 
 /**
  * Files of another history are reported at once, because they may mean that this cluster has lost its data.
  * Files that may well be this cluster's are reported when they would have expired.
- * @param recorded the backups that labels and bases show to have been saved
+ * @param recorded the backups that labels and bases show to have been saved, or at least attempted
+ * @param spared the backups that are kept whatever their age
  */
 function unmanagedOf(
   holdings: Holdings,
   recorded: readonly Saved[],
+  spared: ReadonlySet<Backup>,
   { history }: Owner,
   ownership: Ownership,
   policy: Policy,
@@ -274,7 +276,6 @@ function unmanagedOf(
   // The indexes of different histories cannot be compared.
   const dates = [...savedOf(all, holdings), ...recorded].map(({ madeAt }) => ({ madeAt, index: undefined }));
   const ages = new Ages(dates, policy, nowMs);
-  const spared = new Set([...copies, furthestOf(holdings, ownership)]);
   const isOther = (id: string | undefined): boolean =>
     history !== null && id !== undefined && !ownership.manages(id);
   const isReported = (backup: Backup): boolean => {
