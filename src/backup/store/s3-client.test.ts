@@ -40,6 +40,11 @@ function clientOf(errorOf: (style: string) => object | undefined) {
   return { styles, send };
 }
 
+test("a user without a home directory is told to set HOME", async () => {
+  const { send } = clientOf(() => ({ code: "ERR_SYSTEM_ERROR", syscall: "uv_os_homedir" }));
+  await expect(send()).rejects.toThrow("set HOME");
+});
+
 test.each([
   { code: "ENOTFOUND" },
   { code: "ERR_TLS_CERT_ALTNAME_INVALID" },

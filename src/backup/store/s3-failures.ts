@@ -68,6 +68,10 @@ export function explained(error: unknown, bundleError: unknown): unknown {
     return new Error(
       "the S3 access key ID or session token contains an invalid character, such as a final newline",
     );
+  if ((error as { syscall?: string } | undefined)?.syscall === "uv_os_homedir")
+    return new Error(
+      "the S3 client needs a home directory, and this user has none: set HOME, for example to /",
+    );
   if (!isUntrusted(error)) return withResponse(error);
   const remedy =
     bundleError === undefined
