@@ -22,6 +22,11 @@ export function objectionTo(report: Report, connected: readonly MemberId[]): str
   return missed.length === 0 ? undefined : `it has no connection to ${missed.join(", ")}`;
 }
 
+/** Whether the voter has responded, and has not reported a hung disk. */
+export function hasWorkingDisk(report: Report): boolean {
+  return report === "unsupported" || (report !== undefined && !report.isDiskHung);
+}
+
 /**
  * Whether the voter could be elected despite an objection. That is enough where the present leader cannot go on.
  * @param electors the voters that can vote for it, including itself

@@ -1,9 +1,11 @@
 // Decides whether a leader should hand leadership to another voter, and ranks the voters for every transfer
-// that a member starts by itself. A running leader moves for two reasons:
+// that a member starts by itself. A running leader moves for three reasons:
 //
 // - Its disk stays much slower than the others'. Writes do not wait for that disk, but the cluster has no
 //   spare member for its quorum, and the leader's backlog in memory grows.
 // - Another voter has a higher `--leader-priority`.
+// - It commits nothing, and another voter could. Heartbeats need no disk, so the voters that hear this leader
+//   would never elect that one by themselves.
 //
 // The evidence is what Raft knows anyway, sampled at every tick. The leader is behind in a sample if its own
 // WAL lacks an entry that was committed a tick earlier. A follower is behind if it has not acknowledged an
@@ -16,7 +18,8 @@
 // for neither if the leader's disk blocks all writes, because then no lease can expire anyway.
 //
 // A transfer is an election, and a vote must be durable. So nothing moves unless the WALs of a quorum keep
-// up. The cluster would lose its leader, and with it the reads and renewals that need no disk.
+// up, or, for the third reason, a candidate reports that it reaches such a quorum. The cluster would lose its
+// leader, and with it the reads and renewals that need no disk.
 
 import type { MemberId } from "#proto";
 import { Backoff } from "./backoff.js";
@@ -45,6 +48,8 @@ export interface Sample {
   readonly isBacklogFull: boolean;
   /** A write to the leader's disk has been pending for long. */
   readonly isDiskStalled: boolean;
+  /** Writes have waited for long, and none was committed. */
+  readonly isStuck?: boolean;
   /** The other voters that are connected. */
   readonly followers: readonly Follower[];
   /** How many votes elect a leader. */
@@ -59,12 +64,12 @@ export interface Follower {
 }
 
 export interface Move {
-  readonly reason: "slow disk" | "leader priority";
+  readonly reason: "slow disk" | "leader priority" | "stuck writes";
   /** The voters that may take over, best first. There is at least one. */
   readonly candidates: readonly MemberId[];
   /** Why the move has to wait; undefined if it is due now. */
   readonly delay: string | undefined;
-  /** The leader's disk blocks all writes until leadership has moved. */
+  /** All writes are blocked until leadership has moved. */
   readonly isUrgent: boolean;
 }
 
@@ -118,7 +123,8 @@ export class Placement {
         record(this.histories.get(id) ?? [], match < previous.lastIndex),
       ]),
     );
-    if (sample.nowMs < this.reconsiderAtMs || !canElect(sample, previous.lastIndex)) return undefined;
+    if (sample.nowMs < this.reconsiderAtMs) return undefined;
+    if (!canElect(sample, previous.lastIndex)) return sample.isStuck ? this.unstick(sample) : undefined;
     const move = this.decide(sample);
     if (move?.delay !== undefined) this.reconsiderAtMs = sample.nowMs + RECONSIDER_MS;
     return move;
@@ -155,6 +161,17 @@ export class Placement {
     const isOverdue = this.leases.hasOverdue(nowMs, OVERDUE_MS);
     const delay = isOverdue ? "a lease that has not been renewed must expire first" : undefined;
     return { reason, candidates, delay, isUrgent };
+  }
+
+  private unstick({ nowMs, followers }: Sample): Move | undefined {
+    const current = followers.filter(({ id }) => this.keepsUp(id, SLOW_WINDOW_SAMPLES));
+    if (current.length === 0) return undefined;
+    return {
+      reason: "stuck writes",
+      candidates: this.rank(current, nowMs),
+      delay: undefined,
+      isUrgent: true,
+    };
   }
 
   private keepsUp(id: MemberId, window: number): boolean {

@@ -9,18 +9,18 @@ import { environmentOf } from "../../replica/testkit.js";
 import { PlaceLeader } from "./place-leader.js";
 import { TransferLeadership } from "./transfer-leadership.js";
 
-type Other = Partial<PeerStatus> | "go" | "silent";
+type Other = Partial<PeerStatus> | "go" | "silent" | "unreachable";
 
 /** Member 1 leads an idle cluster. The other voters have the IDs from 2 on, and never take over. */
-function leaderOf(others: Other[], backlog = {}) {
+function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagging: bigint[] }) {
   const clock = new ManualClock();
   const environment = environmentOf(clock, { electionTimeoutMs: 1000 });
   const ids = [1n, ...others.map((_, i) => BigInt(i + 2))];
   const offered: MemberId[] = [];
   const node = {
-    last: { index: 0 },
-    durableIndex: 0,
-    status: () => ({ members: ids.map((id) => ({ id, match: 0 })) }),
+    last: { index: 1 },
+    durableIndex: stuck?.ownDisk === "hangs" ? 0 : 1,
+    status: () => ({ members: ids.map((id) => ({ id, match: stuck?.lagging.includes(id) ? 0 : 1 })) }),
     confState: () => ({ voters: ids }),
     transferLeader: (to: MemberId) => offered.push(to),
   };
@@ -28,7 +28,9 @@ function leaderOf(others: Other[], backlog = {}) {
     localId: 1n,
     isLeader: true,
     node,
-    links: { activeSince: () => 0 },
+    isStuck: stuck !== undefined,
+    probeDisk: async () => stuck?.ownDisk !== "hangs",
+    links: { activeSince: (id: MemberId) => (others[Number(id) - 2] === "unreachable" ? undefined : 0) },
     driver: { backlog, report: (tell: (to: typeof node) => void) => tell(node) },
   } as unknown as Replica;
   const ask = async (id: MemberId) => {
@@ -83,6 +85,26 @@ test.each<[string, Other[], MemberId[]]>([
   await run(3500);
   expect(offered).toEqual(expected);
 });
+
+const HUNG: Other = { isDiskHung: true };
+
+test.each<[string, string, Other[], MemberId[], MemberId[]]>([
+  ["hangs", "a voter that reaches one which it cannot", ["unreachable", {}], [], [3n]],
+  ["hangs", "a voter that can send a snapshot instead", [{}, {}], [2n], [3n]],
+  ["hangs", "nobody if the third voter is down", ["unreachable", lacking("2")], [], []],
+  ["hangs", "nobody if the third disk hangs too", [HUNG, {}], [2n], []],
+  ["hangs", "nobody if the third voter is silent", ["silent", {}], [2n], []],
+  ["works", "a voter that reaches more disks", [HUNG, {}, "unreachable", "unreachable"], [2n], [3n]],
+  ["works", "nobody while a voter catches up", [{}, {}, "unreachable", "unreachable"], [2n], []],
+  ["works", "nobody if a quorum hangs", [HUNG, HUNG, HUNG, {}], [2n, 3n, 4n], []],
+])(
+  "a leader that commits nothing, and whose disk %s, chooses %s",
+  async (ownDisk, _, others, lagging, to) => {
+    const { offered, run } = leaderOf(others, {}, { ownDisk, lagging });
+    await run(4500);
+    expect(offered).toEqual(to);
+  },
+);
 
 test("a voter with a higher priority is offered leadership only once its database works again", async () => {
   const others = [{ leaderPriority: 1, isDatabaseStalled: true }, {}];

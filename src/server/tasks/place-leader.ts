@@ -1,15 +1,17 @@
 // Chooses the target of every leadership transfer that a member starts by itself. As a background task, it
-// moves leadership away if this member's disk stays slower than the others', or if another voter has a higher
-// --leader-priority. It samples Raft's progress at every tick, and placement/ makes the decisions. It asks
-// each voter for its priority once per connection, since the flag can change only with a restart. Members of
-// the Go etcd have priority 0.
+// moves leadership away if this member's disk stays slower than the others', if only another voter can commit
+// writes, or if another voter has a higher --leader-priority.
+//
+// It samples Raft's progress at every tick, and placement/ makes the decisions. It asks each voter for its
+// priority once per connection, since the flag can change only with a restart. Members of the Go etcd have
+// priority 0.
 
 import { hexId, type Membership, quorumOf } from "#cluster";
 import type { Environment } from "#config";
 import type { MemberId } from "#proto";
 import type { Replica } from "#replica";
 import type { AskPeerStatus } from "../peers.js";
-import { isElectable, objectionTo, type Report } from "../placement/objection.js";
+import { hasWorkingDisk, isElectable, objectionTo, type Report } from "../placement/objection.js";
 import { type Follower, type Leases, type Move, Placement } from "../placement/placement.js";
 import type { BackgroundTask } from "./background-task.js";
 import type { TransferLeadership } from "./transfer-leadership.js";
@@ -61,6 +63,7 @@ export class PlaceLeader implements BackgroundTask {
       durableIndex: node.durableIndex,
       isBacklogFull: driver.backlog.stopsLeader,
       isDiskStalled: driver.backlog.hasStalled,
+      isStuck: this.replica.isStuck,
       followers: this.followers(nowMs),
       quorum: this.quorum,
     });
@@ -103,10 +106,15 @@ export class PlaceLeader implements BackgroundTask {
   private async transfer(reason: Reason, candidates: readonly MemberId[], isUrgent: boolean): Promise<void> {
     const { clock, config, logger } = this.environment;
     const { term } = this.replica;
-    const to = await this.choose(reason, candidates, isUrgent);
+    const to = await (reason === "stuck writes"
+      ? this.chooseWithQuorum(candidates)
+      : this.choose(reason, candidates, isUrgent));
     if (to === undefined || !this.replica.isLeader || this.replica.term !== term) return;
     const fields = { "transferee-member-id": hexId(to), reason };
-    logger[reason.endsWith("disk") ? "warn" : "info"]("moving leadership to another member", fields);
+    logger[reason === "shutdown" || reason === "leader priority" ? "info" : "warn"](
+      "moving leadership to another member",
+      fields,
+    );
     const error = await this.transfers.transfer(to, config.electionTimeoutMs);
     if (error === undefined) return;
     this.placement.onFailed(to, clock.now());
@@ -142,6 +150,32 @@ export class PlaceLeader implements BackgroundTask {
     if (fallback !== undefined) return fallback;
     if (reason === "shutdown") return candidates.at(0);
     this.logDelay(reason, objections.join("; ") || "no voter is connected");
+    return undefined;
+  }
+
+  /**
+   * Returns the first candidate that reaches a quorum of working disks, unless this member does too and only
+   * waits for a voter to catch up. A voter that this member cannot reach is presumed to have a working disk.
+   */
+  private async chooseWithQuorum(candidates: readonly MemberId[]): Promise<MemberId | undefined> {
+    const { localId, node } = this.replica;
+    const connected = this.followers(this.environment.clock.now()).map(({ id }) => id);
+    const [isOwnDiskWorking, reports] = await Promise.all([
+      this.replica.probeDisk(),
+      Promise.all(connected.map((id) => this.reportOf(id))),
+    ]);
+    const reportOf = (id: MemberId): Report => reports[connected.indexOf(id)];
+    const working = connected.filter((id) => hasWorkingDisk(reportOf(id)));
+    if (isOwnDiskWorking) working.push(localId);
+    const isCatchingUp = isOwnDiskWorking && working.length >= this.quorum;
+    const unreached = node.confState().voters.filter((id) => id !== localId && !connected.includes(id));
+    const to = candidates.find((id) => isElectable(reportOf(id), [...working, ...unreached], this.quorum));
+    if (to !== undefined && !isCatchingUp) return to;
+    for (const id of candidates) this.placement.onUnfit(id);
+    this.logDelay(
+      "stuck writes",
+      isCatchingUp ? "a voter has to catch up" : "no voter reaches a quorum of working disks",
+    );
     return undefined;
   }
 
