@@ -12,6 +12,7 @@ import {
   type Membership,
   memberIdOf,
   promoteError,
+  quorumOf,
   readyError,
   removeError,
 } from "#cluster";
@@ -32,6 +33,7 @@ import { OutcomeCallbacks, REQUEST_TIMEOUT_MS, type Replica } from "#replica";
 import type { MaintenanceStatistics } from "./metrics/maintenance-statistics.js";
 import { confirmed } from "./own-requests.js";
 import type { AskPeerStatus } from "./peers.js";
+import { isElectable } from "./placement/objection.js";
 import { sha1 } from "./sha1.js";
 
 /** Resolves once a change is applied, or to the reason why it was rejected. */
@@ -117,7 +119,8 @@ export class Reconfigure {
   private async tryRemove(id: MemberId): Applied {
     // The quorum does not depend on a learner, and will not depend on the member that leaves.
     const staying = this.members.member(id)?.isLearner ? [] : this.voters().filter((voter) => voter !== id);
-    const rejection = await this.ifStrict((members, view) => removeError(members, id, view), staying);
+    const check: Check = (members, view) => removeError(members, id, view);
+    const rejection = await this.ifStrict(check, staying, id === this.replica.localId);
     if (rejection !== undefined) return { ok: false, error: rejection };
     return this.change(ConfChangeType.RemoveNode, id, NO_CONTEXT);
   }
@@ -201,8 +204,13 @@ export class Reconfigure {
   /**
    * A member whose disk hangs stays connected and serves clients, but is of no use to a quorum. So if the
    * check passes by the connections alone, it is repeated after a probe of the disks that matter.
+   * @param isLeaving this member's own links will be gone, so the needed members must reach each other
    */
-  private async ifStrict(check: Check, needed: readonly MemberId[]): Promise<RpcError | undefined> {
+  private async ifStrict(
+    check: Check,
+    needed: readonly MemberId[],
+    isLeaving = false,
+  ): Promise<RpcError | undefined> {
     const { replica } = this;
     const { clock, config, logger } = this.environment;
     if (!config.strictReconfigCheck) return undefined;
@@ -212,7 +220,9 @@ export class Reconfigure {
       check(this.members.list(), { selfId: replica.localId, nowMs: clock.now(), activeSince, stalled });
     let rejection = run();
     if (rejection === undefined) {
-      await Promise.all(needed.map(async (id) => (await this.isStalled(id)) && stalled.add(id)));
+      await Promise.all(
+        needed.map(async (id) => (await this.isStalled(id, isLeaving ? needed : [])) && stalled.add(id)),
+      );
       rejection = run();
     }
     if (rejection === undefined) return undefined;
@@ -221,13 +231,17 @@ export class Reconfigure {
     return rejection;
   }
 
-  /** The Go etcd and earlier releases cannot be probed, so their connection has to do. */
-  private async isStalled(id: MemberId): Promise<boolean> {
+  /**
+   * The Go etcd and earlier releases cannot be probed, so their connection has to do.
+   * @param voters those of which the member must reach a quorum, if any
+   */
+  private async isStalled(id: MemberId, voters: readonly MemberId[]): Promise<boolean> {
     const { replica } = this;
     if (id === replica.localId) return !(await replica.probeDisk());
     if (replica.links.activeSince(id) === undefined) return false;
     const peerStatus = await this.askPeerStatus(id, true);
-    return peerStatus === undefined || (peerStatus !== "unsupported" && peerStatus.isDiskHung === true);
+    if (peerStatus === "unsupported") return false;
+    return !isElectable(peerStatus, voters, voters.length === 0 ? 0 : quorumOf(voters.length));
   }
 }
 
