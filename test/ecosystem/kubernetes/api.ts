@@ -7,6 +7,8 @@ import { createInterface } from "node:readline";
 import { parse } from "yaml";
 
 const TIMEOUT_MS = 10_000;
+/** The API server closes idle connections too, and a request that is sent at that moment fails. */
+const IDLE_MS = 30_000;
 
 export class ApiError extends Error {
   constructor(
@@ -28,7 +30,7 @@ export class Api {
     const [ca, cert, key] = ["certificate-authority", "client-certificate", "client-key"].map((name) =>
       Buffer.from(fields[`${name}-data`], "base64"),
     );
-    this.agent = new Agent({ ca, cert, key, keepAlive: true });
+    this.agent = new Agent({ ca, cert, key, keepAlive: true, timeout: IDLE_MS });
     this.server = server ?? fields.server;
   }
 
