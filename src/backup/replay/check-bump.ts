@@ -3,7 +3,7 @@
 // amount is never raised here, because all members must use the same one, whatever their copies of the backups
 // contain.
 
-import { realpathSync } from "node:fs";
+import { lstatSync, realpathSync } from "node:fs";
 import { errorText } from "#base";
 import { OfflineError } from "#offline";
 import { IDLE_WAIT_MS } from "../archive/schedule.js";
@@ -63,13 +63,16 @@ export async function checkBump(bump: Bump, listed?: Inventory): Promise<void> {
   const { bumpRevision, revision, newClusterId } = bump;
   if (bumpRevision === 0) return;
   const bumped = revision + bumpRevision;
-  const [, name] = placeOf(bump.file);
+  const [location, name] = placeOf(bump);
+  if (backupOf(name, 0) === undefined) return;
   // Without a history ID, a line may be that of the other members of this restore, which has to be matched.
   const safeAbove = ({ line, to }: Served): number =>
     line.lineage === undefined || hasBackup(line, { name })
       ? to
       : to + Math.ceil((to - revision) * UNRECORDED_SHARE);
-  const higher = (await servedRevisions(bump, listed)).filter((served) => safeAbove(served) > bumped);
+  const higher = (await servedRevisions(bump, location, name, listed)).filter(
+    (served) => safeAbove(served) > bumped,
+  );
   if (higher.length === 0) return;
   const highest = Math.max(...higher.map(({ to }) => to));
   const amount = Math.max(highest + bumpRevision, ...higher.map(safeAbove)) - revision;
@@ -89,16 +92,28 @@ export async function checkBump(bump: Bump, listed?: Inventory): Promise<void> {
   bump.warn(`${problem}, unless this member joins others that were restored with the same arguments`);
 }
 
-/** Follows a symbolic link such as `latest.db` to the backup that it stands for. */
-function placeOf(file: string): [location: string, name: string] {
+/**
+ * Follows a symbolic link such as `latest.db` to the backup that it stands for. A readable file may have no real
+ * path, as when it has been unlinked, or the user may not enter a parent of the working directory.
+ */
+function placeOf(bump: Bump): [location: string, name: string] {
+  const { file } = bump;
   const place = splitSource(file);
-  const isNamed = file.startsWith("s3://") || backupOf(place[1], 0) !== undefined;
-  return isNamed ? place : splitSource(realpathSync(file));
+  if (file.startsWith("s3://") || backupOf(place[1], 0) !== undefined) return place;
+  try {
+    return lstatSync(file).isSymbolicLink() ? splitSource(realpathSync(file)) : place;
+  } catch (error) {
+    skipping(`the location of ${file}`, bump)(error);
+    return place;
+  }
 }
 
-async function servedRevisions(bump: Bump, listed: Inventory | undefined): Promise<Served[]> {
-  const [location, name] = placeOf(bump.file);
-  if (backupOf(name, 0) === undefined) return [];
+async function servedRevisions(
+  bump: Bump,
+  location: string,
+  name: string,
+  listed: Inventory | undefined,
+): Promise<Served[]> {
   const inventory = listed ?? (await inventoryOf(location).catch(skipping(location, bump)));
   const own = inventory?.backups.find((backup) => backup.name === name);
   if (inventory === undefined || own === undefined) return [];

@@ -521,6 +521,19 @@ describe("at a location with several clusters", () => {
     expect((await restore(join(elsewhere, "latest.db"), ...bumpBy(10))).stderr).toContain("seen revision 14");
   });
 
+  test.runIf(process.platform === "linux")("--bump-revision accepts a file without a real path", async () => {
+    const location = newPath();
+    const file = join(location, await saveAlone(location, A, 0, 3));
+    const fd = fs.openSync(file, "r");
+    try {
+      fs.unlinkSync(file);
+      const { code, stderr } = await restore(`/proc/${process.pid}/fd/${fd}`, ...bumpBy(10));
+      expect([code, stderr]).toEqual([0, expect.stringContaining("--bump-revision is not checked against")]);
+    } finally {
+      fs.closeSync(fd);
+    }
+  });
+
   test("--bump-revision must pass the revisions that --at-revision leaves out of a full backup", async () => {
     const location = newPath();
     const file = join(location, await saveAlone(location, A, 0, 14));
