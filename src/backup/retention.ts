@@ -64,15 +64,15 @@ export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, 
   const needed = new Set(
     directories.flatMap((one) => neededBases(one, present, ages, ownership.ofDirectory(one.name))),
   );
-  const furthest = furthestOf(holdings, ownership);
-  if (furthest !== undefined) needed.add(stemOf(furthest.name));
+  const furthest = furthestOf(holdings, ownership, policy.keep);
+  for (const stem of furthest) needed.add(stem);
   const overdue = managed.filter(({ name, madeAt }) => ages.isExpired(madeAt, ownership.ofBackup(name)));
   const expired = byStem(
     overdue.filter(({ name }) => !needed.has(stemOf(name))),
     ({ name }) => name,
   );
   const copies = copiesOf(holdings);
-  const spared = new Set([...copies, ...overdue.filter((backup) => backup === furthest)]);
+  const spared = new Set([...copies, ...overdue.filter(({ name }) => furthest.has(stemOf(name)))]);
   const remaining = stemsOf([
     ...holdings.backups.filter(({ name }) => !expired.has(stemOf(name))),
     ...copies,
@@ -131,18 +131,17 @@ export function isInFuture(
 }
 
 /**
- * Returns this history's backup with the highest index. That is the newest one, unless a clock was wrong or the
- * disks were rolled back. It is kept then too, because it has writes that all others lack.
+ * Returns the stems of this history's backups with the highest indexes. Those are the newest ones, unless a clock
+ * was wrong or the disks were rolled back. They are kept then too, because they have writes that the others lack.
  */
-function furthestOf({ backups, labels }: Holdings, ownership: Ownership): Backup | undefined {
-  let [furthest, highest]: [Backup | undefined, number] = [undefined, 0];
-  for (const backup of backups) {
-    const { name, bytes } = backup;
-    const index = indexOfBackup(labels, name) ?? 0;
-    if (index > highest && bytes > 0 && ownership.ofBackup(name) === ownership.ownId)
-      [furthest, highest] = [backup, index];
-  }
-  return furthest;
+function furthestOf({ backups, labels }: Holdings, ownership: Ownership, keep: number): Set<string> {
+  const stems = backups
+    .filter(({ name, bytes }) => bytes > 0 && ownership.ofBackup(name) === ownership.ownId)
+    .map(({ name }) => ({ stem: stemOf(name), index: indexOfBackup(labels, name) ?? 0 }))
+    .filter(({ index }) => index > 0)
+    .sort((a, b) => b.index - a.index)
+    .map(({ stem }) => stem);
+  return new Set([...new Set(stems)].slice(0, keep));
 }
 
 /** The date of a backup, and the index of its last entry if that is known. */
