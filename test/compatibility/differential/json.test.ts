@@ -4,6 +4,7 @@
 import { readFileSync } from "node:fs";
 import { request } from "node:http";
 import { describe, expect, test } from "vitest";
+import { until } from "#testing";
 import { have, newMember, referenceRelease, type TargetName } from "../../support/index.js";
 
 interface Step {
@@ -51,12 +52,24 @@ class Side {
     const headers: Record<string, string> =
       user === undefined ? {} : { authorization: this.tokens.get(user) ?? "no token" };
     const { status, type, text } = await this.send({ method, path, headers }, body, openLines);
+    if (openLines === 0 && /\/(lock|campaign)$/.test(path)) await this.awaitCleanup(body);
     const lines = text.split("\n").filter((line) => line !== "");
     const values = lines.map(parse);
     if (path === "/v3/auth/authenticate" && status === 200) {
       this.tokens.set(JSON.parse(body ?? "").name, (values[0] as { token: string }).token);
     }
     return { status, type, lines: values.map(comparable) };
+  }
+
+  /** The server deletes the key of a cancelled Lock or Campaign, which must not race with the next step. */
+  private awaitCleanup(request = ""): Promise<void> {
+    const options = { method: "POST", path: "/v3/lease/timetolive", headers: {} };
+    const body = JSON.stringify({ ID: JSON.parse(request).lease, keys: true });
+    return until(async () => {
+      const { keys = [] } = JSON.parse((await this.send(options, body, undefined)).text);
+      const name = atob(JSON.parse(request).name);
+      return !keys.some((key: string) => atob(key).startsWith(`${name}/`));
+    });
   }
 
   private send(
