@@ -99,6 +99,18 @@ describe("at startup", () => {
     });
   });
 
+  test.each([
+    ["has just been restored", { stored: "missing", blankBase: BACKUP }],
+    ["has run without an ID since a restore", { stored: recordOf(1n, { base: BACKUP }) }],
+    ["an earlier release has restored and run", { stored: "missing" }],
+  ])("the backup's history is not the parent of a forced member that %s", (_, facts) => {
+    const { history } = start({ ...facts, isForced: true, inDatabase: stored.history }).record;
+    expect(history).toMatchObject({
+      cause: "force-new-cluster",
+      ancestors: [expect.any(String), idOf(1), idOf(9)],
+    });
+  });
+
   test("the record stays bounded when --force-new-cluster is left on", () => {
     let record = stored;
     for (let i = 0; i < 3 * ANCESTORS_MAX; i++) record = start({ stored: record, isForced: true }).record;

@@ -32,7 +32,10 @@ export function decideAtStart(facts: StartFacts, fresh: Fresh): { record: Histor
   const own = recordOfData(facts);
   const none = { clusterId, memberId, base: "", history: null, directories: [] };
   if (facts.isForced) {
-    const history = newHistory("force-new-cluster", own?.history ?? inDatabase, fresh);
+    // An ID that only the database has may be that of a restored backup. The restore then gets an ID of its own,
+    // because retention deletes the backups of a forced history's parent.
+    const parent = own?.history ?? (inDatabase && newHistory("restore", inDatabase, fresh));
+    const history = newHistory("force-new-cluster", parent, fresh);
     // The log continues, so what told its members from those of other logs still does.
     // Members that were restored with this one must not look like another log, or they would never
     // learn of their removal.
