@@ -117,9 +117,11 @@ export function rivalsOf(
 export function successorsOf(inventory: Inventory, backup: string): Line[] {
   const lines = linesOf(inventory);
   const line = lines.find((one) => hasBackup(one, { name: backup }))!;
-  // The oldest known ancestor is a restore if the restored file had no history ID, so it may be any file.
-  const mayDescend = (other: Line): boolean =>
-    rootOf(inventory.labels, other)?.cause === "restore" || !areUnrelated(inventory.labels, line, other);
+  // Unless the oldest known ancestor is a bootstrap, it began with data without an ID, which may be any file's.
+  const mayDescend = (other: Line): boolean => {
+    const root = rootOf(inventory.labels, other);
+    return (root !== undefined && root.cause !== "bootstrap") || !areUnrelated(inventory.labels, line, other);
+  };
   return [...lines, ...convertedLinesOf(inventory)].filter(
     (other) =>
       other === line || shareHistory(line, other) || (other.startMs > line.endMs && mayDescend(other)),

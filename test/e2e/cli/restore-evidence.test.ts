@@ -356,14 +356,17 @@ describe("at a location with several clusters", () => {
     },
   );
 
-  test("--bump-revision must pass the revisions of a restore whose parent is unknown", async () => {
-    const upgraded = await begin(newPath(), later(0, A));
-    const { location } = upgraded;
-    upgraded.label(A, "upgrade");
-    (await begin(location, { ...later(1, B), clusterId: "c2" }, 13)).label(B, "restore");
-    const { stderr } = await restore(location, "--cluster-id=c1", "--bump-revision=10", "--mark-compacted");
-    expect(stderr).toContain("have seen revision 14");
-  });
+  test.each(["restore", "force-new-cluster", "upgrade"])(
+    "--bump-revision must pass the revisions of a later %s whose parent is unknown",
+    async (cause) => {
+      const upgraded = await begin(newPath(), later(0, A));
+      const { location } = upgraded;
+      upgraded.label(A, "upgrade");
+      (await begin(location, { ...later(1, B), clusterId: "c2" }, 13)).label(B, cause);
+      const { stderr } = await restore(location, "--cluster-id=c1", "--bump-revision=10", "--mark-compacted");
+      expect(stderr).toContain("have seen revision 14");
+    },
+  );
 
   /** Saves a full backup without an archive, of the history `id`, which was restored from A. */
   async function saveAlone(location: string, id: string, hours: number, revision: number): Promise<string> {
