@@ -120,7 +120,10 @@ async function servedRevisions(
   const served: Served[] = [];
   for (const line of successorsOf(inventory, name)) {
     served.push(...archivedIn(line));
-    const later = line.backups.filter((one) => one.madeAt > own.madeAt || (bump.isRewound && one === own));
+    // Another history may have had higher revisions earlier, as before a restore without a bump.
+    const isLater = (one: Backup): boolean =>
+      one.madeAt > own.madeAt || (bump.isRewound === true && one === own);
+    const later = hasBackup(line, own) ? line.backups.filter(isLater) : line.backups;
     if (inventory.converted.includes(later[0])) {
       skipping(later[0].name, bump)("it is in an unknown format");
       continue;

@@ -537,6 +537,14 @@ describe("at a location with several clusters", () => {
     }
   });
 
+  test("--bump-revision must pass the revisions from before a restore that had no bump", async () => {
+    const location = newPath();
+    await saveAlone(location, A, 0, 14);
+    const file = join(location, await saveAlone(location, B, 1, 3));
+    expect((await restore(file, ...bumpBy(10))).stderr).toContain("seen revision 14");
+    expect((await restore(file, ...bumpBy(21))).code).toBe(0);
+  });
+
   test("--bump-revision must pass the revisions that --at-revision leaves out of a full backup", async () => {
     const location = newPath();
     const file = join(location, await saveAlone(location, A, 0, 14));
