@@ -12,6 +12,20 @@ import { JsonGateway } from "./gateway.js";
 
 const KV = { value: new Uint8Array(600_000) };
 
+/** Returns both ends of an HTTP connection whose requests the gateway serves as `path`. */
+function connect(rpc: RpcServer, path: string): { client: Duplex; socket: Duplex } {
+  const gateway = new JsonGateway(rpc, () => false);
+  const http = createServer((request, response) => void gateway.serve(request, response, path));
+  const [client, socket] = duplexPair();
+  onTestFinished(() => {
+    socket.destroy();
+    http.close();
+    rpc.close();
+  });
+  http.emit("connection", socket);
+  return { client, socket };
+}
+
 /** Sends a request from a client that reads nothing. Returns the server, and its end of the HTTP connection. */
 async function unread(path: string): Promise<{ rpc: RpcServer; socket: Duplex }> {
   const rpc = new RpcServer();
@@ -22,15 +36,7 @@ async function unread(path: string): Promise<{ rpc: RpcServer; socket: Duplex }>
     call.send(messageBytes(rpcpb.WatchResponseSchema, { events: [{ kv: KV }] }));
     return {};
   });
-  const gateway = new JsonGateway(rpc, () => false);
-  const http = createServer((request, response) => void gateway.serve(request, response, path));
-  const [client, socket] = duplexPair();
-  onTestFinished(() => {
-    socket.destroy();
-    http.close();
-    rpc.close();
-  });
-  http.emit("connection", socket);
+  const { client, socket } = connect(rpc, path);
   client.write("POST / HTTP/1.1\r\nHost: test\r\nContent-Length: 2\r\n\r\n{}");
   await until(() => socket.writableLength > 100_000, "the response");
   return { rpc, socket };
@@ -83,15 +89,7 @@ test("pipelined requests on a new connection share one in-process connection", a
     calls++;
     call.reply(new Uint8Array());
   });
-  const gateway = new JsonGateway(rpc, () => false);
-  const http = createServer((request, response) => void gateway.serve(request, response, "kv/range"));
-  const [client, socket] = duplexPair();
-  onTestFinished(() => {
-    socket.destroy();
-    http.close();
-    rpc.close();
-  });
-  http.emit("connection", socket);
+  const { client } = connect(rpc, "kv/range");
   client.resume().write("POST / HTTP/1.1\r\nHost: test\r\nContent-Length: 2\r\n\r\n{}".repeat(20));
   await until(() => calls === 20, "all calls");
   expect(rpc.group.members.size).toBe(1);

@@ -91,12 +91,12 @@ const HUNG: Other = { isDiskHung: true };
 test.each<[string, string, Other[], MemberId[], MemberId[]]>([
   ["hangs", "a voter that reaches one which it cannot", ["unreachable", {}], [], [3n]],
   ["hangs", "a voter that can send a snapshot instead", [{}, {}], [2n], [3n]],
-  ["hangs", "nobody if the third voter is down", ["unreachable", lacking("2")], [], []],
-  ["hangs", "nobody if the third disk hangs too", [HUNG, {}], [2n], []],
-  ["hangs", "nobody if the third voter is silent", ["silent", {}], [2n], []],
+  ["hangs", "no member if the third voter is down", ["unreachable", lacking("2")], [], []],
+  ["hangs", "no member if the third disk hangs too", [HUNG, {}], [2n], []],
+  ["hangs", "no member if the third voter is silent", ["silent", {}], [2n], []],
   ["works", "a voter that reaches more disks", [HUNG, {}, "unreachable", "unreachable"], [2n], [3n]],
-  ["works", "nobody while a voter catches up", [{}, {}, "unreachable", "unreachable"], [2n], []],
-  ["works", "nobody if a quorum hangs", [HUNG, HUNG, HUNG, {}], [2n, 3n, 4n], []],
+  ["works", "no member while a voter catches up", [{}, {}, "unreachable", "unreachable"], [2n], []],
+  ["works", "no member if a quorum hangs", [HUNG, HUNG, HUNG, {}], [2n, 3n, 4n], []],
 ])(
   "a leader that commits nothing, and whose disk %s, chooses %s",
   async (ownDisk, _, others, lagging, to) => {
