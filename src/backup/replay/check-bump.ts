@@ -1,4 +1,4 @@
-// Checks --bump-revision against the archives and the later full backups at a location. The flag is meant to
+// Checks --bump-revision against the archives and the other full backups at a location. The flag is meant to
 // pass every revision that clients have seen, and after an earlier restore the same amount no longer does. The
 // amount is never raised here, because all members must use the same one, whatever their copies of the backups
 // contain.
@@ -41,7 +41,7 @@ interface Bump extends BumpRequest {
   readonly isRewound?: boolean;
   /** Whether the arguments name one state, as those do that a restore prints for the other members. */
   readonly isPinned: boolean;
-  /** Where later backups are downloaded, one at a time. */
+  /** Where other backups are downloaded, one at a time. */
   readonly scratchParent: string;
   readonly warn: (message: string) => void;
 }
@@ -123,12 +123,12 @@ async function servedRevisions(
     // Another history may have had higher revisions earlier, as before a restore without a bump.
     const isLater = (one: Backup): boolean =>
       one.madeAt > own.madeAt || (bump.isRewound === true && one === own);
-    const later = hasBackup(line, own) ? line.backups.filter(isLater) : line.backups;
-    if (inventory.converted.includes(later[0])) {
-      skipping(later[0].name, bump)("it is in an unknown format");
+    const evidence = hasBackup(line, own) ? line.backups.filter(isLater) : line.backups;
+    if (inventory.converted.includes(evidence[0])) {
+      skipping(evidence[0].name, bump)("it is in an unknown format");
       continue;
     }
-    const newest = await firstReadable(inventory, later, bump);
+    const newest = await firstReadable(inventory, evidence, bump);
     // Full backups may be days apart, so their age does not show that a cluster has stopped.
     if (newest !== undefined)
       served.push({ line, from: newest.oldestRevision, to: newest.revision, hasStopped: false });
