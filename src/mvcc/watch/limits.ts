@@ -28,7 +28,7 @@ export const GATHERED_BYTES_MAX = 4 * 1024 * 1024;
  * The default number of revision log records that one catch-up slice reads. A write takes several event-loop
  * iterations and waits for one slice in each, so a slice should take well under a millisecond.
  */
-export const CATCH_UP_RECORDS = 1024;
+export const CATCH_UP_RECORDS = 512;
 /** The maximum number of revisions with events in one catch-up slice, and therefore in one response. */
 export const CATCH_UP_REVISIONS = 1000;
 /** The maximum bytes of events that one catch-up slice copies from history. */
