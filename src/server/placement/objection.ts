@@ -1,7 +1,7 @@
 // Decides from a voter's own report whether it can lead. The leader sees only that the voter's WAL has kept
 // up so far, and neither its database nor its links to the other members.
 
-import { hexId } from "#cluster";
+import { hexId, quorumOf } from "#cluster";
 import type { PeerStatus } from "#peer";
 import type { MemberId } from "#proto";
 
@@ -23,7 +23,7 @@ export function objectionTo(report: Report, connected: readonly MemberId[]): str
 }
 
 /** Whether the voter has responded, and has not reported a hung disk. */
-export function hasWorkingDisk(report: Report): boolean {
+function hasWorkingDisk(report: Report): boolean {
   return report === "unsupported" || (report !== undefined && !report.isDiskHung);
 }
 
@@ -34,4 +34,28 @@ export function hasWorkingDisk(report: Report): boolean {
 export function isElectable(report: Report, electors: readonly MemberId[], quorum: number): boolean {
   if (typeof report !== "object" || report.isDiskHung) return false;
   return electors.filter((id) => !report.disconnectedFrom?.includes(hexId(id))).length >= quorum;
+}
+
+/** What a leader that commits nothing has found out about the voters. */
+export interface Survey {
+  /** The reports of the voters that the leader is connected to, and its own. */
+  readonly reports: ReadonlyMap<MemberId, Report>;
+  readonly leader: MemberId;
+  readonly voters: readonly MemberId[];
+}
+
+/**
+ * Returns the first candidate that reaches a quorum of working disks, or why leadership should stay. A voter
+ * that the leader cannot reach is presumed to have a working disk.
+ */
+export function successorOfStuck(
+  { reports, leader, voters }: Survey,
+  candidates: readonly MemberId[],
+): MemberId | string {
+  const quorum = quorumOf(voters.length);
+  const working = voters.filter((id) => hasWorkingDisk(reports.get(id)));
+  if (working.includes(leader) && working.length >= quorum) return "a voter has to catch up";
+  const electors = [...working, ...voters.filter((id) => !reports.has(id))];
+  const to = candidates.find((id) => isElectable(reports.get(id), electors, quorum));
+  return to ?? "no voter reaches a quorum of working disks";
 }

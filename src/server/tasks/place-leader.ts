@@ -11,7 +11,7 @@ import type { Environment } from "#config";
 import type { MemberId } from "#proto";
 import type { Replica } from "#replica";
 import type { AskPeerStatus } from "../peers.js";
-import { hasWorkingDisk, isElectable, objectionTo, type Report } from "../placement/objection.js";
+import { isElectable, objectionTo, type Report, successorOfStuck } from "../placement/objection.js";
 import { type Follower, type Leases, type Move, Placement } from "../placement/placement.js";
 import type { BackgroundTask } from "./background-task.js";
 import type { TransferLeadership } from "./transfer-leadership.js";
@@ -153,29 +153,18 @@ export class PlaceLeader implements BackgroundTask {
     return undefined;
   }
 
-  /**
-   * Returns the first candidate that reaches a quorum of working disks, unless this member does too and only
-   * waits for a voter to catch up. A voter that this member cannot reach is presumed to have a working disk.
-   */
+  /** Asks all voters about their disks and links, and returns a candidate that could commit writes. */
   private async chooseWithQuorum(candidates: readonly MemberId[]): Promise<MemberId | undefined> {
     const { localId, node } = this.replica;
-    const connected = this.followers(this.environment.clock.now()).map(({ id }) => id);
-    const [isOwnDiskWorking, reports] = await Promise.all([
-      this.replica.probeDisk(),
-      Promise.all(connected.map((id) => this.reportOf(id))),
-    ]);
-    const reportOf = (id: MemberId): Report => reports[connected.indexOf(id)];
-    const working = connected.filter((id) => hasWorkingDisk(reportOf(id)));
-    if (isOwnDiskWorking) working.push(localId);
-    const isCatchingUp = isOwnDiskWorking && working.length >= this.quorum;
-    const unreached = node.confState().voters.filter((id) => id !== localId && !connected.includes(id));
-    const to = candidates.find((id) => isElectable(reportOf(id), [...working, ...unreached], this.quorum));
-    if (to !== undefined && !isCatchingUp) return to;
-    for (const id of candidates) this.placement.onUnfit(id);
-    this.logDelay(
-      "stuck writes",
-      isCatchingUp ? "a voter has to catch up" : "no voter reaches a quorum of working disks",
+    const own = this.replica.probeDisk().then((works) => [localId, { isDiskHung: !works }] as const);
+    const others = this.followers(this.environment.clock.now()).map(
+      async ({ id }) => [id, await this.reportOf(id)] as const,
     );
+    const reports = new Map<MemberId, Report>(await Promise.all([own, ...others]));
+    const to = successorOfStuck({ reports, leader: localId, voters: node.confState().voters }, candidates);
+    if (typeof to !== "string") return to;
+    for (const id of candidates) this.placement.onUnfit(id);
+    this.logDelay("stuck writes", to);
     return undefined;
   }
 
