@@ -12,7 +12,7 @@ import { splitSource } from "../fetch-backup.js";
 import { fileIn, type Identities } from "../store/index.js";
 import { FullBackup } from "./full-backup.js";
 import { type Inventory, inventoryOf } from "./inventory.js";
-import { hasBackup, type Line, successorsOf } from "./lines.js";
+import { hasBackup, hasUnknownOrigin, type Line, shareHistory, successorsOf } from "./lines.js";
 import { Scratch } from "./scratch.js";
 
 /** A cluster whose archive has not advanced for this long is taken to have stopped. */
@@ -52,7 +52,11 @@ interface Served {
   readonly from: number;
   readonly to: number;
   readonly hasStopped: boolean;
+  /** Whether nothing but the location connects that cluster with the backup or the new cluster. */
+  readonly mayBeUnrelated: boolean;
 }
+
+type Revisions = Pick<Served, "from" | "to" | "hasStopped">;
 
 /**
  * Evidence that cannot be read only causes a warning, because the restore does not depend on it.
@@ -84,8 +88,11 @@ export async function checkBump(bump: Bump, listed?: Inventory): Promise<void> {
   // history ID before this member has started.
   const mayAwaitMember = ({ line, from }: Served): boolean =>
     line.clusterId === newClusterId && line.lineage === undefined && from >= bumped;
-  if (bump.memberCount < 3 || !higher.every(mayAwaitMember)) throw new OfflineError(problem);
-  if (!bump.isPinned && higher.every(({ hasStopped }) => hasStopped))
+  const related = higher.filter(({ mayBeUnrelated }) => !mayBeUnrelated);
+  if (related.length === 0)
+    return bump.warn(`${problem}, unless cluster ${higher[0].line.clusterId} has other clients`);
+  if (bump.memberCount < 3 || !related.every(mayAwaitMember)) throw new OfflineError(problem);
+  if (!bump.isPinned && related.every(({ hasStopped }) => hasStopped))
     throw new OfflineError(
       `${problem}. To join members that are already restored, use the arguments that their restore printed`,
     );
@@ -118,8 +125,15 @@ async function servedRevisions(
   const own = inventory?.backups.find((backup) => backup.name === name);
   if (inventory === undefined || own === undefined) return [];
   const served: Served[] = [];
-  for (const line of successorsOf(inventory, name)) {
-    served.push(...archivedIn(line));
+  const lines = successorsOf(inventory, name);
+  const ownLine = lines.find((line) => hasBackup(line, own))!;
+  for (const line of lines) {
+    const mayBeUnrelated =
+      hasUnknownOrigin(inventory.labels, line) &&
+      !shareHistory(ownLine, line) &&
+      ![own.clusterId, bump.newClusterId].includes(line.clusterId);
+    const add = (revisions: Revisions): number => served.push({ ...revisions, line, mayBeUnrelated });
+    archivedIn(line).forEach(add);
     // Another history may have had higher revisions earlier, as before a restore without a bump.
     const isLater = (one: Backup): boolean =>
       one.madeAt > own.madeAt || (bump.isRewound === true && one === own);
@@ -130,19 +144,18 @@ async function servedRevisions(
     }
     const newest = await firstReadable(inventory, evidence, bump);
     // Full backups may be days apart, so their age does not show that a cluster has stopped.
-    if (newest !== undefined)
-      served.push({ line, from: newest.oldestRevision, to: newest.revision, hasStopped: false });
+    if (newest !== undefined) add({ from: newest.oldestRevision, to: newest.revision, hasStopped: false });
   }
   return served;
 }
 
 /** The names of an archive's files show what was served, whether or not it can be restored. */
-function archivedIn(line: Line): Served[] {
+function archivedIn(line: Line): Revisions[] {
   const { bases = [], segments = [] } = line.history ?? {};
   const revisions = [...bases, ...segments].map(({ revision }) => revision).sort((a, b) => a - b);
   if (revisions.length === 0) return [];
   const hasStopped = Date.now() - line.endMs > STOPPED_MS;
-  return [{ line, from: revisions[0], to: revisions[revisions.length - 1], hasStopped }];
+  return [{ from: revisions[0], to: revisions[revisions.length - 1], hasStopped }];
 }
 
 async function firstReadable(

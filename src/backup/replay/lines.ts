@@ -128,6 +128,12 @@ export function successorsOf(inventory: Inventory, backup: string): Line[] {
   );
 }
 
+/** Whether an upgrade or a force gave a line its first known ID, so that no label says where its data is from. */
+export function hasUnknownOrigin(labels: Labels, line: Line): boolean {
+  const cause = rootOf(labels, line)?.cause;
+  return cause === "upgrade" || cause === "force-new-cluster";
+}
+
 /** Says how to choose each line. */
 export function choicesText(lines: readonly Line[]): string {
   const choices = lines.map((line) => {
@@ -220,7 +226,7 @@ function rootOf({ histories }: Labels, { lineage }: Line): Origin | undefined {
   return histories.find(({ id }) => id === rootId);
 }
 
-function shareHistory({ lineage: a }: Line, { lineage: b }: Line): boolean {
+export function shareHistory({ lineage: a }: Line, { lineage: b }: Line): boolean {
   if (a === undefined || b === undefined) return false;
   return [a.id, ...a.ancestors].some((id) => id === b.id || b.ancestors.includes(id));
 }

@@ -356,15 +356,21 @@ describe("at a location with several clusters", () => {
     },
   );
 
-  test.each(["restore", "force-new-cluster", "upgrade"])(
-    "--bump-revision must pass the revisions of a later %s whose parent is unknown",
-    async (cause) => {
+  test.each([
+    ["restore", "c2", 1],
+    ["force-new-cluster", "c1", 1],
+    ["upgrade", "c1", 1],
+    ["force-new-cluster", "c2", 0],
+    ["upgrade", "c2", 0],
+  ])(
+    "--bump-revision below a later %s of cluster %s, whose parent is unknown, is reported and exits with %i",
+    async (cause, clusterId, exitCode) => {
       const upgraded = await begin(newPath(), later(0, A));
       const { location } = upgraded;
       upgraded.label(A, "upgrade");
-      (await begin(location, { ...later(1, B), clusterId: "c2" }, 13)).label(B, cause);
-      const { stderr } = await restore(location, "--cluster-id=c1", "--bump-revision=10", "--mark-compacted");
-      expect(stderr).toContain("have seen revision 14");
+      (await begin(location, { ...later(1, B), clusterId }, 13)).label(B, cause);
+      const { code, stderr } = await restore(location, "--history", A, ...bumpBy(10));
+      expect([code, stderr]).toEqual([exitCode, expect.stringContaining("have seen revision 14")]);
     },
   );
 
