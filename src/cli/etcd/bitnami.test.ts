@@ -1,12 +1,19 @@
-import { expect, test } from "vitest";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
 import { defaultConfig, type EtcdConfig } from "#embed";
-import { bitnamiProblem, passwordWarning } from "./bitnami.js";
+import { bitnamiProblem, type Files, passwordWarning } from "./bitnami.js";
 
 const PASSWORD = { ETCD_ROOT_PASSWORD: "secret" };
 const BITNAMI = "/bitnami/etcd/data/member/wal";
 
 function problemOf(config: Partial<EtcdConfig>, env: Record<string, string>, wal = ""): string | undefined {
-  return bitnamiProblem({ ...defaultConfig(), ...config }, env, (path) => `${wal}/`.startsWith(`${path}/`));
+  return bitnamiProblem({ ...defaultConfig(), ...config }, env, filesWith(wal));
+}
+
+function filesWith(wal: string): Files {
+  return { exists: (path) => `${wal}/`.startsWith(`${path}/`), hasWal: (directory) => directory === wal };
 }
 
 test("a member that would ignore the data on Bitnami's volume says which setting is needed", () => {
@@ -26,8 +33,22 @@ test("a new cluster that replaces Bitnami's image does not start without the pas
 
 test("ETCD_ROOT_PASSWORD alone causes only a warning, and only at the first start", () => {
   expect(problemOf({}, PASSWORD)).toBeUndefined();
-  expect(passwordWarning(defaultConfig(), PASSWORD, () => false)).toContain("without a password");
-  expect(passwordWarning(defaultConfig(), PASSWORD, () => true)).toBeUndefined();
+  expect(passwordWarning(defaultConfig(), PASSWORD, filesWith(""))).toContain("without a password");
+  expect(passwordWarning(defaultConfig(), PASSWORD, filesWith("default.etcd/member/wal"))).toBeUndefined();
+});
+
+test("an empty volume for the WAL is not taken for data", () => {
+  const root = mkdtempSync(join(tmpdir(), "bitnami-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const config = { ...defaultConfig(), dataDir: join(root, "data"), walDir: join(root, "wal") };
+  const env = { ETCD_ROOT_PASSWORD_FILE: "/run/secrets/password" };
+  expect(bitnamiProblem(config, env)).toContain("etcdctl auth enable");
+  mkdirSync(join(config.walDir, "lost+found"), { recursive: true });
+  expect(bitnamiProblem(config, env)).toContain("etcdctl auth enable");
+  expect(passwordWarning(config, PASSWORD)).toContain("without a password");
+  writeFileSync(join(config.walDir, "0000000000000003-0000000000001000.wal"), "");
+  expect(bitnamiProblem(config, env)).toBeUndefined();
+  expect(passwordWarning(config, PASSWORD)).toBeUndefined();
 });
 
 test("a member starts if it has data, joins a cluster, or has nothing of Bitnami's", () => {

@@ -3,6 +3,8 @@
 // authentication enabled. A deployment that only swaps the image gets neither, and would serve an empty store
 // without a password. A member that already has its data is never affected.
 
+import { existsSync, readdirSync } from "node:fs";
+import { errorCode } from "#base";
 import { dataDirOf, type EtcdConfig, walDirOf } from "#embed";
 
 const VOLUME = "/bitnami/etcd";
@@ -13,23 +15,38 @@ const ENABLE_AUTH = 'run "etcdctl user add root" and "etcdctl auth enable" after
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/**
- * Returns why the member must not start, or undefined if it may.
- * @param exists tests whether a path exists
- */
+export interface Files {
+  readonly exists: (path: string) => boolean;
+  /** Whether a directory has WAL segments. It may exist without any, as a new volume does. */
+  readonly hasWal: (directory: string) => boolean;
+}
+
+const NODE_FILES: Files = {
+  exists: existsSync,
+  hasWal(directory) {
+    try {
+      return readdirSync(directory).some((name) => name.endsWith(".wal"));
+    } catch (error) {
+      // The start fails on a directory that cannot be read, and reports why.
+      return errorCode(error) !== "ENOENT";
+    }
+  },
+};
+
+/** Returns why the member must not start, or undefined if it may. */
 export function bitnamiProblem(
   config: EtcdConfig,
   env: Environment,
-  exists: (path: string) => boolean,
+  { exists, hasWal } = NODE_FILES,
 ): string | undefined {
   const dataDir = dataDirOf(config);
-  if (exists(walDirOf(config))) return undefined;
+  if (hasWal(walDirOf(config))) return undefined;
   if (config.dataDir === "" && exists(VOLUME))
     return `${VOLUME} is the volume of Bitnami's image, but this member would start an empty store in ${dataDir}. Remedy: set ETCD_DATA_DIR=${VOLUME}/data`;
   const nested = `${dataDir}/data`;
   if (exists(`${nested}/member/wal`))
     return `${nested} contains a member, as on a volume of Bitnami's image, but this one would start an empty store in ${dataDir}. Remedy: set ETCD_DATA_DIR=${nested}`;
-  const variable = ignoredPassword(config, env, exists);
+  const variable = ignoredPassword(config, env, hasWal);
   const isBitnami =
     exists(VOLUME) ||
     dataDir.startsWith(VOLUME) ||
@@ -42,9 +59,9 @@ export function bitnamiProblem(
 export function passwordWarning(
   config: EtcdConfig,
   env: Environment,
-  exists: (path: string) => boolean,
+  { hasWal } = NODE_FILES,
 ): string | undefined {
-  const variable = ignoredPassword(config, env, exists);
+  const variable = ignoredPassword(config, env, hasWal);
   return (
     variable &&
     `${variable} has no effect, so this new cluster accepts clients without a password: ${ENABLE_AUTH}`
@@ -52,11 +69,7 @@ export function passwordWarning(
 }
 
 /** The variable that holds a root password, if this member is about to create a cluster. */
-function ignoredPassword(
-  config: EtcdConfig,
-  env: Environment,
-  exists: (path: string) => boolean,
-): string | undefined {
-  if (config.initialClusterState === "existing" || exists(walDirOf(config))) return undefined;
+function ignoredPassword(config: EtcdConfig, env: Environment, hasWal: Files["hasWal"]): string | undefined {
+  if (config.initialClusterState === "existing" || hasWal(walDirOf(config))) return undefined;
   return ["ETCD_ROOT_PASSWORD_FILE", "ETCD_ROOT_PASSWORD"].find((name) => env[name]);
 }

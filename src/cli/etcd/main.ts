@@ -1,7 +1,6 @@
 // The entry point of the `etcd` command. If the first argument is `gateway` or `grpc-proxy`, it runs that
 // proxy. Otherwise it parses the configuration (arguments.ts), opens the log, and runs a member (run.ts).
 
-import { existsSync } from "node:fs";
 import { withoutPasswords } from "#config";
 import { defaultConfig, type EtcdConfig } from "#embed";
 import type { ZapShapedLogger } from "#observability";
@@ -39,9 +38,9 @@ async function run(parsed: ParsedArguments): Promise<void> {
   logger.info("Running: ", { args: ["etcd", ...withoutPasswords(args)], build: BUILD });
   if (parsed.kind === "invalid") logger.warn("failed to verify flags", { error: parsed.reason });
   else {
-    const error = bitnamiProblem(parsed.config, process.env, existsSync);
+    const error = bitnamiProblem(parsed.config, process.env);
     if (error === undefined) {
-      const warning = passwordWarning(parsed.config, process.env, existsSync);
+      const warning = passwordWarning(parsed.config, process.env);
       if (warning !== undefined) logger.warn(warning);
       return runMember(parsed.config, logger);
     }
