@@ -252,6 +252,20 @@ test("a member whose restore has kept an alarm stays out of a cluster whose rest
   await kept;
 });
 
+test("a member whose backup is from before a compaction stays out of a cluster that has it", async () => {
+  const first = await startAll("old");
+  const { kv } = first[0].client();
+  const { revision } = (await kv.put("k", "v")).header;
+  const before = await save(first[0], "before.db");
+  await kv.compact(revision);
+  const after = await save(first[0], "after.db");
+  await stop(first);
+  for (const i of ALL) await restore(i === 2 ? before : after, "restored", i);
+  const other = expect(start("restored", 2)).rejects.toThrow(`compacted at ${revision}`);
+  await startAll("restored", [0, 1]);
+  await other;
+});
+
 test("the volume of a forced member does not stop a restored quorum that has no ID yet", async () => {
   const first = await startAll("old");
   await historyOf(first);

@@ -258,7 +258,9 @@ export class MemberHistory implements BackgroundTask {
     const leaseSum = crc32c(0, utf8(leases.list().sort().join())).toString(16);
     // Other restore tools keep alarms that ours clears, and a member with an alarm skips the writes of the others.
     const alarmText = `${alarms.noSpace ? ", NOSPACE alarm" : ""}${alarms.corrupt ? ", CORRUPT alarm" : ""}`;
-    return `a backup of revision ${store.currentRevision} (auth ${auth.enabled ? "on" : "off"} at revision ${auth.revision}, lease checksum ${leaseSum}${alarmText})`;
+    // A transaction that reads a compacted revision fails with all its writes.
+    const compactionText = store.compactedRevision > 0 ? `, compacted at ${store.compactedRevision}` : "";
+    return `a backup of revision ${store.currentRevision} (auth ${auth.enabled ? "on" : "off"} at revision ${auth.revision}, lease checksum ${leaseSum}${compactionText}${alarmText})`;
   }
 
   private fresh(): Fresh {
