@@ -1,8 +1,12 @@
 // Forwards the renewals of all clients to one leader. Each request in flight takes a connection, and a busy
 // leader accepts new connections only slowly. So beyond a few requests, renewals are merged into batches.
+//
+// A batch leaves out the leases that have expired or do not exist. After an outage those can be thousands, so
+// they are renewed a few at a time, in a queue that the other renewals do not pass.
 
-import type { Outcome } from "#proto";
-import { RENEWAL_BATCH_MAX, RENEWAL_REQUESTS_MAX } from "./limits.js";
+import { WorkQueue } from "#base";
+import { ErrTimeout, type Outcome } from "#proto";
+import { RENEWAL_BATCH_MAX, RENEWAL_REQUESTS_MAX, UNSETTLED_RENEWALS_MAX } from "./limits.js";
 import type { BatchTtls, PeerHost } from "./ports.js";
 
 export class RenewalForwarder {
@@ -12,6 +16,9 @@ export class RenewalForwarder {
   /** The leader is asked again after an idle moment, because it may have been upgraded. */
   private takesBatches = true;
   private readonly waiting: { id: bigint; resolve(own: Promise<Outcome<number>>): void }[] = [];
+  private readonly unsettled = new WorkQueue(UNSETTLED_RENEWALS_MAX);
+  /** How many requests from that queue have timed out. */
+  private timeouts = 0;
 
   constructor(private readonly leader: Pick<PeerHost, "renewLease" | "renewLeases">) {}
 
@@ -46,6 +53,18 @@ export class RenewalForwarder {
   private async settle(id: bigint, ttls: BatchTtls, i: number): Promise<Outcome<number>> {
     this.takesBatches = ttls.length > 0;
     const ttl = ttls.at(i);
-    return ttl === undefined ? this.sendSingle(id) : { ok: true, value: ttl };
+    if (ttl !== undefined) return { ok: true, value: ttl };
+    return this.takesBatches ? this.sendUnsettled(id) : this.sendSingle(id);
+  }
+
+  /** A request that times out ends the wait of all that are queued, so that their timeouts do not add up. */
+  private sendUnsettled(id: bigint): Promise<Outcome<number>> {
+    const { timeouts } = this;
+    return this.unsettled.run(async () => {
+      if (this.timeouts !== timeouts) return { ok: false, error: ErrTimeout };
+      const outcome = await this.leader.renewLease(id);
+      if (!outcome.ok && outcome.error === ErrTimeout) this.timeouts++;
+      return outcome;
+    });
   }
 }
