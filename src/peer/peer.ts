@@ -38,6 +38,8 @@ export class Peer {
   private isClosed = false;
   /** True if the member has connected since it was last reported as gone. */
   private wasConnected = false;
+  /** True if the member has posted a message since its last stream to this one was lost. */
+  private hasPosted = false;
   /** True while a report of lost messages is scheduled. */
   private reportsLoss = false;
 
@@ -72,10 +74,12 @@ export class Peer {
 
   /**
    * True if messages can probably be delivered. A member that cannot be dialled is still reachable through a
-   * stream that it has opened.
+   * stream that it has opened. A stream takes writes for a while after its reader has gone, so a member that
+   * was connected must first show that it still runs.
    */
   get isReachable(): boolean {
-    return this.activeSinceMs !== undefined || (!this.wasConnected && this.messages !== undefined);
+    if (this.activeSinceMs !== undefined) return true;
+    return this.messages !== undefined && (!this.wasConnected || this.hasPosted);
   }
 
   setUrls(peerUrls: readonly string[]): void {
@@ -171,6 +175,7 @@ export class Peer {
   onStreamEnd(kind: StreamKind, failure: string | undefined): void {
     this.statistics.openStreams--;
     if (failure !== undefined) this.statistics.receivedFailures++;
+    this.hasPosted = false;
     this.activity.onStreamEnd(failure ?? "the member closed the stream");
     this.log("warn", "lost TCP streaming connection with remote peer", kind, failure ?? "EOF");
   }
@@ -188,6 +193,7 @@ export class Peer {
   onBytes(count: number): void {
     this.statistics.receivedBytes += count;
     this.lastHeardMs = this.parts.clock.now();
+    if (this.activeSinceMs === undefined) this.hasPosted = true;
   }
 
   onMessage(message: RaftMessage): void {

@@ -478,6 +478,25 @@ test("a member that cannot be dialled is reached on the streams that it has open
   await until(() => !one.peers.reaches(two.id));
 });
 
+test("a member that can no longer be dialled is reached once it has posted a message", async () => {
+  const [one, two] = await start(2);
+  await connected([one, two]);
+  const firewall = createServer().on("connection", (socket) => socket.destroy());
+  await once(firewall.listen(0, "127.0.0.1"), "listening");
+  const peerUrls = [`http://127.0.0.1:${(firewall.address() as AddressInfo).port}`];
+  one.host.addresses = [one.address, { id: two.id, peerUrls }];
+  one.peers.updateMembers();
+  await until(() => one.peers.activeSince(two.id) === undefined);
+  expect(one.peers.reaches(two.id)).toBe(false);
+  await until(() => {
+    two.peers.send([message(MessageType.Heartbeat, two, one)]);
+    return one.peers.reaches(two.id);
+  });
+  one.peers.send([message(MessageType.Prop, one, two)]);
+  await until(() => two.host.received.length === 1);
+  firewall.close();
+});
+
 test("a member with an invalid URL is unreachable", async () => {
   const client = new PeerHttpClient();
   const request = { method: "GET", path: "/", silenceMs: 5000 } as const;
