@@ -41,6 +41,8 @@ export class CatchUp {
   private recordsLeft = 0;
   private bytesLeft = 0;
   private revisionsLeft = 0;
+  /** The groups that the records read so far were found in. Routing visits at least as many watchers. */
+  private groupsFound = 0;
   /** The bytes of the events while they are read, and of their previous values while they are routed. */
   private revisionBytes = 0;
   /** The last revision that was reported as too large. */
@@ -127,6 +129,7 @@ export class CatchUp {
     this.recordsLeft = records;
     this.bytesLeft = this.sliceBytes;
     this.revisionsLeft = CATCH_UP_REVISIONS;
+    this.groupsFound = 0;
     this.through = this.revision;
     this.history.readEventsFrom(this.from, this.visitRecord);
   }
@@ -138,6 +141,7 @@ export class CatchUp {
     groups.length = 0;
     this.index.collect(keyOfRecord(kv), groups);
     if (groups.length === 0) return true;
+    this.groupsFound += groups.length;
     this.revisionBytes += eventBytes(kv);
     if (this.revisionBytes > this.revisionBytesMax) {
       if (this.endsSliceBefore(main)) return false;
@@ -165,7 +169,8 @@ export class CatchUp {
     if (main > this.revision) return false;
     const found = this.events.length;
     if (found > 0 && this.events[found - 1].revision === this.atRevision) this.revisionsLeft--;
-    if (this.recordsLeft <= 0 || this.bytesLeft <= 0 || this.revisionsLeft <= 0) {
+    const isFull = this.recordsLeft <= 0 || this.bytesLeft <= 0 || this.revisionsLeft <= 0;
+    if (isFull || this.groupsFound > CATCH_UP_VISITS) {
       this.through = main - 1;
       return false;
     }
