@@ -27,6 +27,8 @@ export const WRITE_RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
  * below the limits, so it is not measured.
  */
 export const UNMEASURED_OPS = 16;
+/** A request that is not measured is charged for the value that it reads only if the record is this large. */
+export const LARGE_RECORD_BYTES = 32 * 1024;
 
 /**
  * Returns the limit on a transaction's comparisons and operations, given --max-txn-ops. A flat transaction

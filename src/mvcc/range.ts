@@ -29,7 +29,7 @@ import {
 } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
 import type { KeyRevision } from "./keys/history.js";
-import { STEP_BYTES_PER_KEY } from "./limits.js";
+import { LARGE_RECORD_BYTES, STEP_BYTES_PER_KEY } from "./limits.js";
 import { RangeSort } from "./range-sort.js";
 import { readRecord, valueOfRecord } from "./record.js";
 import { RecordLengths } from "./record-lengths.js";
@@ -399,6 +399,7 @@ export function ownedRange(req: RangeRequest): RangeRequest {
 export function readStored(state: StoreState, main: number, sub: number): Uint8Array {
   const record = state.backend.readRevision(main, sub);
   if (record === undefined) panic("a revision of the index is missing in the backend", { main, sub });
+  if (record.length >= LARGE_RECORD_BYTES) state.hasReadLargeRecord = true;
   return record;
 }
 

@@ -40,6 +40,8 @@ export class StoreState {
   epoch = 0;
   /** Created when the first range is measured. */
   recordLengths: RecordLengths | undefined = undefined;
+  /** Whether a record of LARGE_RECORD_BYTES or more has been read since the start. */
+  hasReadLargeRecord = false;
   readonly counters = new StoreCounters();
   private readonly pins = new Set<Pin>();
   private readonly revision = new KeyRevision();

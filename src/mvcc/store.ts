@@ -167,6 +167,11 @@ export class Store implements History {
     return this.size.ofKeptValue(key);
   }
 
+  /** Returns the size of the value that a get of one key or a small transaction reads, or 0 if it is not large. */
+  largeValueBytes(req: RangeRequest | TxnRequest): number {
+    return this.size.ofLargeValue(req);
+  }
+
   get lastWrite(): WriteTrace {
     return { changes: this.write.changes, path: this.txns.path, deleted: this.txns.deleted };
   }

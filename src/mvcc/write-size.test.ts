@@ -1,7 +1,7 @@
 // Tests which transactions are measured by reading all their records.
 
 import { expect, test, vi } from "vitest";
-import { utf8 } from "#base";
+import { utf8, WireWriter } from "#base";
 import { Compare, CompareTarget, PutRequest, RangeRequest, TxnRequest } from "#proto";
 import { RECORD_COST, WRITE_LIMITS } from "./limits.js";
 import { Store } from "./store.js";
@@ -57,6 +57,22 @@ test.each([
   const store = storeWithLargeValue();
   expect(store.writeRefusal(Object.assign(new TxnRequest(), fields))).toBeUndefined();
   expect(Math.round(store.writeReadBytes / 100_000)).toBe(values);
+});
+
+test.each([
+  ["a get", GET, 1],
+  ["a get of a missing key", Object.assign(new RangeRequest(), { key: utf8("other") }), 0],
+  ["a count", Object.assign(new RangeRequest(), GET, { countOnly: true }), 0],
+  ["a get of a revision before the value", Object.assign(new RangeRequest(), GET, { revision: 1 }), 0],
+  ["a transaction with one get", Object.assign(new TxnRequest(), { failure: [GET] }), 1],
+  ["a comparison of the value", Object.assign(new TxnRequest(), { compare: [SAME_VALUE] }), 1],
+  ["a transaction that only puts", Object.assign(new TxnRequest(), { success: [putOf("k")] }), 0],
+  ["a transaction that is measured", Object.assign(new TxnRequest(), { success: [GET, GET] }), 0],
+])("the charge for a large value, once one has been read: %s", (_title, request, values) => {
+  const store = storeWithLargeValue();
+  expect(store.largeValueBytes(request)).toBe(0);
+  store.range(GET, new WireWriter(16));
+  expect(Math.round(store.largeValueBytes(request) / 100_000)).toBe(values);
 });
 
 test("a put with ignore_value is charged for the stored value that it copies", () => {

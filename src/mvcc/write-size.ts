@@ -23,8 +23,15 @@ import {
   tooLargeForMemory,
 } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
-import { PUT_COST, RECORD_COST, UNMEASURED_OPS, VALUE_SORT_COST, type WriteLimits } from "./limits.js";
-import { exclusiveEndOf, RangeReader } from "./range.js";
+import {
+  LARGE_RECORD_BYTES,
+  PUT_COST,
+  RECORD_COST,
+  UNMEASURED_OPS,
+  VALUE_SORT_COST,
+  type WriteLimits,
+} from "./limits.js";
+import { exclusiveEndOf, RangeReader, readStored } from "./range.js";
 import type { StoreState } from "./state.js";
 import { isTxnReadOnly } from "./txn.js";
 
@@ -91,6 +98,27 @@ export class WriteSize {
     this.reset();
     return this.recordBytes(key);
   }
+
+  /**
+   * Returns the size of the record that a get or a small transaction reads if it is large, and otherwise 0.
+   * Until the store has read such a record, this looks nothing up.
+   */
+  ofLargeValue(req: RangeRequest | TxnRequest): number {
+    if (!this.state.hasReadLargeRecord) return 0;
+    if (req instanceof RangeRequest) return this.largeRecordBytes(req);
+    if (!isSmallWrite(req)) return 0;
+    return Math.max(0, ...[...req.compare, ...req.success, ...req.failure].map(this.largeRecordBytes));
+  }
+
+  private readonly largeRecordBytes = (op: Compare | RequestOp): number => {
+    if (op === undefined || op instanceof TxnRequest || !readsValue(op)) return 0;
+    const { cursor, state } = this;
+    const at = op instanceof RangeRequest && op.revision > 0 ? op.revision : state.currentRevision;
+    // A compaction may have deleted the records of earlier revisions.
+    if (at < state.compactedRevision || !state.index.get(op.key, at, cursor.revision)) return 0;
+    const { length } = readStored(state, cursor.revision.main, cursor.revision.sub);
+    return length < LARGE_RECORD_BYTES ? 0 : length;
+  };
 
   private reset(): void {
     this.keys = 0;

@@ -63,6 +63,10 @@ export const FLOODS = {
   "flood-small-writes": SMALL_WRITES,
   "flood-large-writes": LARGE_WRITES,
   "flood-lists": { prepare: ({ leader }) => fill(leader, 4000, 15_000), greedy: grpc(RANGE, LIST, 20, 5) },
+  "flood-large-gets": {
+    prepare: ({ leader }) => fill(leader, 1, 1_000_000),
+    greedy: grpc(RANGE, bytesField(1, Buffer.from(`${PREFIX}0`)), 20, 20),
+  },
   "flood-transactions": { prepare: manyKeys, greedy: grpc(TXN, WRITING, 20, 5) },
   "flood-reading-transactions": { prepare: manyKeys, greedy: grpc(TXN, READING, 20, 5) },
   "flood-lease-grants": { greedy: grpc(LEASE_GRANT, leaseGrantRequest(0, 600), 200, 100) },

@@ -102,7 +102,8 @@ export class KvService {
     if (this.responder.replica.isLearner) return failWith(call, ErrNotSupportedForLearner);
     // The message's memory is reused after this call returns, but the read may have to wait.
     const kept = decodeRangeRequest(copyBytes(message));
-    this.responder.read(call, kept, this.serveRange, kept.rangeEnd.length > 0 ? RANGE_COST : READ_COST);
+    const cost = kept.rangeEnd.length > 0 ? RANGE_COST : READ_COST + this.store.largeValueBytes(kept);
+    this.responder.read(call, kept, this.serveRange, cost);
   };
 
   /**
@@ -178,14 +179,17 @@ export class KvService {
     if (!isReadOnly) return this.proposeTxn(call, message, request);
     if (isLocal) return this.serveTxn(call, request);
     const kept = decodeTxnRequest(copyBytes(message));
-    if (kept !== undefined) this.responder.read(call, kept, this.serveTxn, READ_COST + this.measuredCost);
+    const cost = READ_COST + this.measuredCost + this.store.largeValueBytes(request);
+    if (kept !== undefined) this.responder.read(call, kept, this.serveTxn, cost);
   }
 
   private proposeTxn(call: Unauthorized<UnaryCall>, message: Uint8Array, request: TxnRequest): void {
     const { responder } = this;
     const { enabled } = responder.authorizer.auth;
     const isChanged = enabled && closeReversedRanges(request);
-    const cost = this.checksLeases(call) ? costOfLeases(this.leases, leasesOf(request)) : 0;
+    // An update returns the stored value only instead of writing its own, for which it is charged already.
+    let cost = Math.max(0, this.store.largeValueBytes(request) - message.length);
+    if (this.checksLeases(call)) cost += costOfLeases(this.leases, leasesOf(request));
     const isGuarded = needsRangeGuards(request, enabled) && this.members.mayBeBefore37;
     const reply = isGuarded ? new GuardedTxnReply(call, responder) : new WriteReply(call, responder);
     if (this.needsCurrentSize(request)) reply.recheck = this.measurerOf(copyBytes(message));
@@ -222,10 +226,10 @@ export class KvService {
     call: Unauthorized<UnaryCall>,
     operation: LogOperation,
     message: Uint8Array,
-    leaseCost = 0,
+    moreCost = 0,
     reply = new WriteReply(call, this.responder),
   ): void {
-    this.responder.authorizer.propose(call, operation, message, reply, this.measuredCost + leaseCost);
+    this.responder.authorizer.propose(call, operation, message, reply, this.measuredCost + moreCost);
   }
 
   /** The cost of executing the request that the store has measured last. */
