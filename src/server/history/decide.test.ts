@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { ANCESTORS_MAX, type History } from "#cluster";
-import { conflictOf, decideAtStart, decideHistory, isOtherLog } from "./decide.js";
+import { conflictOf, decideAtStart, decideHistory, isOtherDatabase, isOtherLog } from "./decide.js";
 import { EMPTY_BASE, type HistoryRecord, parseRecord, recordJson, UPGRADED } from "./record.js";
 
 type Response = { record: HistoryRecord; term: number } | undefined;
@@ -116,6 +116,21 @@ describe("at startup", () => {
     for (let i = 0; i < 3 * ANCESTORS_MAX; i++) record = start({ stored: record, isForced: true }).record;
     expect(record.history?.ancestors).toHaveLength(ANCESTORS_MAX);
     expect(parseRecord(recordJson(record))).toEqual(record);
+  });
+
+  test.each([
+    ["its own history", stored],
+    ["a restored backup", "missing" as const],
+  ])("a database of %s that commits nothing during forced restarts still belongs to its log", (_, first) => {
+    const [fresh, inDatabase] = [freshIds(), stored.history];
+    const facts = { clusterId: 7n, memberId: 1n, inDatabase, blankBase: null, isForced: true };
+    let { record } = decideAtStart({ ...facts, stored: first }, fresh);
+    for (let i = 0; i < 2 * ANCESTORS_MAX; i++) {
+      const parent = record.history?.id;
+      record = decideAtStart({ ...facts, stored: record }, fresh).record;
+      expect([isOtherDatabase(record, inDatabase), record.history?.ancestors[0]]).toEqual([false, parent]);
+    }
+    expect(record.history?.ancestors).toHaveLength(ANCESTORS_MAX);
   });
 });
 

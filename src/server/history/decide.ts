@@ -35,7 +35,7 @@ export function decideAtStart(facts: StartFacts, fresh: Fresh): { record: Histor
     // An ID that only the database has may be that of a restored backup. The restore then gets an ID of its own,
     // because retention deletes the backups of a forced history's parent.
     const parent = own?.history ?? (inDatabase && newHistory("restore", inDatabase, fresh));
-    const history = newHistory("force-new-cluster", parent, fresh);
+    const history = descendingFrom(inDatabase, newHistory("force-new-cluster", parent, fresh));
     // The log continues, so what told its members from those of other logs still does.
     // Members that were restored with this one must not look like another log, or they would never
     // learn of their removal.
@@ -52,6 +52,15 @@ export function decideAtStart(facts: StartFacts, fresh: Fresh): { record: Histor
   // A directory that may have lost its file proves nothing about itself.
   const isUpgraded = stored === "missing" && inDatabase === null;
   return { record: { ...none, directory: isUpgraded ? UPGRADED : "" }, isNew: false };
+}
+
+/**
+ * Keeps the database's ID among the ancestors, whose number is limited. On a full disk, a database commits no new ID
+ * however often the member is forced, and `isOtherDatabase` would then reject it.
+ */
+function descendingFrom(inDatabase: History | null, history: History): History {
+  if (inDatabase === null || history.ancestors.includes(inDatabase.id)) return history;
+  return { ...history, ancestors: [...history.ancestors.slice(0, -1), inDatabase.id] };
 }
 
 /** Returns what is known about the data. An operator may have replaced `snap` and `wal`, and left the file. */
