@@ -110,7 +110,7 @@ export class Ownership {
       // The flag was used on a copy of the data, and the original is still running.
       if ((lastWrites.get(parent) ?? 0) > child.createdMs) return;
       const spans = backups.filter(({ id }) => id === parent).map(({ spanMs }) => spanMs);
-      this.inherited.set(parent, { spanMs: Math.max(0, ...spans) });
+      this.inherited.set(parent, { spanMs: spans.reduce((most, one) => Math.max(most, one), 0) });
       child = origins.get(parent);
     }
   }

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { backupName, madeAtOf } from "./backup-files.js";
 import { type Turn, turnOf } from "./due.js";
 import { backupLabelPath, historyLabelPath, labelsOf, type Origin } from "./labels.js";
-import type { Holdings, Owner } from "./ownership.js";
+import { type Holdings, type Owner, Ownership } from "./ownership.js";
 import { planRetention } from "./retention.js";
 
 const MINUTE = 60_000;
@@ -177,6 +177,14 @@ test.each([24, 1000])("the work for 1,000 backups is linear if %i are kept", (ke
   expect(cuts.flatMap(({ bases }) => bases)).toHaveLength(1000 - keep);
   expect(turnOf(counted, owner, policy, nowMs, 0).own).toHaveLength(1000);
   expect(reads / minutes.length).toBeLessThan(100);
+});
+
+// Where the members may not delete, the labels outlast the backups that a lifecycle rule removes.
+test("a forced history inherits from a parent with any number of labels", () => {
+  const { holdings, owner } = situationOf({ backups: "0b 60a", causes: [[FORCED, 30]] });
+  const [ofParent, own] = holdings.labels.backups;
+  const labels = { ...holdings.labels, backups: [...Array(200_000).fill(ofParent), own] };
+  expect(new Ownership({ ...holdings, labels }, owner).manages(idOf("b"))).toBe(true);
 });
 
 const MINUTES = Array.from({ length: 13 }, (_, i) => 100 + i);
