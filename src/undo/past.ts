@@ -31,6 +31,8 @@ export interface Sources {
   readonly timeout: CallOptions;
   /** The location of the backups, or "" if there are none. */
   readonly location: string;
+  /** Whether the operator has chosen one history of those backups. */
+  readonly isHistoryNamed: boolean;
   /** Opens those of the backups that can be of this cluster. */
   openBackups(running: RunningCluster): Promise<BackupReader>;
   warn(message: string): void;
@@ -67,7 +69,11 @@ export class Past {
   /** @param point "newest" is the newest state in the backups */
   async find(point: RestorePoint): Promise<Found> {
     const known = point === "newest" ? undefined : await this.inCluster(point);
-    if (known !== undefined && (await this.cluster.has(known.revision))) return known;
+    if (known !== undefined && (await this.cluster.has(known.revision))) {
+      if (this.sources.isHistoryNamed && point !== "newest" && "revision" in point)
+        await this.checkNamedHistory(known.revision);
+      return known;
+    }
     if (known !== undefined && this.location === "") {
       throw new ExitError(
         ExitCode.Error,
@@ -189,6 +195,20 @@ export class Past {
         ? "no endpoint reports the times of revisions, which the Go etcd does not record"
         : `the members have recorded the times of revisions only since ${formatTime(marks[0].timeMs)}`;
     throw new ExitError(ExitCode.Error, `${cause}: give a revision instead, or name the backups with --from`);
+  }
+
+  /** The cluster may have used a revision of the named history again, for a state that the operator does not mean. */
+  private async checkNamedHistory(revision: number): Promise<void> {
+    try {
+      const all = await this.open();
+      const found = await orExit(ExitCode.IO, () => all.resolve({ revision }));
+      await this.checkSameHistory(all.within(found.history ?? found.backup), found);
+    } catch (error) {
+      if (!(error instanceof ExitError) || error.code !== ExitCode.IO) throw error;
+      this.sources.warn(
+        `revision ${revision} is taken from the cluster, not from --history: ${error.message}`,
+      );
+    }
   }
 
   private async checkSameHistory(reader: BackupReader, { revision }: ResolvedPoint): Promise<void> {

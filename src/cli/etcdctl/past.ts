@@ -45,6 +45,7 @@ export function pastOf(context: Context, client: Client, selection: Selection): 
     client,
     timeout: context.timeout,
     location: context.flags.text("from"),
+    isHistoryNamed: context.flags.text("from") !== "" && context.flags.text("history") !== "",
     openBackups: (running: RunningCluster) => openBackupsOf(context, running),
     warn: (message: string) => context.streams.err(`Warning: ${message}\n`),
   };

@@ -480,6 +480,23 @@ describe("from backups", () => {
     });
   });
 
+  test("a revision of the history that --history names is not taken from the cluster", async () => {
+    const { location } = await abandonedArchive();
+    const [{ id }] = (await inventoryOf(location)).histories;
+    const dataDir = `${location}.restored`;
+    await runOurUtl("snapshot", "restore", location, "--at-revision=2", "--data-dir", dataDir);
+    const { kv, ctl, keys } = await start([], dataDir);
+    for (const key of ["/app/b", "/app/c", "/app/d"]) await kv.put(key, "own");
+    const undo = (...args: string[]) => ctl("undo", "/app/", "--from", location, "--history", id, ...args);
+    expect((await undo("--to-revision=3", "--yes")).stderr).toContain("not of this cluster's history");
+    expect(await keys()).toHaveLength(4);
+    expect(await undo("--to-revision=2", "--dry-run")).toMatchObject({ code: 0, stderr: "" });
+    expect(await undo("--to-revision=4", "--dry-run")).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining("revision 4 is taken from the cluster, not from --history"),
+    });
+  });
+
   test("after a disk was rolled back, the history ID does not show which archive is the cluster's", async () => {
     const { location, copy } = await abandonedArchive();
     const { ctl, keys } = await continueOn(copy, location);
