@@ -9,7 +9,7 @@ import { lineageOfArchive } from "../labels.js";
 import { baseFor, select } from "./choose.js";
 import { type Inventory, periodsOf } from "./inventory.js";
 import { KeyRanges } from "./key-ranges.js";
-import { hasBackup, hasBase, linesOf, loneBackups, mayHaveForked } from "./lines.js";
+import { hasBackup, hasBase, linesOf, loneBackups, mayHaveForked, shareHistory } from "./lines.js";
 import { type Route, rebased, replay } from "./route.js";
 import { BackupSource, type SourceOptions, type WorkingCopy } from "./source.js";
 import type { BackupReader, Beginning, KeyChange, KeyRange, ResolvedPoint, RestorePoint } from "./types.js";
@@ -101,8 +101,12 @@ class Reader implements BackupReader {
     const spans = periodsOf(listed).filter(({ kind, from }) => kind === "span" && from.timeMs < startMs);
     const backups = loneBackups(listed).filter(({ madeAt }) => madeAt < own.madeAt);
     const excluded = new Set(clusters);
-    for (const { clusterId, lineage, endMs } of linesOf(listed))
-      if (lineage !== undefined || endMs >= startMs) excluded.add(clusterId);
+    const lines = linesOf(listed);
+    const ownLine = lines.find((line) => hasBackup(line, own))!;
+    for (const line of lines) {
+      const isUnrelated = line.lineage !== undefined && !shareHistory(ownLine, line);
+      if (isUnrelated || line.endMs >= startMs) excluded.add(line.clusterId);
+    }
     const parts = [...spans, ...backups];
     return {
       revision,

@@ -59,8 +59,8 @@ export interface Beginning {
   /** The spans that ended earlier, and the full backups outside of them, newest first. */
   readonly earlier: readonly (Period | Backup)[];
   /**
-   * The same for other cluster IDs that had ended by then, and have no history ID. The cluster may have been
-   * restored from them with a new token, which only a history ID would show.
+   * The same for other cluster IDs that had ended by then, unless a history ID shows that they are unrelated. A
+   * restore with a new token changes the cluster ID.
    */
   readonly underOtherIds: readonly (Period | Backup)[];
 }

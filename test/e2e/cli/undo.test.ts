@@ -497,6 +497,24 @@ describe("from backups", () => {
     });
   });
 
+  test("history names the history of a restore that a second restore has discarded", async () => {
+    const { location } = await abandonedArchive();
+    const [{ id }] = (await inventoryOf(location)).histories;
+    const restore = async (token: string, spans: number) => {
+      const dataDir = `${location}.${token}`;
+      const flags = [`--history=${id}`, "--at-revision=2", `--initial-cluster-token=${token}`];
+      await runOurUtl("snapshot", "restore", location, ...flags, "--data-dir", dataDir);
+      return startArchiving(dataDir, location, spans);
+    };
+    const discarded = await restore("first", 2);
+    await discarded.kv.put("/app/discarded", "");
+    await discarded.server.stop();
+    const { ctl } = await restore("second", 3);
+    const args = ["history", "/app/", "--from", location];
+    const words = /--cluster-id .* --until-revision \d+/.exec((await ctl(...args)).stderr)?.[0].split(" ");
+    expect((await ctl(...args, ...(words ?? []))).stdout).toContain("/app/discarded");
+  });
+
   test("after a disk was rolled back, the history ID does not show which archive is the cluster's", async () => {
     const { location, copy } = await abandonedArchive();
     const { ctl, keys } = await continueOn(copy, location);
