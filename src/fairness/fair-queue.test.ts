@@ -6,6 +6,7 @@ import { SeededRandom } from "#base";
 import { seeds } from "#testing";
 import type { Account } from "./account.js";
 import { Backlog, type Work } from "./backlog.js";
+import { FairQueue } from "./fair-queue.js";
 import { CLIENT_CREDIT, CONNECTION_RESERVE, costOf, IDLE_CLIENTS_KEPT, QUANTUM } from "./limits.js";
 
 class Connection implements Account {
@@ -164,4 +165,19 @@ test("a client keeps its debt when it reconnects, and its place while idle clien
   for (let i = 0; i < 3 * IDLE_CLIENTS_KEPT; i++) backlog.forgive({ client: `passing ${i}` });
   backlog.offer(new Job(heavy, 0));
   expect([serve(backlog), serve(backlog), serve(backlog)]).toEqual([light, heavy, heavy]);
+});
+
+test.each(["connection", "client"])("a new %s for each request does not starve one that waits", (kind) => {
+  const queue = new FairQueue<Account>();
+  const old = { client: "a" };
+  queue.charge(old, 3 * QUANTUM);
+  queue.push(old, old);
+  const served = Array.from({ length: 100 }, (_, i) => {
+    const newcomer = { client: kind === "client" ? `new${i}` : "a" };
+    queue.push(newcomer, newcomer);
+    const next = queue.shift();
+    queue.charge(next, QUANTUM);
+    return next;
+  });
+  expect(served).toContain(old);
 });

@@ -10,6 +10,7 @@ const NEW = Number.NEGATIVE_INFINITY;
 
 export class Share {
   served = NEW;
+  wasCharged = false;
   /** Position in the heap; -1 while it has nothing waiting. */
   position = -1;
   /** The size of what it has waiting. */
@@ -54,6 +55,10 @@ export class Shares<T extends Share> {
 
   charge(share: T, cost: number): void {
     if (share.isIdle) share.served = this.startOf(share);
+    // Newcomers start behind the virtual time, so an endless stream of them would otherwise stop it.
+    if (!share.wasCharged && this.heap.length > 0)
+      this.virtualTime += Math.min(cost, this.credit) / (this.heap.length + 1);
+    share.wasCharged = true;
     share.served += cost;
     if (!share.isIdle) this.moveDown(share, share.position);
   }
