@@ -4,9 +4,9 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { type Duplex, duplexPair } from "node:stream";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { messageBytes, rpcpb } from "#proto";
-import { RpcServer } from "#rpc";
+import { holdRequestMemory, RpcServer } from "#rpc";
 import { until } from "#testing";
 import { JsonGateway } from "./gateway.js";
 
@@ -80,6 +80,53 @@ test("a body takes all its request memory at once, and one that does not fit get
   const readBytes = rpc.group.counters.bytesRead;
   second.write("a".repeat(100_000));
   await until(() => rpc.group.counters.bytesRead >= readBytes + 100_000, "the rejected body");
+});
+
+test("a body that has got its request memory is served, although later bodies have exceeded the limit", async () => {
+  const rpc = new RpcServer();
+  rpc.group.requests.limit = 100_000;
+  rpc.register("etcdserverpb.KV", "Put", "unary", (call) => call.reply(new Uint8Array()));
+  const body = JSON.stringify({ value: "a".repeat(60_000) });
+  const { client } = connect(rpc, "kv/put");
+  client.write(
+    `POST / HTTP/1.1\r\nHost: test\r\nContent-Length: ${body.length}\r\n\r\n${body.slice(0, 2000)}`,
+  );
+  await until(() => rpc.group.members.size === 1 && rpc.group.counters.bytesRead >= 2000, "the body");
+  const [served] = rpc.group.members;
+  expect(holdRequestMemory(rpc, served.account!, 200_000)).toBeDefined();
+  client.write(body.slice(2000));
+  expect(String(await once(client, "data"))).toMatch(/^HTTP.1.1 200 /);
+});
+
+test("rejections wait for their turn, on one account for each connection", async () => {
+  const rpc = new RpcServer();
+  rpc.group.requests.limit = -1;
+  const turnFor = vi.spyOn(rpc.group.dispatcher, "turnFor");
+  const { client } = connect(rpc, "kv/put");
+  const body = JSON.stringify({ value: "a".repeat(12_000) });
+  for (let i = 1; i <= 2; i++) {
+    turnFor.mockImplementationOnce(() => new Promise(() => {}));
+    client.write(`POST / HTTP/1.1\r\nHost: test\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+    await until(() => turnFor.mock.calls.length === i, "the request for a turn");
+  }
+  expect(client.read()).toBeNull();
+  expect(turnFor.mock.calls[1][0]).toBe(turnFor.mock.calls[0][0]);
+});
+
+test("an HTTP connection does not retain the in-process connections that were closed under it", async () => {
+  const rpc = new RpcServer();
+  rpc.register("etcdserverpb.KV", "Range", "unary", () => {
+    const [served] = rpc.group.members;
+    setImmediate(() => served.cut("queued-bytes", "test"));
+  });
+  const { client, socket } = connect(rpc, "kv/range");
+  const listeners: number[] = [];
+  for (let i = 0; i < 3; i++) {
+    client.write("POST / HTTP/1.1\r\nHost: test\r\nContent-Length: 2\r\n\r\n{}");
+    await once(client, "data");
+    listeners.push(socket.listenerCount("close"));
+  }
+  expect(new Set(listeners).size).toBe(1);
 });
 
 test("pipelined requests on a new connection share one in-process connection", async () => {

@@ -25,7 +25,7 @@ import {
   type ServerConnection,
 } from "#rpc";
 import { errorJson, failure, httpStatusOf, statusOf } from "./errors.js";
-import { JSON_BYTES_PER_MS, jsonObjects } from "./json-body.js";
+import { JSON_BYTES_PER_MS, jsonObjects, REQUEST_MS } from "./json-body.js";
 import { readJsonMessage } from "./json-reader.js";
 import { JsonPrinter } from "./json-writer.js";
 import { GATEWAY_ROUTES } from "./routes.js";
@@ -82,6 +82,8 @@ export class JsonGateway {
   private readonly links = new WeakMap<Socket, Link>();
   /** Pipelined requests arrive while their link is still being made, and must share it. */
   private readonly connecting = new WeakMap<Socket, Promise<Link>>();
+  /** For the connections without a link. A new account for each request would go first every time. */
+  private readonly accounts = new WeakMap<Socket, ServerConnection["account"]>();
 
   /**
    * @param certificatesNameUsers returns true if client certificates currently identify users. The gateway
@@ -109,11 +111,14 @@ export class JsonGateway {
       else await this.stream(method, request, response);
     } catch (error) {
       const status = statusOf(error);
+      // A client may retry at once. Out of turn, its rejections would starve its requests that were admitted.
+      if (status.code === StatusCode.ResourceExhausted)
+        await this.rpc.group.dispatcher.turnFor(this.accountOf(request.socket), REQUEST_MS);
       const text = errorJson(status);
       const headers = { "Content-Type": "application/json", "Content-Length": Buffer.byteLength(text) };
       response.writeHead(httpStatusOf(status), headers).end(text);
     } finally {
-      this.dropRest(request);
+      if (response.shouldKeepAlive) this.dropRest(request);
     }
   }
 
@@ -191,7 +196,11 @@ export class JsonGateway {
   }
 
   private accountOf(socket: Socket): ServerConnection["account"] {
-    return this.links.get(socket)?.served.account ?? callerAccount(commonNameOf(socket), remoteName(socket));
+    const known = this.links.get(socket)?.served.account ?? this.accounts.get(socket);
+    if (known !== undefined) return known;
+    const account = callerAccount(commonNameOf(socket), remoteName(socket));
+    this.accounts.set(socket, account);
+    return account;
   }
 
   private get jsonBytesMax(): number {
@@ -225,10 +234,15 @@ export class JsonGateway {
     });
     const link = new Link(connection, near.served, socket);
     near.served.relay = link;
-    this.links.set(socket, link);
     if (socket.destroyed) connection.close();
-    else socket.once("close", () => connection.close());
+    else if (!this.links.has(socket)) this.closeLinkWith(socket);
+    this.links.set(socket, link);
     return link;
+  }
+
+  /** Separate from `connect`, so that the listener does not keep a replaced link in memory. */
+  private closeLinkWith(socket: Socket): void {
+    socket.once("close", () => this.links.get(socket)?.connection.close());
   }
 }
 

@@ -106,6 +106,7 @@ const UNMARSHAL_STREAM = "grpc: failed to unmarshal the received message";
 
 /** The part of `ServerConnection` that a call uses. */
 interface CallOwner extends Http2Connection, ConnectionSlot {
+  readonly relay: object | undefined;
   readonly queue: CallQueue;
   readonly inbox: StreamInbox;
   readonly maxReceiveBytes: number;
@@ -473,7 +474,8 @@ export class ServerCall extends GrpcStream implements InboxCall {
     this.pending = message;
     this.messageBytes = message.length;
     // A message with a buffer of its own was accepted when that buffer was allocated.
-    if (isAlone(message) || this.owner.queue.accepts(this)) this.owner.queue.push(this);
+    const isAccepted = isAlone(message) || this.wasAdmittedByRelay(message.length);
+    if (isAccepted || this.owner.queue.accepts(this)) this.owner.queue.push(this);
     else this.onCrowded();
   }
 
@@ -522,7 +524,15 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   /** A stream that has begun could not be retried, so its messages are always received. */
   protected override mayAssemble(bytes: number): boolean {
-    return this.dispatched || this.owner.queue.memory.admits(bytes);
+    return this.dispatched || this.wasAdmittedByRelay(bytes) || this.owner.queue.memory.admits(bytes);
+  }
+
+  /**
+   * A relay has held memory for the body that it translated into this message. Newer bodies take that memory as
+   * soon as it is given back, so a second check could reject every request after the work of translating it.
+   */
+  private wasAdmittedByRelay(bytes: number): boolean {
+    return bytes > 0 && this.owner.relay !== undefined;
   }
 
   /**
