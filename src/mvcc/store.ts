@@ -172,6 +172,10 @@ export class Store implements History {
     return this.size.ofLargeValue(req);
   }
 
+  get largeDeletes(): number {
+    return this.write.largeDeletes;
+  }
+
   get lastWrite(): WriteTrace {
     return { changes: this.write.changes, path: this.txns.path, deleted: this.txns.deleted };
   }

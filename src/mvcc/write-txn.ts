@@ -16,6 +16,7 @@ import {
   type RpcError,
 } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
+import { LARGE_DELETE_KEYS } from "./limits.js";
 import type { EventSink, Leases } from "./ports.js";
 import { exclusiveEndOf, readStored } from "./range.js";
 import { RecordWriter, valueOfRecord } from "./record.js";
@@ -45,6 +46,9 @@ export class WriteTxn {
   main = 0;
   /** The number of changes so far, which is also the next sub revision. */
   changes = 0;
+  /** The number of revisions since startup that have deleted at least LARGE_DELETE_KEYS keys. */
+  largeDeletes = 0;
+  private deletes = 0;
   /** Receives the changes of every revision; set by `Store.publishTo`. */
   sink: EventSink | undefined = undefined;
   /** The length of the output buffer beyond which the response is too large. */
@@ -68,6 +72,7 @@ export class WriteTxn {
   begin(out: WireWriter | undefined): void {
     this.main = this.state.currentRevision + 1;
     this.changes = 0;
+    this.deletes = 0;
     this.eventBytesLeft = this.sink?.revisionBytesMax ?? Number.POSITIVE_INFINITY;
     this.responseEnd = out === undefined ? 0 : out.length + this.responseBytesMax;
   }
@@ -197,6 +202,7 @@ export class WriteTxn {
     const key = index.entries.keyView(ref);
     const lease = index.leaseOf(ref);
     const sub = this.changes++;
+    if (++this.deletes === LARGE_DELETE_KEYS) this.largeDeletes++;
     index.tombstone(ref, this.main, sub);
     const record = this.records.tombstone(key);
     backend.appendRevision(this.main, sub, true, record);

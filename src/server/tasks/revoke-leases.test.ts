@@ -159,7 +159,15 @@ function leaderWithLease() {
   const replica = { ...leads, propose: vi.fn(), node, statistics };
   const auth = { ownIdentity: () => ANONYMOUS };
   const alarms = { corrupt: false };
-  const task = new RevokeLeases(leases, alarms, auth, replica as unknown as Replica, environmentOf(clock));
+  const store = { largeDeletes: 0 };
+  const task = new RevokeLeases(
+    leases,
+    store,
+    alarms,
+    auth,
+    replica as unknown as Replica,
+    environmentOf(clock),
+  );
   task.onApplied();
   leases.grant(ID, 2, clock.now());
   const run = (ms: number, stepMs = 100): void => {
@@ -173,7 +181,7 @@ function leaderWithLease() {
     statistics.longEntryAtMs = clock.now() + ms;
     run(ms, ms);
   };
-  return { alarms, applyFor, clock, follower, leases, replica, task, run };
+  return { alarms, applyFor, clock, follower, leases, replica, store, task, run };
 }
 
 describe("a pause of the leader", () => {
@@ -253,6 +261,35 @@ describe("a pause of the leader", () => {
   test("does not keep a lease alive forever if it recurs all the time", () => {
     const { replica, run } = leaderWithLease();
     run(7000, 300);
+    expect(replica.propose).toHaveBeenCalledOnce();
+  });
+});
+
+describe("a large delete that does not pause the leader", () => {
+  test("stops the TTLs while a follower is silent, because that may have to send it to watchers", () => {
+    const { follower, replica, run, store } = leaderWithLease();
+    run(500);
+    store.largeDeletes++;
+    follower.isSilent = true;
+    run(10_000);
+    follower.isSilent = false;
+    run(1000);
+    expect(replica.propose).not.toHaveBeenCalled();
+    run(1000);
+    expect(replica.propose).toHaveBeenCalledOnce();
+  });
+
+  test.each([
+    [false, 2500],
+    [true, 17_500],
+  ])("delays expiry by at most 15 s, even if it recurs (silent follower: %s)", (isSilent, ms) => {
+    const { follower, replica, run, store } = leaderWithLease();
+    follower.isSilent = isSilent;
+    for (let left = ms; left > 0; left -= 500) {
+      store.largeDeletes++;
+      run(500);
+    }
+    run(100);
     expect(replica.propose).toHaveBeenCalledOnce();
   });
 });

@@ -6,11 +6,13 @@
 // A member that does not run, because of a long request, a garbage collection or a frozen machine, reads no
 // renewals. That time does not count against any lease. A large entry pauses every member, though not at the
 // same time or for equally long, and a paused follower forwards no renewals. So such a pause lasts until the
-// followers respond again.
+// followers respond again. A large delete may pause only a follower, which has watchers that the leader does
+// not know of, so silent followers are waited for after it too.
 
 import type { Auth } from "#auth";
 import type { Environment } from "#config";
 import { type Lessor, PAUSE_MS_MIN, REVOKES_IN_FLIGHT_MAX } from "#lease";
+import type { Store } from "#mvcc";
 import { type LeaseId, Operation, type RpcError } from "#proto";
 import { OutcomeCallbacks, type Replica, TICK_MS } from "#replica";
 import type { Alarms } from "#state";
@@ -31,9 +33,11 @@ export class RevokeLeases implements BackgroundTask {
   private awakeAtMs = Number.POSITIVE_INFINITY;
   /** The end of the last pause, and for how long after that a silent follower may still be paused. */
   private grace = { fromMs: 0, ms: 0 };
+  private seenLargeDeletes = 0;
 
   constructor(
     private readonly leases: Lessor,
+    private readonly store: Pick<Store, "largeDeletes">,
     private readonly alarms: Pick<Alarms, "corrupt">,
     private readonly auth: Pick<Auth, "ownIdentity">,
     private readonly replica: Replica,
@@ -89,6 +93,9 @@ export class RevokeLeases implements BackgroundTask {
 
   onTick(): void {
     const nowMs = this.nowAfterPause();
+    if (this.seenLargeDeletes !== this.store.largeDeletes)
+      this.grace = { fromMs: nowMs, ms: FOLLOWER_PAUSE_MS_MAX };
+    this.seenLargeDeletes = this.store.largeDeletes;
     if (this.isFollowerPaused(nowMs)) {
       this.leases.discountPause(nowMs - TICK_MS, nowMs);
       this.awakeAtMs = this.environment.clock.now();
