@@ -18,6 +18,7 @@ const BUSY_SHARE = 0.05;
 export function findMemoryLimit(logger: Logger): EmbedOptions["memoryLimit"] {
   const bytes = cgroupMemoryLimit();
   if (bytes >= totalmem()) return undefined;
+  ScratchMemory.limitBytes = bytes;
   const collect = findCollector(logger);
   let collectedBytes = 0;
   return {

@@ -13,7 +13,10 @@ import {
 } from "./tree-committer.js";
 import { serveRequests } from "./worker-host.js";
 
-const { path, descriptor, unsafeNoFsync } = workerData as CommitWorkerData;
+const { path, descriptor, unsafeNoFsync, limitBytes } = workerData as CommitWorkerData & {
+  limitBytes: number;
+};
+ScratchMemory.limitBytes = limitBytes;
 let committer: TreeCommitter;
 let collectedBytes = 0;
 

@@ -8,6 +8,7 @@
 import type { DiskFile } from "#base";
 import { Changes } from "../bbolt/changes.js";
 import { writerOf } from "../bbolt/database.js";
+import { ScratchMemory } from "../bbolt/scratch-memory.js";
 import type { CommitOptions, Committed } from "../bbolt/tree-writer.js";
 import { WorkerHost, workerFile } from "./worker-host.js";
 import type { BucketChanges } from "./write-batch.js";
@@ -53,7 +54,13 @@ export interface CommitWorkerData {
  * that a later commit can try again.
  */
 export async function startCommitter(data: CommitWorkerData): Promise<TreeCommitter> {
-  const host = new WorkerHost(workerFile("commit-worker"), data.path, data, WRITER_HEAP_MB);
+  const { limitBytes } = ScratchMemory;
+  const host = new WorkerHost(
+    workerFile("commit-worker"),
+    data.path,
+    { ...data, limitBytes },
+    WRITER_HEAP_MB,
+  );
   try {
     await host.request("open", undefined);
   } catch (error) {

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { ScratchMemory } from "./scratch-memory.js";
 
 const MIB = 1 << 20;
@@ -24,4 +24,14 @@ test.each([
   const { discardedBytes } = ScratchMemory;
   expect(transaction(memory, 40, bytes).filter((chunk) => before.has(chunk)).length).toBe(reused);
   expect(ScratchMemory.discardedBytes - discardedBytes).toBe((40 - reused) * bytes);
+});
+
+test("under a memory limit of 256 MiB, an arena retains 4 MiB", () => {
+  ScratchMemory.limitBytes = 256 * MIB;
+  onTestFinished(() => {
+    ScratchMemory.limitBytes = Number.POSITIVE_INFINITY;
+  });
+  const memory = new ScratchMemory();
+  const before = new Set(transaction(memory, 20, MIB));
+  expect(transaction(memory, 20, MIB).filter((chunk) => before.has(chunk)).length).toBe(4);
 });

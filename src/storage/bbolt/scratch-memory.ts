@@ -6,12 +6,16 @@ import { EMPTY_BYTES } from "#base";
 import { mappedMemory } from "../disk/mapped-memory.js";
 
 const CHUNK_BYTES = 1 << 20;
-/** What `reset` retains: about what is written between two commits under a load of large values. */
+/** About what is written between two commits under a load of large values. */
 const KEPT_BYTES = 32 * CHUNK_BYTES;
+/** A member has four arenas, and no other bound counts what they retain. */
+const KEPT_SHARE_OF_LIMIT = 1 / 64;
 
 export class ScratchMemory {
   /** What this thread's arenas have left to the garbage collector so far. V8 does not count shared memory. */
   static discardedBytes = 0;
+  /** The memory limit of the process, which lowers what `reset` retains. Each thread has to be told. */
+  static limitBytes = Number.POSITIVE_INFINITY;
 
   /** The chunk that contains the latest allocation. */
   chunk: Uint8Array = EMPTY_BYTES;
@@ -44,11 +48,12 @@ export class ScratchMemory {
 
   /** Releases all allocations. */
   reset(): void {
+    const keptBytes = Math.min(KEPT_BYTES, ScratchMemory.limitBytes * KEPT_SHARE_OF_LIMIT);
     let bytes = 0;
     this.chunks = this.chunks.filter(({ length }) => {
       bytes += length;
-      if (bytes > KEPT_BYTES) ScratchMemory.discardedBytes += length;
-      return bytes <= KEPT_BYTES;
+      if (bytes > keptBytes) ScratchMemory.discardedBytes += length;
+      return bytes <= keptBytes;
     });
     this.chunk = EMPTY_BYTES;
     this.count = 0;
