@@ -16,11 +16,15 @@ export interface End {
   readonly tip: SegmentFile;
   /** The segments in the tip's group. */
   readonly segments: readonly SegmentFile[];
+  /** The highest index of a base, if the bases were listed. It can be ahead of the tip. */
+  readonly baseIndex?: number;
 }
 
 /** Returns undefined if the directory has no segment. */
 export async function findEnd(store: BackupStore, directory: string): Promise<End | undefined> {
-  return endOf(directory, await listNewest(store, (await listHistory(store, directory)).groups));
+  const { bases, groups } = await listHistory(store, directory);
+  const end = endOf(directory, await listNewest(store, groups));
+  return end && { ...end, baseIndex: bases.reduce((most, { index }) => Math.max(most, index), 0) };
 }
 
 /** Returns undefined if the end may have moved on to another group than that of `known`. */

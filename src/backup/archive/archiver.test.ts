@@ -183,6 +183,28 @@ test.each([0, 500])(
   },
 );
 
+test.each([1, 3])(
+  "%i rolled-back disks leave a directory whose full backup is ahead of them",
+  async (size) => {
+    const cluster = await started(size);
+    await cluster.run(2000, () => cluster.commit());
+    await cluster.run(PROMISED_MS);
+    const kept = cluster.entries.length;
+    await cluster.run(1000, () => cluster.commit());
+    await cluster.members[0].backUp("etcd-discarded");
+    for (const member of cluster.members) member.kill();
+    const [before] = await cluster.catalog();
+    expect(before.segments.at(-1)?.last).toBe(kept);
+    cluster.entries.length = cluster.commits.length = kept;
+    for (const member of cluster.members) Object.assign(member, { applied: kept }).restart();
+    cluster.commit();
+    await cluster.run(PROMISED_MS);
+    const [first, second] = await cluster.catalog();
+    expect([first, second?.cause]).toEqual([before, "new"]);
+    expect(cluster.members[0].archiver.foreignNames).toEqual([before.id]);
+  },
+);
+
 test.each([0, 2000])(
   "copies of one member that start %i ms apart keep to their own directories",
   async (ms) => {

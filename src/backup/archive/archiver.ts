@@ -325,12 +325,15 @@ export class Archiver {
     directory,
     tip,
     segments,
+    baseIndex = 0,
   }: End): Promise<"done" | "retry" | "foreign" | "unreadable"> {
     const { log, store, encoding } = this.options;
     const { applied, completeMs } = await this.confirmedState();
     if (applied === undefined) return "retry";
-    // The tip was listed before the confirmation, so this cluster's log would have reached it by now.
-    if (tip.last > applied.index) return completeMs === undefined ? "retry" : "foreign";
+    // These files were listed before the confirmation, so this cluster's log would have reached them by now.
+    // A disk that was rolled back can have the tip, and still lack the entries of a full backup after it.
+    const reached = Math.max(tip.last, directory === this.directory ? 0 : baseIndex);
+    if (reached > applied.index) return completeMs === undefined ? "retry" : "foreign";
     const empty = segments.filter(isEmptySegment);
     this.emptySegments = empty.length;
     if (directory === this.directory) {

@@ -3,6 +3,7 @@
 import { renameSync, rmSync } from "node:fs";
 import { errorCode, errorText, readUint64BE, utf8Text } from "#base";
 import { checkSnapshotHash, OfflineError } from "#offline";
+import { type Entry, EntryType } from "#proto";
 import { HISTORY_KEY, parseHistory } from "#server";
 import { NodeDisk, openDatabaseFile, rewriteDatabase } from "#storage";
 import { withSnapshotFile } from "../fetch-backup.js";
@@ -14,6 +15,8 @@ import { BadBackupError } from "./segment-reader.js";
 export class FullBackup {
   /** The index of the last entry that it contains. */
   readonly index: number;
+  /** The term of that entry; 0 if it is not recorded. */
+  readonly term: number;
   readonly revision: number;
   /** The oldest revision that its own history still holds. */
   readonly oldestRevision: number;
@@ -34,10 +37,12 @@ export class FullBackup {
       file.scan("meta", (key, value) => {
         const name = utf8Text(key);
         if (name === HISTORY_KEY) historyId = parseHistory(value)?.id;
-        if (name === "consistent_index" || name.endsWith("CompactRev")) meta.set(name, readUint64BE(value));
+        if (name === "consistent_index" || name === "term" || name.endsWith("CompactRev"))
+          meta.set(name, readUint64BE(value));
       });
       this.historyId = historyId;
       this.index = meta.get("consistent_index") ?? 0;
+      this.term = meta.get("term") ?? 0;
       this.oldestRevision = Math.max(
         1,
         meta.get("scheduledCompactRev") ?? 0,
@@ -80,6 +85,18 @@ export class FullBackup {
         .replace(/^expected sha256 .*/s, "it is corrupt, because its SHA-256 does not match");
       throw new BadBackupError(`cannot use the backup ${source}: ${cause}`);
     }
+  }
+
+  /**
+   * Whether these entries prove that the backup is of another log, as of one that a rolled-back disk has discarded.
+   * @param entries consecutive, and including the one after the backup's last
+   */
+  isContradictedBy(entries: readonly Entry[]): boolean {
+    const entry = entries.find(({ index }) => index >= this.index);
+    if (entry === undefined || this.term === 0 || entry.term === this.term) return false;
+    // A term begins with an empty entry, or with the membership changes of --force-new-cluster.
+    const mayBeginTerm = entry.type !== EntryType.Normal || entry.data.length === 0;
+    return entry.index === this.index || entry.term < this.term || !mayBeginTerm;
   }
 
   /**

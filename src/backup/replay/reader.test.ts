@@ -216,3 +216,32 @@ test.each(seeds(1, 20))("a set of ranges has exactly their keys, seed %i", (seed
       all.some(([start, end]) => start <= key && (end === 0 || key < end)),
     );
 });
+
+test.each(["inside a segment", "at the end of a segment"])(
+  "a full backup of a discarded log is not mixed with the log that has its index %s",
+  async (place) => {
+    const location = newDirectory();
+    const discarded = await Recording.open(location, 1);
+    await discarded.begin();
+    discarded.elect();
+    discarded.apply(Operation.Put, { key: utf8("/a/discarded") });
+    discarded.mark();
+    await discarded.backUp();
+    const kept = await Recording.open(location, 1);
+    await kept.begin();
+    kept.term = 2;
+    kept.timeMs += 5000;
+    kept.elect();
+    kept.apply(Operation.Put, { key: utf8("/a/kept") });
+    kept.mark();
+    if (place === "at the end of a segment") await kept.archive(false);
+    kept.apply(Operation.Put, { key: utf8("/a/later") });
+    kept.mark();
+    await kept.archive(false);
+
+    const warn = vi.fn();
+    expect(await keysAt(await open(location, { warn }), "newest")).toEqual(expected(kept, kept.revision));
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining(discarded.backups[1]));
+    await expect(verifyLocation(location, {})).rejects.toThrow("is of another log than its archive");
+  },
+);

@@ -166,7 +166,7 @@ export class BackupSource {
       const candidate = base === undefined ? route : rebased(route, base);
       if (candidate === undefined) break;
       try {
-        await this.startOf(candidate);
+        await this.assertSameLog(candidate);
       } catch (error) {
         if (!isFileFault(error)) throw error;
         faults.push(error);
@@ -228,11 +228,30 @@ export class BackupSource {
     );
   }
 
+  /** An index and a revision do not identify a state, because a disk that was rolled back uses them again. */
+  private async assertSameLog(route: Route): Promise<void> {
+    const backup = await this.startOf(route);
+    let isOther = false;
+    try {
+      for await (const { entries } of this.segments.readChain(route.segments.slice(0, 1)))
+        isOther = backup.isContradictedBy(entries);
+    } catch (error) {
+      // No older backup helps then, and the replay reports that file.
+      if (!isFileFault(error)) throw error;
+    }
+    if (isOther)
+      throw new BadBackupError(
+        `the backup ${backup.source} is of another log than its archive, as after a disk was rolled back. ` +
+          `It may have writes that the cluster has lost. Move it and ${route.base?.path} away`,
+      );
+  }
+
   /**
    * Copies the full backup of a route, without replaying anything yet.
    * @param range if given, only this range can be read from the copy
    */
   async copyFor(route: Route, range?: KeyRange): Promise<WorkingCopy> {
+    await this.assertSameLog(route);
     const backup = await this.startOf(route);
     const relevant = range && new RelevantKeys(range);
     if (relevant !== undefined) {

@@ -64,6 +64,8 @@ export class Recording {
   readonly state: State;
   /** The member's clock, which each mark advances by a second. */
   timeMs: number;
+  /** The term of the next entries. */
+  term = 1;
   /** The index of the last entry in each full backup. */
   private readonly indexes = new Map<string, number>();
   private readonly entries: Entry[] = [];
@@ -151,6 +153,7 @@ export class Recording {
   async backUp(isBase = true): Promise<void> {
     const mark = this.marks.at(-1)!;
     this.backend.put("meta", utf8("consistent_index"), uint64Bytes(mark.index));
+    this.backend.put("meta", utf8("term"), uint64Bytes(this.entries[mark.index - 1].term));
     const view = await this.backend.openView();
     const chunks: Buffer[] = [];
     for await (const chunk of (await view.exportSnapshot()).chunks) chunks.push(Buffer.from(chunk));
@@ -197,7 +200,7 @@ export class Recording {
     const body = operation.encode(request);
     const caller = auth.enabled ? encodeCaller(user, auth.revision) : EMPTY_BYTES;
     const data = wrapRequest(this.seed, index, caller, operation.field, body, 0, body.length);
-    const entry = new Entry(1, index, EntryType.Normal, data);
+    const entry = new Entry(this.term, index, EntryType.Normal, data);
     this.entries.push(entry);
     const parsed = new ParsedRequest();
     parseRequest(data, parsed);
@@ -216,7 +219,7 @@ export class Recording {
 
   /** Appends the empty entry of a new leader. */
   elect(): void {
-    this.entries.push(new Entry(1, this.entries.length + 1, EntryType.Normal, EMPTY_BYTES));
+    this.entries.push(new Entry(this.term, this.entries.length + 1, EntryType.Normal, EMPTY_BYTES));
   }
 
   mark(): void {
