@@ -36,6 +36,7 @@ export interface Gap {
 interface Timeline {
   readonly marks: readonly Mark[];
   readonly historyIds: readonly string[];
+  readonly hasNamespace?: boolean;
   /** That of a Go etcd, if it tells. */
   readonly version?: string | undefined;
 }
@@ -143,6 +144,11 @@ export class ClusterHistory {
     return (await this.timelines()).find(({ historyIds }) => historyIds.length > 0)?.historyIds ?? [];
   }
 
+  /** Whether an endpoint is known to be a proxy that hides a prefix of the keys. */
+  async hasNamespace(): Promise<boolean> {
+    return (await this.timelines()).some(({ hasNamespace }) => hasNamespace);
+  }
+
   private timelines(): Promise<readonly Timeline[]> {
     this.responses ??= Promise.all(this.client.endpoints.map((endpoint) => this.timelineOf(endpoint)));
     return this.responses;
@@ -150,7 +156,7 @@ export class ClusterHistory {
 
   private async timelineOf(endpoint: string): Promise<Timeline> {
     try {
-      const { marks, historyIds } = await this.client.call(
+      const { marks, historyIds, hasNamespace } = await this.client.call(
         timelinepb.Timeline.method.marks,
         {},
         { endpoint, ...this.options },
@@ -159,7 +165,7 @@ export class ClusterHistory {
         revision: Number(revision),
         timeMs: Number(timeMs),
       }));
-      return { marks: numbers, historyIds };
+      return { marks: numbers, historyIds, hasNamespace };
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       if (error.code === StatusCode.Unimplemented)

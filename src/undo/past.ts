@@ -165,7 +165,13 @@ export class Past {
     return result(found.revision);
   }
 
-  private open(): Promise<BackupReader> {
+  private async open(): Promise<BackupReader> {
+    if (await this.cluster.hasNamespace()) {
+      throw new ExitError(
+        ExitCode.InvalidInput,
+        `the keys in ${this.location} have other names than at this endpoint, which is a gRPC proxy with --namespace: connect to the members, and put the namespace before the prefix`,
+      );
+    }
     this.reader ??= Promise.all([this.cluster.header(), this.cluster.historyIds()]).then(
       ([header, historyIds]) => this.sources.openBackups({ clusterId: hexId(header.clusterId), historyIds }),
     );

@@ -147,6 +147,22 @@ function registerLease(server: RpcServer, client: Client, namespace: Namespace):
   });
 }
 
+function registerTimeline(server: RpcServer, client: Client, namespace: Namespace): void {
+  const { typeName } = timelinepb.Timeline;
+  forwardService(server, client, timelinepb.Timeline, namespace.isEmpty ? [] : ["Marks"]);
+  if (namespace.isEmpty) return;
+  server.register(typeName, "Marks", "unary", (call, message) => {
+    const request = Buffer.from(message);
+    const metadata = forwarded(call.metadata);
+    reply(call, async (signal) => {
+      const encoded = await client.forward(`/${typeName}/Marks`, request, { metadata, signal });
+      const response = decode(timelinepb.MarksResponseSchema, encoded);
+      response.hasNamespace = true;
+      return toBinary(timelinepb.MarksResponseSchema, response);
+    });
+  });
+}
+
 /** MemberList returns the proxies instead of the members, so that clients do not bypass them. */
 function registerCluster(server: RpcServer, client: Client, advertised: string, registry: Registry): void {
   forwardService(server, client, rpcpb.Cluster, advertised === "" ? [] : ["MemberList"]);
@@ -168,7 +184,7 @@ function registerServices(server: RpcServer, client: Client, namespace: Namespac
   forwardService(server, client, rpcpb.Maintenance);
   forwardService(server, client, rpcpb.Auth);
   forwardService(server, client, clientspb.Clients);
-  forwardService(server, client, timelinepb.Timeline);
+  registerTimeline(server, client, namespace);
   for (const service of [lockpb.Lock, electionpb.Election]) forwardService(server, client, service, [], true);
   return watch;
 }

@@ -8,6 +8,7 @@ import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { inventoryOf } from "#backup";
 import { Client, op } from "#client";
 import { Operation, timelinepb } from "#proto";
+import { startGrpcProxy } from "#proxy";
 import { Recording } from "../../../src/backup/replay/testkit.js";
 import { LineReader } from "../../../src/cli/etcdctl/line-reader.js";
 import { runEtcdctl } from "../../../src/cli/etcdctl/run.js";
@@ -565,4 +566,26 @@ describe("from backups", () => {
     // No selected key is left to compare, so the proof is the file's history ID.
     expect(await ctl("undo", "/app/a", "--from", file, "--dry-run")).toMatchObject({ code: 0, stderr: "" });
   });
+});
+
+test("backups are not read through a proxy with a namespace, whose keys have other names", async () => {
+  const { endpoint, kv, ctl } = await start();
+  const options = { client: { endpoints: [endpoint] }, listenAddress: "127.0.0.1:0", namespace: "a/" };
+  const proxy = await startGrpcProxy(options);
+  onTestFinished(() => proxy.close());
+  const tenant = connect(`127.0.0.1:${proxy.port}`);
+  const file = join(directory, "tenants.db");
+  await kv.put("b/password", "secret");
+  await tenant.kv.put("config", "1");
+  await ctl("snapshot", "save", file);
+  await tenant.kv.delete("config");
+  const plan = await tenant.ctl("undo", "", "--to-revision=3", "--dry-run", "--from", file);
+  expect(plan.stdout).toContain('create    "config"');
+  await kv.compact(4);
+
+  for (const command of [["undo", "--yes"], ["history"], ["export", "--rev=3"], ["diff", "--rev=3"]]) {
+    const { code, stdout, stderr } = await tenant.ctl(...command, "", "--from", file);
+    expect([code, stdout, stderr]).toEqual([3, "", expect.stringContaining("a gRPC proxy with --namespace")]);
+  }
+  expect((await tenant.kv.get("", { prefix: true })).kvs).toEqual([]);
 });

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file etcdtspb/timeline.proto.
  */
 export const file_etcdtspb_timeline: GenFile = /*@__PURE__*/
-  fileDesc("ChdldGNkdHNwYi90aW1lbGluZS5wcm90bxIIZXRjZHRzcGIiDgoMTWFya3NSZXF1ZXN0IikKBE1hcmsSEAoIcmV2aXNpb24YASABKAMSDwoHdGltZV9tcxgCIAEoAyJxCg1NYXJrc1Jlc3BvbnNlEiwKBmhlYWRlchgBIAEoCzIcLmV0Y2RzZXJ2ZXJwYi5SZXNwb25zZUhlYWRlchIdCgVtYXJrcxgCIAMoCzIOLmV0Y2R0c3BiLk1hcmsSEwoLaGlzdG9yeV9pZHMYAyADKAkyRAoIVGltZWxpbmUSOAoFTWFya3MSFi5ldGNkdHNwYi5NYXJrc1JlcXVlc3QaFy5ldGNkdHNwYi5NYXJrc1Jlc3BvbnNlYgZwcm90bzM", [file_etcdserverpb_rpc]);
+  fileDesc("ChdldGNkdHNwYi90aW1lbGluZS5wcm90bxIIZXRjZHRzcGIiDgoMTWFya3NSZXF1ZXN0IikKBE1hcmsSEAoIcmV2aXNpb24YASABKAMSDwoHdGltZV9tcxgCIAEoAyKIAQoNTWFya3NSZXNwb25zZRIsCgZoZWFkZXIYASABKAsyHC5ldGNkc2VydmVycGIuUmVzcG9uc2VIZWFkZXISHQoFbWFya3MYAiADKAsyDi5ldGNkdHNwYi5NYXJrEhMKC2hpc3RvcnlfaWRzGAMgAygJEhUKDWhhc19uYW1lc3BhY2UYBCABKAgyRAoIVGltZWxpbmUSOAoFTWFya3MSFi5ldGNkdHNwYi5NYXJrc1JlcXVlc3QaFy5ldGNkdHNwYi5NYXJrc1Jlc3BvbnNlYgZwcm90bzM", [file_etcdserverpb_rpc]);
 
 /**
  * @generated from message etcdtspb.MarksRequest
@@ -75,6 +75,13 @@ export type MarksResponse = Message<"etcdtspb.MarksResponse"> & {
    * @generated from field: repeated string history_ids = 3;
    */
   historyIds: string[];
+
+  /**
+   * Set by a gRPC proxy with --namespace, whose callers see other keys than the backups of that history have.
+   *
+   * @generated from field: bool has_namespace = 4;
+   */
+  hasNamespace: boolean;
 };
 
 /**
