@@ -2,26 +2,41 @@
 
 import { expect, test, vi } from "vitest";
 import { SeededRandom, utf8 } from "#base";
+import { CatchUp } from "./catch-up.js";
 import { WatchHub } from "./hub.js";
-import { CATCH_UP_RECORDS, CATCH_UP_VISITS } from "./limits.js";
+import { CATCH_UP_RECORDS, CATCH_UP_REVISIONS, CATCH_UP_VISITS } from "./limits.js";
 import { WatchStream } from "./stream.js";
 import { ModelStore } from "./testkit.js";
-import { WatcherIndex } from "./watcher-index.js";
 
-test("a slice reads no more records than it can route to overlapping ranges", () => {
-  const RANGES = 2000;
+const FLAGS = { noPut: false, noDelete: false, prevKv: false, progressNotify: false, fragment: false };
+
+/** Returns how many records the first slice reads, after `key` was written CATCH_UP_RECORDS times. */
+function recordsInSlice(key: string, ranges: (readonly [string, string])[]): number {
   const store = new ModelStore();
-  for (let i = 0; i < CATCH_UP_RECORDS; i++) store.apply([{ key: "rz", value: "" }]);
+  for (let i = 0; i < CATCH_UP_RECORDS; i++) store.apply([{ key, value: "" }]);
   const options = { random: new SeededRandom(1), fragmentBytes: 1 << 20, progressIntervalMs: 1000 };
   const hub = new WatchHub(store, options);
   const stream = new WatchStream(hub, () => {}, 0);
-  const flags = { noPut: false, noDelete: false, prevKv: false, progressNotify: false, fragment: false };
-  for (let i = 0; i < RANGES; i++)
-    stream.create({ key: utf8(`r${i}`), rangeEnd: utf8("s"), startRevision: 2, watchId: 0n, ...flags });
-  const collect = vi.spyOn(WatcherIndex.prototype, "collect");
+  for (const [from, to] of ranges)
+    stream.create({ key: utf8(from), rangeEnd: utf8(to), startRevision: 2, watchId: 0n, ...FLAGS });
+  const records = vi.spyOn(CatchUp.prototype, "enterRevision");
   hub.syncStep(stream);
-  const lookups = collect.mock.calls.length;
-  collect.mockRestore();
-  expect(lookups).toBeGreaterThan(0);
-  expect(lookups * RANGES).toBeLessThan(3 * CATCH_UP_VISITS);
+  // The last revision is the one that did not fit.
+  const count = records.mock.calls.length - 1;
+  records.mockRestore();
+  return count;
+}
+
+test("a slice reads no more records than it can route to overlapping ranges", () => {
+  const ranges = Array.from({ length: 2000 }, (_, i) => [`r${i}`, "s"] as const);
+  const records = recordsInSlice("rz", ranges);
+  expect(records).toBeGreaterThan(0);
+  expect(records * ranges.length).toBeLessThan(3 * CATCH_UP_VISITS);
+});
+
+test.each([
+  ["no events", "other", CATCH_UP_RECORDS / 2],
+  ["events", "rz", CATCH_UP_REVISIONS],
+])("the length of a slice that finds %s", (_title, key, records) => {
+  expect(recordsInSlice(key, [["r", "s"]])).toBe(records);
 });

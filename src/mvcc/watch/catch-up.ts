@@ -18,7 +18,7 @@ import { slotsOf } from "#base";
 import { keyOfRecord } from "../record.js";
 import { eventBytes, SharedEvent } from "./events.js";
 import type { History } from "./history.js";
-import { CATCH_UP_REVISIONS, CATCH_UP_VISITS } from "./limits.js";
+import { CATCH_UP_IDLE_PART, CATCH_UP_REVISIONS, CATCH_UP_VISITS } from "./limits.js";
 import { canceledResponse, eventResponse, type Response } from "./response.js";
 import { type BaseStream, VARIANTS, type Watcher, type WatcherGroup } from "./watcher.js";
 import type { WatcherIndex } from "./watcher-index.js";
@@ -39,6 +39,8 @@ export class CatchUp {
   private through = 0;
   private atRevision = 0;
   private recordsLeft = 0;
+  /** How many records a slice without events leaves unread. */
+  private idleSpare = 0;
   private bytesLeft = 0;
   private revisionsLeft = 0;
   /** The groups that the records read so far were found in. Routing visits at least as many watchers. */
@@ -127,6 +129,7 @@ export class CatchUp {
     this.events.length = 0;
     this.atRevision = 0;
     this.recordsLeft = records;
+    this.idleSpare = Math.floor(records * (1 - CATCH_UP_IDLE_PART));
     this.bytesLeft = this.sliceBytes;
     this.revisionsLeft = CATCH_UP_REVISIONS;
     this.groupsFound = 0;
@@ -169,7 +172,8 @@ export class CatchUp {
     if (main > this.revision) return false;
     const found = this.events.length;
     if (found > 0 && this.events[found - 1].revision === this.atRevision) this.revisionsLeft--;
-    const isFull = this.recordsLeft <= 0 || this.bytesLeft <= 0 || this.revisionsLeft <= 0;
+    const spare = found === 0 ? this.idleSpare : 0;
+    const isFull = this.recordsLeft <= spare || this.bytesLeft <= 0 || this.revisionsLeft <= 0;
     if (isFull || this.groupsFound > CATCH_UP_VISITS) {
       this.through = main - 1;
       return false;

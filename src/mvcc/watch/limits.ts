@@ -26,9 +26,12 @@ export const GATHERED_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
  * The default number of revision log records that one catch-up slice reads. A write takes several event-loop
- * iterations and waits for one slice in each, so a slice should take well under a millisecond.
+ * iterations and waits for one slice in each, so a slice should take well under a millisecond. It must allow
+ * for CATCH_UP_REVISIONS, so that a replay arrives in the same batches as from etcd.
  */
-export const CATCH_UP_RECORDS = 512;
+export const CATCH_UP_RECORDS = 1024;
+/** A slice that has found no event has no batch to fill, so it ends after this part of its records. */
+export const CATCH_UP_IDLE_PART = 0.5;
 /** The maximum number of revisions with events in one catch-up slice, and therefore in one response. */
 export const CATCH_UP_REVISIONS = 1000;
 /** The maximum bytes of events that one catch-up slice copies from history. */
