@@ -18,6 +18,8 @@ export class Lease {
    * is the time at which this member next becomes the primary.
    */
   renewedMs = FOREVER;
+  /** Primary only: how long it has waited for silent followers since its TTL was last restarted. */
+  waitedMs = 0;
   /** Primary only: the expiry has been detected, and the revocation is proposed or queued. */
   isExpired = false;
   /** Primary only: when the next checkpoint is due. */

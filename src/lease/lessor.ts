@@ -278,10 +278,19 @@ export class Lessor {
    */
   discountPause(fromMs: number, nowMs: number): void {
     if (!this.isPrimary) return;
+    for (const lease of this.leases.values()) this.giveBack(lease, fromMs, nowMs);
+  }
+
+  /**
+   * Like `discountPause`, for a follower that may hold renewals. A lease gets at most `msMax` between two
+   * renewals, because a follower that flaps would otherwise keep an abandoned lease alive forever.
+   */
+  discountSilence(fromMs: number, nowMs: number, msMax: number): void {
+    if (!this.isPrimary) return;
     for (const lease of this.leases.values()) {
-      if (lease.expiryMs <= fromMs) continue;
-      const atMs = nowMs + Math.min(lease.expiryMs - fromMs, lease.effectiveTtl * 1000);
-      if (atMs > lease.expiryMs) this.expiry.schedule(lease, atMs);
+      if (lease.waitedMs >= msMax) continue;
+      lease.waitedMs += Math.round(nowMs - fromMs);
+      this.giveBack(lease, fromMs, nowMs);
     }
   }
 
@@ -314,7 +323,14 @@ export class Lessor {
     return `${this.isPrimary ? "primary" : "not primary"} leases=${this.leases.size}${lines.join("")}`;
   }
 
+  private giveBack(lease: Lease, fromMs: number, nowMs: number): void {
+    if (lease.expiryMs <= fromMs) return;
+    const atMs = nowMs + Math.min(lease.expiryMs - fromMs, lease.effectiveTtl * 1000);
+    if (atMs > lease.expiryMs) this.expiry.schedule(lease, atMs);
+  }
+
   private refresh(lease: Lease, extendMs: number, nowMs: number): void {
+    lease.waitedMs = 0;
     this.expiry.schedule(lease, nowMs + extendMs + lease.effectiveTtl * 1000);
     if (this.options.checkpoints) this.checkpoints.schedule(lease, nowMs);
   }

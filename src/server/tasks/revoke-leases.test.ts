@@ -292,6 +292,22 @@ describe("a large delete that does not pause the leader", () => {
     run(100);
     expect(replica.propose).toHaveBeenCalledOnce();
   });
+
+  test.each([false, true])(
+    "beside a flapping follower keeps only a renewed lease (renewed: %s)",
+    (isRenewed) => {
+      const { clock, follower, leases, replica, run, store } = leaderWithLease();
+      for (let round = 0; round < 5; round++) {
+        store.largeDeletes++;
+        follower.isSilent = true;
+        run(4000);
+        follower.isSilent = false;
+        run(100);
+        if (isRenewed) leases.renew(ID, clock.now());
+      }
+      expect(replica.propose).toHaveBeenCalledTimes(isRenewed ? 0 : 1);
+    },
+  );
 });
 
 test("a renewal that waits for a revocation resumes when a new leader's database snapshot arrives together with the leader change", () => {

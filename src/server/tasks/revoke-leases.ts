@@ -97,7 +97,7 @@ export class RevokeLeases implements BackgroundTask {
       this.grace = { fromMs: nowMs, ms: FOLLOWER_PAUSE_MS_MAX };
     this.seenLargeDeletes = this.store.largeDeletes;
     if (this.isFollowerPaused(nowMs)) {
-      this.leases.discountPause(nowMs - TICK_MS, nowMs);
+      this.leases.discountSilence(nowMs - TICK_MS, nowMs, FOLLOWER_PAUSE_MS_MAX);
       this.awakeAtMs = this.environment.clock.now();
     }
     this.revokeExpired();
