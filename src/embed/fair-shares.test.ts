@@ -5,7 +5,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { afterEach, expect, test } from "vitest";
 import { op } from "#client";
 import { ZapShapedLogger } from "#observability";
-import { lockpb, messageBytes } from "#proto";
+import { clientspb, lockpb, messageBytes, rpcpb } from "#proto";
 import { dial } from "#rpc";
 import { Etcd } from "./etcd.js";
 
@@ -62,6 +62,39 @@ test("a lock overtakes the large transactions of another client", async () => {
   const last = Math.max(...(await Promise.all(flood)).map((response) => response.header.revision));
   expect(last - locked).toBeGreaterThan(flood.length / 4);
 });
+
+test.each(["a throttle", "the NOSPACE alarm"])(
+  "long transactions that %s has delayed take turns",
+  async (cause) => {
+    const cluster = await Etcd.cluster(3, { memory: true, settings: { electionTimeoutMs: 5000 } });
+    open.push(cluster);
+    const endpoint = cluster.endpoints[await cluster.leader()];
+    const { kv } = cluster.client({ endpoints: [endpoint] });
+    await Promise.all(Array.from({ length: 500 }, (_, i) => kv.put(`big/${i}`, "x")));
+    const admin = await dial({ address: { host: "127.0.0.1", port: Number(endpoint.split(":").at(-1)) } });
+    open.push({ stop: async () => admin.close() });
+    if (cause === "a throttle") {
+      const request = { limit: { address: "127.0.0.1", requestsPerSecond: 1 }, durationMs: 500n };
+      await admin.unary("/etcdtspb.Clients/Throttle", messageBytes(clientspb.ThrottleRequestSchema, request));
+    } else {
+      const request = { action: rpcpb.AlarmRequest_AlarmAction.ACTIVATE, alarm: rpcpb.AlarmType.NOSPACE };
+      await admin.unary("/etcdserverpb.Maintenance/Alarm", messageBytes(rpcpb.AlarmRequestSchema, request));
+    }
+    const sorted = op.get("big/", { prefix: true, limit: 1, sort: { by: "value" }, serializable: true });
+    const success = Array.from({ length: 20 }, () => sorted);
+    const flood = Array.from({ length: 60 }, () => kv.txn({ success }, { timeoutMs: 100_000 }));
+    // The responses of one event-loop iteration leave together, and so arrive in one iteration.
+    let iteration = 0;
+    let counting = setImmediate(function count() {
+      iteration++;
+      counting = setImmediate(count);
+    });
+    const arrivals = await Promise.all(flood.map((response) => response.then(() => iteration))).finally(() =>
+      clearImmediate(counting),
+    );
+    expect(new Set(arrivals).size).toBeGreaterThan(flood.length / 10);
+  },
+);
 
 test("a throttle for an address also delays the locks that it takes", async () => {
   const etcd = await Etcd.start(

@@ -398,6 +398,17 @@ export class ServerCall extends GrpcStream implements InboxCall {
     if (isLimited) this.armDeadline();
   }
 
+  /** Continues a handler that has waited, when it is its client's turn on the event loop. */
+  inTurn(work: () => void): void {
+    this.owner.group.dispatcher.inTurn(this.owner.account, () => {
+      try {
+        work();
+      } catch (error) {
+        this.onHandlerError(error);
+      }
+    });
+  }
+
   /** @param message empty for a client-streaming method */
   private callHandler(message: Uint8Array): void {
     try {

@@ -23,7 +23,7 @@ import { accountOf, type MeteredMethod } from "../clients/session.js";
 import type { Throttling } from "../clients/throttling.js";
 import { LATE_MESSAGES_MAX } from "../limits.js";
 import type { Authorizer } from "./authorizer.js";
-import { type Caller, failWith, type Unauthorized } from "./call.js";
+import { type Caller, failWith, resume, type Unauthorized } from "./call.js";
 import { metadataOf, UNKNOWN_VERSION } from "./client-metadata.js";
 
 /**
@@ -198,13 +198,17 @@ export class LateCall extends ReadWaiter implements CallObserver {
   }
 
   onReady(): void {
-    if (this.isOver || this.call.cancelled) return;
+    resume(this.call, () => this.start());
+  }
+
+  private start(): void {
+    if (this.isOver) return;
     try {
       this.observer = this.begin();
       for (const message of this.messages) this.observer?.onMessage?.(message);
       if (this.isHalfClosed) this.observer?.onHalfClose?.();
     } catch (error) {
-      // The RPC server fails a call whose handler throws, but this handler is called by the replica instead.
+      // The RPC server fails a call whose handler throws, but the replica may call this one instead.
       if (error instanceof Panic) throw error;
       this.call.fail(StatusCode.Internal, errorText(error));
       this.onCancel();

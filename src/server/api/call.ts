@@ -28,6 +28,8 @@ export interface Caller {
   readonly origin?: CallOrigin | undefined;
   /** Set by the Auditor with --audit-log; see `auditOf`. */
   audit?: CallAudit | undefined;
+  /** Absent if the transport does not schedule; see `resume`. */
+  inTurn?(work: () => void): void;
 }
 
 /**
@@ -93,6 +95,16 @@ export interface SharingCall extends StreamCall {
 
 export function failWith(call: { fail(code: number, text: string): void }, error: RpcError): void {
   call.fail(error.code, error.message);
+}
+
+/**
+ * Continues a call that has waited without being charged for its work, unless it is cancelled by then. The
+ * wait ends for many calls at once, so each needs a turn again, or together they would block the event loop.
+ */
+export function resume(call: Unauthorized<unknown>, work: () => void): void {
+  if (call.cancelled) return;
+  if (call.inTurn === undefined) work();
+  else call.inTurn(() => call.cancelled || work());
 }
 
 /** Responds with the outcome of `work`, unless the call has been cancelled by then. */
