@@ -172,8 +172,8 @@ export class Store implements History {
     return this.size.ofLargeValue(req);
   }
 
-  get largeDeletes(): number {
-    return this.write.largeDeletes;
+  get keysOfLargeDeletes(): number {
+    return this.write.keysOfLargeDeletes;
   }
 
   get lastWrite(): WriteTrace {

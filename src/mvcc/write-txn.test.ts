@@ -28,8 +28,8 @@ test("a delete with too many events cancels its watcher, which gets no part of i
 
 test.each([
   [LARGE_DELETE_KEYS - 1, 0],
-  [3 * LARGE_DELETE_KEYS, 2],
-])("two deletes of %i keys count as %i large ones", (keys, count) => {
+  [3 * LARGE_DELETE_KEYS, 6 * LARGE_DELETE_KEYS],
+])("two deletes of %i keys count as %i keys of large deletes", (keys, count) => {
   const store = new Store(new TestBackend(), { leases: new TestLeases() });
   store.restore();
   const range = Object.assign(new DeleteRangeRequest(), { key: utf8("a"), rangeEnd: utf8("z") });
@@ -38,5 +38,5 @@ test.each([
       store.applyPut(Object.assign(new PutRequest(), { key: utf8(`a${i}`) }), undefined);
     store.applyDeleteRange(range, undefined);
   }
-  expect(store.largeDeletes).toBe(count);
+  expect(store.keysOfLargeDeletes).toBe(count);
 });

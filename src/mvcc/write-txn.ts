@@ -46,8 +46,8 @@ export class WriteTxn {
   main = 0;
   /** The number of changes so far, which is also the next sub revision. */
   changes = 0;
-  /** The number of revisions since startup that have deleted at least LARGE_DELETE_KEYS keys. */
-  largeDeletes = 0;
+  /** The keys deleted since startup by revisions that have deleted at least LARGE_DELETE_KEYS. */
+  keysOfLargeDeletes = 0;
   private deletes = 0;
   /** Receives the changes of every revision; set by `Store.publishTo`. */
   sink: EventSink | undefined = undefined;
@@ -202,7 +202,8 @@ export class WriteTxn {
     const key = index.entries.keyView(ref);
     const lease = index.leaseOf(ref);
     const sub = this.changes++;
-    if (++this.deletes === LARGE_DELETE_KEYS) this.largeDeletes++;
+    if (++this.deletes >= LARGE_DELETE_KEYS)
+      this.keysOfLargeDeletes += this.deletes === LARGE_DELETE_KEYS ? LARGE_DELETE_KEYS : 1;
     index.tombstone(ref, this.main, sub);
     const record = this.records.tombstone(key);
     backend.appendRevision(this.main, sub, true, record);

@@ -159,7 +159,7 @@ function leaderWithLease() {
   const replica = { ...leads, propose: vi.fn(), node, statistics };
   const auth = { ownIdentity: () => ANONYMOUS };
   const alarms = { corrupt: false };
-  const store = { largeDeletes: 0 };
+  const store = { keysOfLargeDeletes: 0, logSpace: 1e9 };
   const task = new RevokeLeases(
     leases,
     store,
@@ -269,7 +269,7 @@ describe("a large delete that does not pause the leader", () => {
   test("stops the TTLs while a follower is silent, because that may have to send it to watchers", () => {
     const { follower, replica, run, store } = leaderWithLease();
     run(500);
-    store.largeDeletes++;
+    store.keysOfLargeDeletes += 100_000;
     follower.isSilent = true;
     run(10_000);
     follower.isSilent = false;
@@ -280,13 +280,24 @@ describe("a large delete that does not pause the leader", () => {
   });
 
   test.each([
+    ["the store is small", 100_000, 1e6, 2200],
+    ["it has few keys", 32, 1e9, 4700],
+  ])("hardly waits for a follower that is down if %s", (_cause, keys, logSpace, ms) => {
+    const { follower, replica, run, store } = leaderWithLease();
+    Object.assign(store, { keysOfLargeDeletes: keys, logSpace });
+    follower.isSilent = true;
+    run(ms);
+    expect(replica.propose).toHaveBeenCalledOnce();
+  });
+
+  test.each([
     [false, 2500],
     [true, 17_500],
   ])("delays expiry by at most 15 s, even if it recurs (silent follower: %s)", (isSilent, ms) => {
     const { follower, replica, run, store } = leaderWithLease();
     follower.isSilent = isSilent;
     for (let left = ms; left > 0; left -= 500) {
-      store.largeDeletes++;
+      store.keysOfLargeDeletes += 100_000;
       run(500);
     }
     run(100);
@@ -298,7 +309,7 @@ describe("a large delete that does not pause the leader", () => {
     (isRenewed) => {
       const { clock, follower, leases, replica, run, store } = leaderWithLease();
       for (let round = 0; round < 5; round++) {
-        store.largeDeletes++;
+        store.keysOfLargeDeletes += 100_000;
         follower.isSilent = true;
         run(4000);
         follower.isSilent = false;

@@ -25,6 +25,8 @@ import type { BackgroundTask } from "./background-task.js";
 const FOLLOWER_PAUSE_FACTOR = 3;
 /** A silent follower may also be down, and no lease expires while it is waited for. */
 const FOLLOWER_PAUSE_MS_MAX = 15_000;
+/** About how many bytes of deleted values a member sends to its watchers in a millisecond. */
+const SENT_BYTES_PER_MS = 64 * 1024;
 
 export class RevokeLeases implements BackgroundTask {
   /** Callbacks that wait for a lease to be gone. */
@@ -33,11 +35,11 @@ export class RevokeLeases implements BackgroundTask {
   private awakeAtMs = Number.POSITIVE_INFINITY;
   /** The end of the last pause, and for how long after that a silent follower may still be paused. */
   private grace = { fromMs: 0, ms: 0 };
-  private seenLargeDeletes = 0;
+  private seenDeletedKeys = 0;
 
   constructor(
     private readonly leases: Lessor,
-    private readonly store: Pick<Store, "largeDeletes">,
+    private readonly store: Pick<Store, "keysOfLargeDeletes" | "logSpace">,
     private readonly alarms: Pick<Alarms, "corrupt">,
     private readonly auth: Pick<Auth, "ownIdentity">,
     private readonly replica: Replica,
@@ -66,9 +68,8 @@ export class RevokeLeases implements BackgroundTask {
     // One tick always counts, so that leases expire even on a member that pauses all the time.
     if (hasPaused) {
       this.leases.discountPause(this.awakeAtMs + TICK_MS, nowMs);
-      const ms = Math.min(FOLLOWER_PAUSE_FACTOR * (nowMs - this.awakeAtMs), FOLLOWER_PAUSE_MS_MAX);
       const isShared = this.replica.statistics.longEntryAtMs > this.awakeAtMs;
-      if (isShared && nowMs + ms > this.grace.fromMs + this.grace.ms) this.grace = { fromMs: nowMs, ms };
+      if (isShared) this.expectFollowerPause(nowMs - this.awakeAtMs, nowMs);
     }
     // Extending millions of leases must not count as the next pause.
     this.awakeAtMs = hasPaused ? clock.now() : nowMs;
@@ -93,15 +94,27 @@ export class RevokeLeases implements BackgroundTask {
 
   onTick(): void {
     const nowMs = this.nowAfterPause();
-    if (this.seenLargeDeletes !== this.store.largeDeletes)
-      this.grace = { fromMs: nowMs, ms: FOLLOWER_PAUSE_MS_MAX };
-    this.seenLargeDeletes = this.store.largeDeletes;
+    this.expectPauseOfDeletes(nowMs);
     if (this.isFollowerPaused(nowMs)) {
       this.leases.discountSilence(nowMs - TICK_MS, nowMs, FOLLOWER_PAUSE_MS_MAX);
       this.awakeAtMs = this.environment.clock.now();
     }
     this.revokeExpired();
     this.proposeCheckpoints();
+  }
+
+  private expectFollowerPause(pauseMs: number, nowMs: number): void {
+    const ms = Math.min(FOLLOWER_PAUSE_FACTOR * pauseMs, FOLLOWER_PAUSE_MS_MAX);
+    if (nowMs + ms > this.grace.fromMs + this.grace.ms) this.grace = { fromMs: nowMs, ms };
+  }
+
+  /** This member has not read the deleted values, so it assumes the largest that they can have been. */
+  private expectPauseOfDeletes(nowMs: number): void {
+    const keys = this.store.keysOfLargeDeletes - this.seenDeletedKeys;
+    if (keys === 0) return;
+    this.seenDeletedKeys += keys;
+    const bytes = Math.min(keys * this.environment.config.maxRequestBytes, this.store.logSpace);
+    this.expectFollowerPause(bytes / SENT_BYTES_PER_MS, nowMs);
   }
 
   /** A follower that has been silent for longer than the grace period is down for another reason. */
