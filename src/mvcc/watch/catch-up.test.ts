@@ -2,7 +2,6 @@
 
 import { expect, test, vi } from "vitest";
 import { SeededRandom, utf8 } from "#base";
-import { CatchUp } from "./catch-up.js";
 import { WatchHub } from "./hub.js";
 import { CATCH_UP_RECORDS, CATCH_UP_REVISIONS, CATCH_UP_VISITS } from "./limits.js";
 import { WatchStream } from "./stream.js";
@@ -19,11 +18,12 @@ function recordsInSlice(key: string, ranges: (readonly [string, string])[]): num
   const stream = new WatchStream(hub, () => {}, 0);
   for (const [from, to] of ranges)
     stream.create({ key: utf8(from), rangeEnd: utf8(to), startRevision: 2, watchId: 0n, ...FLAGS });
-  const records = vi.spyOn(CatchUp.prototype, "enterRevision");
+  const read = store.readEventsFrom.bind(store);
+  let count = 0;
+  vi.spyOn(store, "readEventsFrom").mockImplementation((from, visit) =>
+    read(from, (...record) => visit(...record) && ++count > 0),
+  );
   hub.syncStep(stream);
-  // The last revision is the one that did not fit.
-  const count = records.mock.calls.length - 1;
-  records.mockRestore();
   return count;
 }
 
