@@ -98,11 +98,11 @@ test.each(["a throttle", "the NOSPACE alarm"])(
 
 test("a throttle for an address also delays the locks that it takes", async () => {
   const etcd = await Etcd.start(
-    { ...ALONE, clientLimits: ["address=127.0.0.1;requests=50"] },
+    { ...ALONE, clientLimits: ["address=127.0.0.1;requests=4"] },
     { memory: true },
   );
   open.push(etcd);
-  await Promise.all(Array.from({ length: 12 }, (_, i) => lockAt(etcd, `lock ${i}`)));
+  await Promise.all(Array.from({ length: 6 }, (_, i) => lockAt(etcd, `lock ${i}`)));
   const metrics = await (await fetch(`http://127.0.0.1:${etcd.clientPort()}/metrics`)).text();
   expect(metrics).toMatch(/^etcd_server_throttled_requests_total [1-9]/m);
 });
