@@ -1,4 +1,4 @@
-// Tests the reserve where the data and the written directory have different device numbers.
+// Tests the reserve of inodes, and that of bytes where the data and the directory have different devices.
 
 import { existsSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -36,3 +36,16 @@ describe.runIf(existsSync(OTHER) && statSync(OTHER).dev !== statSync(tmpdir()).d
     });
   },
 );
+
+test("a directory leaves inodes to the data, which an open file does not need", async () => {
+  const space = { blocks: 1000, bavail: 1000, bsize: 1, files: 2000, ffree: 199 };
+  const options = { dataDirectories: [tmpdir()], remedy: "", spaceOf: async () => space };
+  const reserve = new DataReserve(tmpdir(), options);
+  await expect(reserve.check(1)).rejects.toThrow("its last 200 inodes are reserved");
+  await reserve.check(1, statSync(tmpdir()).dev);
+  // The reserve has an upper limit, and btrfs reports no inodes at all.
+  for (const enough of [{ ffree: 200 }, { files: 1e9, ffree: 10_000 }, { files: 0, ffree: 0 }]) {
+    Object.assign(space, enough);
+    await reserve.check(1);
+  }
+});

@@ -1,5 +1,5 @@
 // Keeps backups and the audit log from filling a file system that they share with the member's data, which
-// would stop the cluster's writes. They fail instead, while the free space is below a reserve.
+// would stop the cluster's writes. They fail instead, while free space or inodes are below a reserve.
 
 import { stat, statfs } from "node:fs/promises";
 import { errorCode } from "#base";
@@ -7,8 +7,9 @@ import { errorCode } from "#base";
 const MIB = 1024 ** 2;
 /** The reserve is a tenth of the file system, but no more than this. */
 const RESERVE_BYTES_MAX = 1024 * MIB;
+const RESERVE_INODES_MAX = 10_000;
 
-type Space = Record<"bavail" | "blocks" | "bsize", number> & { readonly ffree?: number };
+type Space = Record<"bavail" | "blocks" | "bsize", number> & Partial<Record<"ffree" | "files", number>>;
 
 export interface ReserveOptions {
   /** The data and WAL directories. Those that do not exist are ignored. */
@@ -39,14 +40,18 @@ export class DataReserve {
     const onDevice = await (device === undefined ? this.spaceOfDirectory() : this.spaceOfFile(device));
     const space = onDevice ?? (await this.spaceIfKnown(this.path));
     if (space === undefined) return;
-    const { bavail, blocks, bsize } = space;
+    const { bavail, blocks, bsize, files = 0, ffree = 0 } = space;
     const reserve = Math.min(RESERVE_BYTES_MAX, Math.max(bytesMin, (blocks * bsize) / 10));
     // Some FUSE file systems report no size at all.
-    if (blocks === 0 || bavail * bsize - bytes >= reserve) return;
+    const lacksBytes = blocks > 0 && bavail * bsize - bytes < reserve;
+    // The small files of an archive use up the inodes long before the bytes. An open file needs no further one.
+    const inodes = device === undefined ? Math.min(RESERVE_INODES_MAX, Math.floor(files / 10)) : 0;
+    if (!lacksBytes && ffree >= inodes) return;
     if (onDevice === undefined && !(await this.sharesSpace(space))) return;
+    const reserved = lacksBytes ? `${Math.ceil(reserve / MIB)} MiB` : `${inodes} inodes`;
     throw new Error(
       `${this.path} is on the same file system as the member's data, for which its last ` +
-        `${Math.ceil(reserve / MIB)} MiB are reserved; free up space, ${remedy}`,
+        `${reserved} are reserved; free up space, ${remedy}`,
     );
   }
 
