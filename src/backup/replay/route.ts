@@ -2,7 +2,7 @@
 // ends, and replays it. Entries carry neither a time nor a revision. The marks in the segments give both for
 // some entries, and the replay must reach the revision of each mark.
 
-import { errorText } from "#base";
+import { errorText, isInFuture } from "#base";
 import { OfflineError } from "#offline";
 import type { Entry } from "#proto";
 import type { Mark } from "#server";
@@ -47,13 +47,8 @@ export async function findRoute(
   point: RestorePoint,
   endMs: number,
 ): Promise<Route> {
+  if (point !== "newest" && "timeMs" in point) return routeToTime(reader, history, base, point.timeMs);
   const start = { backup: base.name, history, base };
-  if (point !== "newest" && "timeMs" in point)
-    return {
-      ...start,
-      ...(await findStateAtTime(reader, history, base, point.timeMs, Date.now())),
-      isOpenEnded: false,
-    };
   const chain = chainFrom(history, base.index);
   if (point === "newest") {
     const last = chain.at(-1);
@@ -96,6 +91,33 @@ export async function findRoute(
     isOpenEnded: true,
     timeMs,
   };
+}
+
+/**
+ * A base is dated by the member that saved it. If that one's clock is behind the writer's, the base has writes
+ * that the marks date after the time, so the route starts at an earlier one.
+ */
+async function routeToTime(
+  reader: SegmentReader,
+  history: History,
+  base: Base,
+  timeMs: number,
+): Promise<Route> {
+  const state = await findStateAtTime(reader, history, base, timeMs, Date.now());
+  const route = { backup: base.name, history, base, ...state, isOpenEnded: false };
+  const earlier = history.bases.findLast((one) => one.index < base.index && one.timeMs <= timeMs);
+  if (state.index > base.index || earlier === undefined) return route;
+  const last = chainFrom(history, earlier.index).find((segment) => segment.last >= base.index);
+  if (last === undefined) return route;
+  try {
+    const mark = (await reader.marksOf(last)).find(({ index }) => index >= base.index);
+    if (mark === undefined || mark.timeMs <= timeMs || isInFuture(mark.timeMs, Date.now())) return route;
+    return await routeToTime(reader, history, earlier, timeMs);
+  } catch (error) {
+    // Marks that are unreadable, or known to be late, do not contradict the base.
+    if (isFileFault(error) || error instanceof OfflineError) return route;
+    throw error;
+  }
 }
 
 /** Returns a route with the same end that starts at an earlier base, unless the segments do not join them. */

@@ -195,6 +195,24 @@ describe("a restore to a time", () => {
     expect((await restore(recording.location, "--at", time)).stdout).toContain("Restored revision 4,");
   });
 
+  test("has no later write from the full backup of a member whose clock is behind the writer's", async () => {
+    const recording = await begin(newPath());
+    for (const second of [2, 3]) {
+      put(recording);
+      recording.mark();
+      recording.marks.push({ ...recording.marks.at(-1)!, timeMs: START_MS + second * 1000 });
+      await recording.backUp();
+      recording.marks.pop();
+    }
+    put(recording);
+    await flush(recording);
+    for (const revision of [3, 4, 5]) {
+      const time = formatTime(START_MS + (revision - 1) * 1000);
+      const { stdout } = await restore(recording.location, "--at", time);
+      expect(stdout).toContain(`Restored revision ${revision},`);
+    }
+  });
+
   test("is accepted after a clock was set back, if the earlier dates are still in the future", async () => {
     const recording = await withClockSetBack(Date.now() - HOUR_MS / 2);
     recording.timeMs += 1.25 * HOUR_MS;
