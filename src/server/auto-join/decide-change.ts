@@ -64,7 +64,7 @@ export function decideChange(facts: ChangeFacts): Change {
   const { voters, healthy } = survey;
   if (healthy.length < quorumOf(voters.length))
     return survey.waiting.length === 0
-      ? { do: "nothing" }
+      ? (nameDisplaced(survey) ?? { do: "nothing" })
       : { do: "wait", reason: "fewer than a quorum of the voters are running with --auto-join" };
   const moved = update(survey);
   if (moved !== undefined) return moved;
@@ -72,7 +72,9 @@ export function decideChange(facts: ChangeFacts): Change {
   // Members join one at a time, so nothing else changes while a learner catches up.
   if (aboutLearner !== undefined) return aboutLearner;
   // An addition that has to wait must not block a removal, which may be what makes it possible.
-  const steps = [add, removeLostVoter, shrink, nameStrangers].flatMap((rule) => rule(survey) ?? []);
+  const steps = [add, removeLostVoter, shrink, nameStrangers, nameDisplaced].flatMap(
+    (rule) => rule(survey) ?? [],
+  );
   return steps.find((step) => step.do !== "wait") ?? steps[0] ?? { do: "nothing" };
 }
 
@@ -229,6 +231,20 @@ function nameStrangers({ strangers }: Survey): Change | undefined {
   const remedy = "find out which data is the right one, and move the data directories with the other away";
   const reason = `the data of ${names} is from another bootstrap or restore; ${remedy}`;
   return { do: "wait", reason, needsOperator: true };
+}
+
+/** Two members that have exchanged their addresses block each other's update, and cannot receive snapshots. */
+function nameDisplaced({ own, running }: Survey): Change | undefined {
+  for (const report of running) {
+    const entry = entryOf(report);
+    const holder = entry && own.members.find((member) => member.id !== report.id && sharesUrl(member, entry));
+    if (!report.hasMoved || holder === undefined) continue;
+    const remedy =
+      "correct both peer URLs with `etcdctl member update`, by way of an unused one, or move the members back";
+    const reason = `${report.name} runs at the address that the cluster has for ${nameOf(holder)}; if they have exchanged addresses, ${remedy}`;
+    return { do: "wait", reason, needsOperator: true };
+  }
+  return undefined;
 }
 
 /** Returns the list that a quorum of the voters and every member on it have just reported, if there is one. */

@@ -143,6 +143,8 @@ const CHANGE_CASES: readonly ChangeCase[] = [
   ["The same, but m3 also responds at its former address", three, SWAPPED, [...lists(SWAPPED, 2), moved, running(3)], "wait"],
   ["The same, but what responds there has another history", three, SWAPPED, [...lists(SWAPPED, 2), moved, running(3, { claim: OTHER })], "update m4"],
   ["The same, but its former address leads to the same process", three, SWAPPED, [...lists(SWAPPED, 2), moved], "update m4", { reports: new Map([running(2, {}, SWAPPED), moved, moved].map((one, i) => [`http://m${i + 2}:2380`, one])) }],
+  ["m2 and m3 have exchanged their addresses", three, THREE, [running(2, { id: 3n, hasMoved: true }), running(3, { id: 2n, hasMoved: true })], "wait"],
+  ["The same, and the leader cannot connect to them", three, THREE, [running(2, { id: 3n, hasMoved: true }), running(3, { id: 2n, hasMoved: true })], "wait", { connected: ids(1) }],
   ["An operator has updated m3's URL, and has not restarted it yet", [...without(3), member(3, listed(4))], THREE, lists(THREE, 2, 3), "wait"],
   ["m3's former identity has been removed", without(3), THREE, [running(2), empty(3)], "add m3"],
   ["m3 has been added, and has not started", [...without(3), added(3)], THREE, [running(2), empty(3)], "wait"],
