@@ -106,7 +106,11 @@ export async function checkHistoryOfLog(
   // does if the WAL is elsewhere. Otherwise the file may be all that is left of other data.
   const isApart = dataDir.walDirectory !== `${dataDir.memberDirectory}/wal`;
   if (isApart && typeof stored === "object" && isOtherLog(stored, copy) && !isPutBack(stored))
-    refuse(`has ${describeRecord(stored)}`);
+    refuse(
+      describeRecord(stored) === describeRecord(copy)
+        ? "belongs to another member's log of that history"
+        : `has ${describeRecord(stored)}`,
+    );
   if (copy.history === null) return;
   // A restored database has the ID of its backup. But no member has written the file beside it yet, and it has
   // keys, which the first entries of a bootstrap do not create.
