@@ -3,10 +3,20 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { defaultConfig, type EtcdConfig } from "#embed";
-import { bitnamiProblem, type Files, passwordWarning } from "./bitnami.js";
+import { checkBitnami, type Files } from "./bitnami.js";
 
 const PASSWORD = { ETCD_ROOT_PASSWORD: "secret" };
 const BITNAMI = "/bitnami/etcd/data/member/wal";
+
+function bitnamiProblem(...args: Parameters<typeof checkBitnami>): string | undefined {
+  const verdict = checkBitnami(...args);
+  return "error" in verdict ? verdict.error : undefined;
+}
+
+function passwordWarning(...args: Parameters<typeof checkBitnami>): string | undefined {
+  const verdict = checkBitnami(...args);
+  return "error" in verdict ? undefined : verdict.warning;
+}
 
 function problemOf(config: Partial<EtcdConfig>, env: Record<string, string>, wal = ""): string | undefined {
   return bitnamiProblem({ ...defaultConfig(), ...config }, env, filesWith(wal));
@@ -35,6 +45,15 @@ test("ETCD_ROOT_PASSWORD alone causes only a warning, and only at the first star
   expect(problemOf({}, PASSWORD)).toBeUndefined();
   expect(passwordWarning(defaultConfig(), PASSWORD, filesWith(""))).toContain("without a password");
   expect(passwordWarning(defaultConfig(), PASSWORD, filesWith("default.etcd/member/wal"))).toBeUndefined();
+});
+
+test("with --auto-join, an empty member that has a password file may join a cluster, but not create one", () => {
+  const config = { ...defaultConfig(), autoJoin: true };
+  expect(checkBitnami(config, { ETCD_ROOT_PASSWORD_FILE: "/run/secrets/password" }, filesWith(""))).toEqual({
+    config: { ...config, initialClusterState: "existing" },
+    warning: expect.stringContaining("may join a cluster, but creates none"),
+  });
+  expect(checkBitnami(config, PASSWORD, filesWith(""))).toMatchObject({ config });
 });
 
 test("an empty volume for the WAL is not taken for data", () => {

@@ -33,43 +33,37 @@ const NODE_FILES: Files = {
   },
 };
 
-/** Returns why the member must not start, or undefined if it may. */
-export function bitnamiProblem(
-  config: EtcdConfig,
-  env: Environment,
-  { exists, hasWal } = NODE_FILES,
-): string | undefined {
+/** Why the member must not start, or the settings with which it may. */
+export type Verdict = { readonly error: string } | { readonly config: EtcdConfig; readonly warning?: string };
+
+export function checkBitnami(config: EtcdConfig, env: Environment, { exists, hasWal } = NODE_FILES): Verdict {
+  if (hasWal(walDirOf(config))) return { config };
   const dataDir = dataDirOf(config);
-  if (hasWal(walDirOf(config))) return undefined;
-  if (config.dataDir === "" && exists(VOLUME))
-    return `${VOLUME} is the volume of Bitnami's image, but this member would start an empty store in ${dataDir}. Remedy: set ETCD_DATA_DIR=${VOLUME}/data`;
-  const nested = `${dataDir}/data`;
-  if (exists(`${nested}/member/wal`))
-    return `${nested} contains a member, as on a volume of Bitnami's image, but this one would start an empty store in ${dataDir}. Remedy: set ETCD_DATA_DIR=${nested}`;
-  const variable = ignoredPassword(config, env, hasWal);
+  const error = overlookedData(config, exists);
+  if (error !== undefined) return { error };
+  const variable = ["ETCD_ROOT_PASSWORD_FILE", "ETCD_ROOT_PASSWORD"].find((name) => env[name]);
+  if (variable === undefined || config.initialClusterState === "existing") return { config };
   const isBitnami =
     exists(VOLUME) ||
     dataDir.startsWith(VOLUME) ||
     Object.entries(env).some(([name, value]) => OWN_VARIABLE.test(name) && value);
-  if (variable === undefined || !isBitnami) return undefined;
-  return `${variable} works only in Bitnami's image, so this new cluster would accept clients without a password. Remedy: set ETCD_DATA_DIR to the existing data, which keeps its users; or unset the variable, and ${ENABLE_AUTH}`;
+  if (!isBitnami) {
+    const warning = `${variable} has no effect, so a new cluster accepts clients without a password: ${ENABLE_AUTH}`;
+    return { config, warning };
+  }
+  const problem = `${variable} works only in Bitnami's image, so a new cluster would accept clients without a password`;
+  const remedy = `Remedy: set ETCD_DATA_DIR to the existing data, which keeps its users; or unset the variable, and ${ENABLE_AUTH}`;
+  if (!config.autoJoin) return { error: `${problem}. ${remedy}` };
+  const warning = `${problem}. This member may join a cluster, but creates none, as with --initial-cluster-state=existing. ${remedy}`;
+  return { config: { ...config, initialClusterState: "existing" }, warning };
 }
 
-/** Returns a warning for a member that may start, but creates a cluster without the password that it was given. */
-export function passwordWarning(
-  config: EtcdConfig,
-  env: Environment,
-  { hasWal } = NODE_FILES,
-): string | undefined {
-  const variable = ignoredPassword(config, env, hasWal);
-  return (
-    variable &&
-    `${variable} has no effect, so this new cluster accepts clients without a password: ${ENABLE_AUTH}`
-  );
-}
-
-/** The variable that holds a root password, if this member is about to create a cluster. */
-function ignoredPassword(config: EtcdConfig, env: Environment, hasWal: Files["hasWal"]): string | undefined {
-  if (config.initialClusterState === "existing" || hasWal(walDirOf(config))) return undefined;
-  return ["ETCD_ROOT_PASSWORD_FILE", "ETCD_ROOT_PASSWORD"].find((name) => env[name]);
+/** Returns an error if a member without data would not see that of Bitnami's image. */
+function overlookedData(config: EtcdConfig, exists: Files["exists"]): string | undefined {
+  const dataDir = dataDirOf(config);
+  if (config.dataDir === "" && exists(VOLUME))
+    return `${VOLUME} is the volume of Bitnami's image, but this member would start an empty store in ${dataDir}. Remedy: set ETCD_DATA_DIR=${VOLUME}/data`;
+  const nested = `${dataDir}/data`;
+  if (!exists(`${nested}/member/wal`)) return undefined;
+  return `${nested} contains a member, as on a volume of Bitnami's image, but this one would start an empty store in ${dataDir}. Remedy: set ETCD_DATA_DIR=${nested}`;
 }

@@ -7,7 +7,7 @@ import type { ZapShapedLogger } from "#observability";
 import { BUILD } from "#proto";
 import { exit, outliveTerminal, PROCESS_STREAMS, rawArguments } from "../command/process.js";
 import { type ParsedArguments, parseArguments } from "./arguments.js";
-import { bitnamiProblem, passwordWarning } from "./bitnami.js";
+import { checkBitnami } from "./bitnami.js";
 import { enlargeThreadPool } from "./node-internals.js";
 import { createProcessLogger } from "./process-logger.js";
 import { runMember } from "./run.js";
@@ -38,13 +38,12 @@ async function run(parsed: ParsedArguments): Promise<void> {
   logger.info("Running: ", { args: ["etcd", ...withoutPasswords(args)], build: BUILD });
   if (parsed.kind === "invalid") logger.warn("failed to verify flags", { error: parsed.reason });
   else {
-    const error = bitnamiProblem(parsed.config, process.env);
-    if (error === undefined) {
-      const warning = passwordWarning(parsed.config, process.env);
-      if (warning !== undefined) logger.warn(warning);
-      return runMember(parsed.config, logger);
+    const verdict = checkBitnami(parsed.config, process.env);
+    if ("config" in verdict) {
+      if (verdict.warning !== undefined) logger.warn(verdict.warning);
+      return runMember(verdict.config, logger);
     }
-    logger.fatal("failed to start etcd", { error });
+    logger.fatal("failed to start etcd", { error: verdict.error });
   }
   process.exit(1);
 }
