@@ -72,6 +72,10 @@ export class Peer {
     return this.activity.sinceMs;
   }
 
+  get clockOffsetMs(): number | undefined {
+    return this.prober.clockOffsetMs;
+  }
+
   /**
    * True if messages can probably be delivered. A member that cannot be dialled is still reachable through a
    * stream that it has opened. A stream takes writes for a while after its reader has gone, so a member that

@@ -142,6 +142,11 @@ export class Peers {
     return this.members.get(id)?.activeSinceMs;
   }
 
+  /** Returns what has to be added to `Clock.now` to get the time of day of each member that has told it. */
+  clockOffsets(): number[] {
+    return [...this.members.values()].flatMap((peer) => peer.clockOffsetMs ?? []);
+  }
+
   /** Returns the `Clock.now` time at which the last byte arrived from a member, or 0 if none has. */
   lastHeard(id: MemberId): number {
     return this.members.get(id)?.lastHeardMs ?? 0;

@@ -9,10 +9,9 @@ import { Prober, probeResponse } from "./probing.js";
 import { PeerStatistics } from "./statistics.js";
 
 /**
- * @returns the warnings after one probe that took so long, answered by a clock that is ahead, at this share
- *   of the round trip
+ * Runs one probe that takes so long, and is answered by a clock that is ahead, at this share of the round trip.
  */
-async function probe(roundTripMs: number, aheadMs: number, share: number): Promise<string[]> {
+async function probe(roundTripMs: number, aheadMs: number, share: number) {
   const clock = new ManualClock();
   const warnings: string[] = [];
   class PlayedClient extends PeerHttpClient {
@@ -27,8 +26,9 @@ async function probe(roundTripMs: number, aheadMs: number, share: number): Promi
   }
   const logger = { ...SILENT, warn: (message: string) => warnings.push(message) };
   const urls = new PeerUrls(["http://127.0.0.1:1"]);
-  await new Prober(urls, { client: new PlayedClient(), clock, logger }, new PeerStatistics(0)).probe();
-  return warnings;
+  const prober = new Prober(urls, { client: new PlayedClient(), clock, logger }, new PeerStatistics(0));
+  await prober.probe();
+  return { warnings, seenAheadMs: clock.now() + prober.clockOffsetMs! - clock.wallTime() };
 }
 
 test.each([
@@ -40,6 +40,9 @@ test.each([
 ])(
   "a probe measures a round trip of %i ms and a clock that is %i ms ahead",
   async (roundTripMs, aheadMs, share, expected) => {
-    expect(await probe(roundTripMs, aheadMs, share)).toEqual(expected);
+    expect(await probe(roundTripMs, aheadMs, share)).toEqual({
+      warnings: expected,
+      seenAheadMs: aheadMs - roundTripMs * (1 - share),
+    });
   },
 );

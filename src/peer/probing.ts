@@ -1,4 +1,4 @@
-// Probes a peer periodically to measure the round-trip time for metrics, and to log a warning if the peer
+// Probes a peer periodically to measure the round-trip time and to read its clock. It logs a warning if the peer
 // does not respond or its clock has drifted from ours. Raft does not depend on the results.
 
 import { type Clock, utf8Text } from "#base";
@@ -18,6 +18,8 @@ const CLOCK_DRIFT_MS_MAX = 1000;
 const UNTRUSTED = /unknown (certificate )?authority|bad certificate/;
 
 export class Prober {
+  /** The least that has to be added to `Clock.now` to get the peer's time of day. */
+  clockOffsetMs: number | undefined;
   private isRunning = false;
   /** The number of consecutive failed probes. */
   private failures = 0;
@@ -53,6 +55,7 @@ export class Prober {
   private checkClock(url: string, text: string, roundTripMs: number): void {
     const theirs = Date.parse(/"Now":"([^"]+)"/.exec(text)?.[1] ?? "");
     if (Number.isNaN(theirs)) return;
+    this.clockOffsetMs = theirs - this.parts.clock.now();
     // The peer could have read its clock at any point of the round trip, so allow half of it in either
     // direction.
     const halfMs = roundTripMs / 2;

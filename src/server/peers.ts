@@ -11,6 +11,8 @@ import type { Links } from "#replica";
 export interface PeerLinks extends Links {
   /** Called when the membership, or a member's URLs, have changed. */
   updateMembers(): void;
+  /** What has to be added to `Clock.now` to get the time of day of each other member, as last probed. */
+  clockOffsets(): number[];
 }
 
 /** The requests that a server can send to another member outside of Raft. */

@@ -28,6 +28,7 @@ const NO_PEERS: PeerLinks = {
   reaches: () => false,
   activeSince: () => undefined,
   updateMembers: () => {},
+  clockOffsets: () => [],
 };
 
 export interface LifeOptions {

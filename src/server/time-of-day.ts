@@ -26,6 +26,15 @@ export interface Offsets {
   readonly isInDoubt: boolean;
 }
 
+/**
+ * Returns `ownMs`, or the later offset that the clocks of a majority have reached. So one clock that is behind
+ * is overruled, and one that is ahead affects no other member.
+ */
+export function withMajority(ownMs: number, others: readonly number[]): number {
+  const majorityMs = [ownMs, ...others].sort((a, b) => a - b)[Math.floor(others.length / 2)];
+  return majorityMs > ownMs + STEP_MS ? majorityMs : ownMs;
+}
+
 export class TimeOfDay {
   private own: { offsetMs: number; seenAtMs: number; readonly firstAtMs: number } | undefined;
   private other = { offsetMs: Number.NEGATIVE_INFINITY, seenAtMs: 0 };

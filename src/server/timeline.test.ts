@@ -6,10 +6,14 @@ import { DOUBT_MS, LATER_CLOCK_MS } from "./time-of-day.js";
 import { MARKS_MAX, Timeline } from "./timeline.js";
 
 /** A member that applies one entry per tick. Entry n is applied at the true time 100 n. */
-function member(): { timeline: Timeline; run(ticks: number, skewMs?: number): void } {
+function member(otherSkews: number[] = []): {
+  timeline: Timeline;
+  run(ticks: number, skewMs?: number): void;
+} {
   let [index, skew] = [0, 0];
   const clock = { now: () => 100 * index - 77, wallTime: () => 100 * index + skew };
-  const timeline = new Timeline(() => ({ index, revision: index }), clock);
+  const others = () => otherSkews.map((skewMs) => 77 + skewMs);
+  const timeline = new Timeline(() => ({ index, revision: index }), clock, undefined, 0, others);
   const run = (ticks: number, skewMs = 0): void => {
     skew = skewMs;
     for (let i = 0; i < ticks; i++) {
@@ -40,6 +44,23 @@ test.each([
   run(10, before);
   run(10, after);
   expect(timeline.marksAfter(0).filter(({ index, timeMs }) => timeMs !== 100 * index)).toEqual([]);
+});
+
+test.each([
+  { own: -60_000, others: [0, 0], error: 0 },
+  { own: -60_000, others: [0, 60_000], error: 0 },
+  { own: -60_000, others: [-60_000, 0, 0, 0], error: 0 },
+  { own: 0, others: [0, 60_000], error: 0 },
+  { own: 0, others: [60_000], error: 0 },
+  { own: 0, others: [0, 60_000, 60_000], error: 0 },
+  { own: 0, others: [-60_000, -60_000], error: 0 },
+  { own: 0, others: [900, 900], error: 0 },
+  { own: -60_000, others: [0], error: -60_000 },
+])("only a majority overrules a clock that is behind: %j", ({ own, others, error }) => {
+  const { timeline, run } = member(others);
+  run(2, own);
+  expect(timeline.marksAfter(0).map(({ timeMs }) => timeMs)).toEqual([100 + error, 200 + error]);
+  expect([timeline.mark()?.timeMs, timeline.now()]).toEqual([200 + error, 200 + own]);
 });
 
 test("a member that catches up gives no marks, but its entries have an age", () => {

@@ -10,7 +10,7 @@
 // as late, because the entries before it may have been committed long ago.
 
 import type { Clock } from "#base";
-import { TimeOfDay } from "./time-of-day.js";
+import { TimeOfDay, withMajority } from "./time-of-day.js";
 
 /** By `timeMs`, in milliseconds since 1970, the entries up to `index` were applied and led to `revision`. */
 export interface Mark {
@@ -47,12 +47,14 @@ export class Timeline {
    * @param mayBeBehind whether the applied state may be much older than the cluster's. It is told whether the
    * process has just resumed from a pause.
    * @param tickMs the interval of `onTick`
+   * @param otherClocks returns the offsets of the other members' wall clocks from `Clock.now`
    */
   constructor(
     private readonly applied: () => Omit<Mark, "timeMs"> | undefined,
     private readonly clock: Pick<Clock, "now" | "wallTime">,
     private readonly mayBeBehind: (wasPaused: boolean) => boolean = () => false,
     private readonly tickMs = 0,
+    private readonly otherClocks: () => readonly number[] = () => [],
   ) {
     this.timeOfDay = new TimeOfDay(clock);
   }
@@ -80,10 +82,13 @@ export class Timeline {
       if (this.samples.length >= MARKS_MAX) this.thin();
       this.samples.push({ index, revision, atMs, offsetMs: establishedMs, isBehind });
     }
-    return { index, revision, timeMs: Math.ceil(atMs + latestMs) };
+    return { index, revision, timeMs: Math.ceil(atMs + withMajority(latestMs, this.otherClocks())) };
   }
 
-  /** The time of day, in milliseconds since 1970. It ignores a step forward that may yet be taken back. */
+  /**
+   * The time of day, in milliseconds since 1970. It must not be late, so it ignores a step forward that may
+   * yet be taken back, and the probes of other members, which notice a correction only after seconds.
+   */
   now(): number {
     const { isInDoubt, establishedMs, latestMs } = this.timeOfDay.offsets();
     return Math.ceil(this.clock.now() + (isInDoubt ? establishedMs : latestMs));
@@ -101,7 +106,7 @@ export class Timeline {
 
   /** Returns the marks with an index above `index`, oldest first. */
   marksAfter(index: number): Mark[] {
-    const { latestMs } = this.timeOfDay.offsets();
+    const latestMs = withMajority(this.timeOfDay.offsets().latestMs, this.otherClocks());
     return this.samples.flatMap((sample, i, all): Mark | [] => {
       if (sample.index <= index || sample.isBehind) return [];
       // If the clock has been stepped forward since, it was probably behind when the sample was taken.

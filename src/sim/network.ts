@@ -110,6 +110,7 @@ export class Network {
       reaches: (id) => this.activeSince(life, id) !== undefined,
       activeSince: (id) => this.activeSince(life, id),
       updateMembers: () => {},
+      clockOffsets: () => [],
     };
   }
 

@@ -98,6 +98,7 @@ export function createBackgroundTasks(
     environment.clock,
     mayBeBehind,
     environment.config.heartbeatIntervalMs,
+    () => links.clockOffsets(),
   );
   if (booted.origin.contents !== undefined) timeline.onRestart();
   const all = together([

@@ -98,6 +98,10 @@ export class Transport implements PeerLinks {
     return this.peers.get(id)?.dialed?.sinceMs;
   }
 
+  clockOffsets(): number[] {
+    return [];
+  }
+
   private redialAfter(ms: number): void {
     const redial = (): void => {
       this.updateMembers();
