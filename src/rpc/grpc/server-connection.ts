@@ -272,15 +272,12 @@ export class ServerConnection extends Http2Connection {
     return bytes <= 0 || this.partial.admits(0);
   }
 
-  /**
-   * A call was rejected for lack of memory. Its client may send it again at once, and reading that takes time
-   * too, so the connection is not read before its next turn.
-   */
+  /** A call was rejected for lack of memory. Its client may send it again at once, so reading pauses. */
   onRejected(): void {
     this.group.overloadLog.rejected(this.account, "request memory");
     if (this.restsAfterRejection) return;
     this.restsAfterRejection = true;
-    void this.group.dispatcher.turnFor(this.account, BUDGETS.dispatchQuantumMs).then(() => {
+    this.group.dispatcher.afterRejection(this.account, () => {
       this.restsAfterRejection = false;
       this.touch();
     });
