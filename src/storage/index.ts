@@ -21,6 +21,7 @@ export { writeSnapshot } from "./bbolt/snapshot.js";
 export { DataReserve } from "./data-reserve.js";
 export * from "./datadir.js";
 export * from "./disk/index.js";
+export { loadKoffi } from "./disk/koffi.js";
 export { KeptFile } from "./kept-file.js";
 export { KeptIndex } from "./kept-index.js";
 export { LeafCache } from "./leaf-cache.js";

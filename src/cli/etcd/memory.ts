@@ -6,6 +6,7 @@ import { getHeapStatistics } from "node:v8";
 import type { Logger } from "#base";
 import type { EmbedOptions } from "#embed";
 import { cgroupMemoryLimit, ScratchMemory } from "#storage";
+import { mapLargeBuffers } from "./allocator.js";
 import { type Collect, findCollector } from "./node-internals.js";
 
 const CHECK_MS = 1000;
@@ -19,6 +20,7 @@ export function findMemoryLimit(logger: Logger): EmbedOptions["memoryLimit"] {
   const bytes = cgroupMemoryLimit();
   if (bytes >= totalmem()) return undefined;
   ScratchMemory.limitBytes = bytes;
+  mapLargeBuffers(logger);
   const collect = findCollector(logger);
   let collectedBytes = 0;
   return {
