@@ -207,8 +207,6 @@ export const BUDGETS = {
   dispatchReserveMs: 2,
   /** A quantum of this length makes its client rest. It is above that of a slice of a long range. */
   dispatchLongMs: 5,
-  /** How long a connection is not read after a rejection for lack of memory, per connection in that state. */
-  rejectionRestMs: 5,
   /** How many stream messages of one socket read are delivered as they are parsed. */
   promptMessages: 4,
 

@@ -289,7 +289,7 @@ test("a flood of urgent calls on many connections takes turns with another clien
   await expect.poll(() => costly).toBe(100);
 });
 
-test("connections whose calls are rejected for lack of memory rest before they are read again", async () => {
+test("connections whose calls are rejected for lack of memory are read only in their turns", async () => {
   server.group.requests.limit = 110_000;
   const holder = await open();
   holder.send(all(7, (stream) => call(stream, Buffer.alloc(16_000), "/t.S/Hold")));
@@ -299,12 +299,7 @@ test("connections whose calls are rejected for lack of memory rest before they a
   let [before, most] = [0, 0];
   for (const client of greedy)
     client.send(all(40, (stream) => call(stream, Buffer.alloc(16_000), "/t.S/Hold")));
-  await expect.poll(() => rejected.mock.calls.length).toBeGreaterThanOrEqual(10);
-  await turns();
-  before = rejected.mock.calls.length;
-  expect(before, "the connections rest until the clock advances").toBeLessThan(100);
   while (before < 400) {
-    clock.advance(BUDGETS.rejectionRestMs);
     await new Promise(setImmediate);
     most = Math.max(most, rejected.mock.calls.length - before);
     before = rejected.mock.calls.length;

@@ -272,12 +272,15 @@ export class ServerConnection extends Http2Connection {
     return bytes <= 0 || this.partial.admits(0);
   }
 
-  /** A call was rejected for lack of memory. Its client may send it again at once, so reading pauses. */
+  /**
+   * A call was rejected for lack of memory. Its client may send it again at once, and reading that takes time
+   * too, so the connection is not read before its next turn.
+   */
   onRejected(): void {
     this.group.overloadLog.rejected(this.account, "request memory");
     if (this.restsAfterRejection) return;
     this.restsAfterRejection = true;
-    this.group.dispatcher.afterRejection(this.account, () => {
+    void this.group.dispatcher.turnFor(this.account, BUDGETS.dispatchQuantumMs).then(() => {
       this.restsAfterRejection = false;
       this.touch();
     });

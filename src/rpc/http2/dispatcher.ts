@@ -42,8 +42,6 @@ export class Dispatcher {
   private readonly clients = new ClientTable(() => ({ longQuanta: 0, isIdle: true }));
   /** During a rest, the connections of slow clients that wait for its end. */
   private resting: Waiting[] | undefined = undefined;
-  /** The number of connections that rest after a rejection. */
-  private rejected = 0;
   /** The client that was served last, when that was, and when another one was last served. */
   private lastClient = "";
   private servedMs = Number.NEGATIVE_INFINITY;
@@ -80,18 +78,6 @@ export class Dispatcher {
         resolve();
       }),
     );
-  }
-
-  /**
-   * Calls `resume` when a connection that had a call rejected may be read again. Reading retries only to
-   * discard them would take all spare CPU time, so it first rests, for longer if others do too.
-   */
-  afterRejection(account: Account, resume: () => void): void {
-    this.rejected++;
-    this.clock.setTimer(Math.min(this.rejected * BUDGETS.rejectionRestMs, REST_MS_MAX), () => {
-      this.rejected--;
-      void this.turnFor(account, BUDGETS.dispatchQuantumMs).then(resume);
-    });
   }
 
   /** Runs `work` when it is the account's turn, which may be now, and charges the time that it takes. */
