@@ -16,8 +16,10 @@ async function start() {
   onTestFinished(() => etcd.stop());
   const client = new Client({ endpoints: [`127.0.0.1:${etcd.clientPort()}`] });
   onTestFinished(() => client.close());
+  const other = new Client({ endpoints: [`127.0.0.1:${etcd.clientPort()}`] });
+  onTestFinished(() => other.close());
   const fill = async (bytes: number): Promise<void> => {
-    for (const key of KEYS) await client.kv.put(key, new Uint8Array(bytes));
+    for (const key of KEYS) await other.kv.put(key, new Uint8Array(bytes));
   };
   await fill(1);
   await client.kv.txn(KEEP);
@@ -45,4 +47,15 @@ test("a transaction that has waited for its turn is measured again", async () =>
   writes.enqueue(...enqueue.mock.calls[0]);
   expect(await outcome).toMatch(/returns or keeps/);
   expect(writes.inFlight).toBe(0);
+});
+
+test("later writes of the connection do not overtake a transaction that waits to be measured", async () => {
+  const { client, scheduler } = await start();
+  const read = vi.spyOn(scheduler, "read").mockImplementationOnce(() => {});
+  const propose = vi.spyOn(scheduler, "propose");
+  const both = Promise.all([client.kv.txn(KEEP), client.kv.put("k0", "later")]);
+  await vi.waitFor(() => expect(propose.mock.calls.at(-1)?.[2].length).toBeLessThan(20));
+  scheduler.read(...read.mock.calls[0]);
+  const [first, second] = await both;
+  expect(second.header.revision).toBe(first.header.revision + 1);
 });

@@ -180,8 +180,6 @@ export class KvService {
     if (rejection !== undefined) return failWith(call, rejection);
     const isReadOnly = isTxnReadOnly(request);
     if (isReadOnly) call.context = READONLY_TXN;
-    if (!isCurrent && this.needsCurrentSize(request))
-      return this.responder.read(call, copyBytes(message), this.txnAgain);
     const isLocal = isReadOnly && (isTxnSerializable(request) || this.responder.replica.readableNow);
     if (!this.measure(call, message, request, isCurrent || isLocal)) return;
     if (!isReadOnly) return this.proposeTxn(call, message, request);
@@ -208,7 +206,7 @@ export class KvService {
 
   /**
    * Every member copies the values that a transaction keeps, and does so again at each start if that has killed
-   * it. So this member catches up before it measures them, and measures again if the write has had to wait.
+   * it. So they are measured again when this member has caught up and the write has its turn.
    */
   private needsCurrentSize(request: TxnRequest): boolean {
     return this.environment.bounds?.memory !== undefined && keepsValues(request);

@@ -17,10 +17,11 @@ import {
   type RpcError,
   rpcpb,
 } from "#proto";
-import { createGate, ReadWaiter, type Replica, Waiter } from "#replica";
+import { createGate, ReadCallbacks, ReadWaiter, type Replica, Waiter } from "#replica";
 import type { Unauthorized } from "../api/call.js";
 import { bindToCall } from "../api/client-metadata.js";
 import { type AuditedCall, auditOf } from "../audit/audited-call.js";
+import { READ_COST } from "../limits.js";
 import { accountOf, sessionOf } from "./session.js";
 
 type Call = Unauthorized<unknown>;
@@ -49,6 +50,8 @@ export class Scheduler {
    * event-loop iteration, too fast for a timer to notice their memory. It may close connections.
    */
   afterResponse = (): void => {};
+  /** The writes that wait for this member to catch up, and the later ones of their connections, in order. */
+  private readonly held = new Map<Account, Write[]>();
 
   constructor(
     readonly replica: Pick<Replica, "hasLeader" | "propose" | "read" | "readableNow" | "writeGate">,
@@ -75,9 +78,29 @@ export class Scheduler {
     bindToCall(waiter, call);
     this.reads.lightClients.noteDependentClient();
     const write = new Write(this, call, operation, body, waiter, caller, costOf(body.length) + workCost);
+    if (waiter.recheck !== undefined || (this.held.size > 0 && this.held.has(write.account)))
+      return this.hold(write, waiter.recheck !== undefined);
     if (this.writes.tryEnter(write.account, write.cost)) return write.propose();
     write.keepBody();
     this.writes.enqueue(write);
+  }
+
+  /** Keeps a write behind the held ones of its connection and, if it `catchesUp`, behind a linearizable read. */
+  private hold(write: Write, catchesUp: boolean): void {
+    const { account, call, requiresLeader } = write;
+    const held = this.held.get(account) ?? [];
+    this.held.set(account, held);
+    held.push(write);
+    write.keepBody();
+    if (!catchesUp) return;
+    write.isCatchingUp = true;
+    const end = (error?: RpcError): void => {
+      write.isCatchingUp = false;
+      write.rejection = error;
+      while (held.length > 0 && !held[0].isCatchingUp) held.shift()!.release();
+      if (held.length === 0) this.held.delete(account);
+    };
+    this.read(call, new ReadCallbacks(() => end(), end, true, requiresLeader), READ_COST);
   }
 
   /** Calls `Replica.read` when it is the client's turn. */
@@ -115,6 +138,9 @@ export class Scheduler {
 class Write extends Waiter implements Work {
   readonly account: Account;
   readonly bytes: number;
+  /** Set only for a held write: whether its read is pending, and why that has failed. */
+  declare isCatchingUp?: boolean;
+  declare rejection?: RpcError | undefined;
   private enteredMs = 0;
 
   constructor(
@@ -146,6 +172,13 @@ class Write extends Waiter implements Work {
     const at = pages.reserve(body.length);
     copyInto(pages.buf, at, body, 0, body.length);
     this.body = pages.cut(at, at + body.length);
+  }
+
+  /** Passes a held write on to the gate. */
+  release(): void {
+    const rejection = this.call.cancelled ? ErrCanceled : this.rejection;
+    if (rejection === undefined) this.scheduler.writes.admit(this);
+    else this.waiter.onFailed(rejection);
   }
 
   start(): void {
