@@ -49,6 +49,11 @@ function connectedCount(members: readonly Member[], view: Connectivity): number 
   }).length;
 }
 
+/** Whether some member's disk has stalled, and too few of these voters are left for a quorum. */
+export function lacksDisks(voters: readonly Member[], view: Connectivity): boolean {
+  return (view.stalled?.size ?? 0) > 0 && connectedCount(voters, view) < quorumOf(voters.length);
+}
+
 /** Returns an error if adding a member now would endanger the quorum. */
 export function addError(
   members: readonly Member[],
@@ -73,8 +78,9 @@ export function removeError(
   const voters = votersOf(members);
   const others = voters.filter((member) => member.id !== id);
   if (startedCount(others) < quorumOf(others.length)) return ErrMemberNotEnoughStarted;
-  // A member that is down does not contribute to the current quorum, so removing it is safe.
-  if (id !== view.selfId && view.activeSince(id) === undefined) return undefined;
+  // Removing a member that is down is safe, unless it only seems down and a stalled disk makes it needed.
+  if (id !== view.selfId && view.activeSince(id) === undefined)
+    return lacksDisks(others, view) ? ErrUnhealthy : undefined;
   return connectedCount(voters, view) - 1 < quorumOf(voters.length - 1) ? ErrUnhealthy : undefined;
 }
 

@@ -1,9 +1,9 @@
-// Tests what the strict check of a removal concludes from the reports of the other members.
+// Tests what the strict check of a removal or promotion concludes from the reports of the other members.
 
 import { expect, test } from "vitest";
 import type { Membership } from "#cluster";
 import type { PeerStatus } from "#peer";
-import { ErrUnhealthy, type MemberId } from "#proto";
+import { ErrLearnerNotReady, ErrUnhealthy, type MemberId } from "#proto";
 import type { Replica } from "#replica";
 import { ManualClock } from "#testing";
 import { environmentOf } from "../replica/testkit.js";
@@ -24,9 +24,57 @@ test.each<[string, string[][], MemberId, boolean]>([
     ({ disconnectedFrom: missing[Number(id) - 2] }) as unknown as PeerStatus;
   const environment = environmentOf(new ManualClock(), { strictReconfigCheck: true });
   const statistics = new MaintenanceStatistics();
-  const reconfigure = new Reconfigure(members, replica as unknown as Replica, statistics, ask, environment);
+  const reconfigure = new Reconfigure(
+    members,
+    replica as unknown as Replica,
+    statistics,
+    ask,
+    { problem: undefined },
+    { isKnown: false },
+    environment,
+  );
   Object.assign(reconfigure, { change: async () => ({ ok: true }) });
   expect(await reconfigure.remove(removed)).toEqual(
     isAllowed ? { ok: true } : { ok: false, error: ErrUnhealthy },
   );
+});
+
+/** Member 1 of three voters receives the request, and member 4 is a learner. */
+function beside(reportOf3: Partial<PeerStatus>, disconnected: MemberId, hasAlarm = false): Reconfigure {
+  const list = [1n, 2n, 3n, 4n].map((id) => ({ id, name: "m", clientUrls: ["url"], isLearner: id === 4n }));
+  const members = {
+    list: () => list,
+    member: (id: MemberId) => list[Number(id) - 1],
+  } as unknown as Membership;
+  const links = { activeSince: (id: MemberId) => (id === disconnected ? undefined : -60_000) };
+  const node = { status: () => ({ members: list.map(({ id }) => ({ id, match: 9 })) }) };
+  const replica = { localId: 1n, links, node, probeDisk: async () => true } as unknown as Replica;
+  const ask = async (id: MemberId) => (id === 3n ? reportOf3 : {}) as PeerStatus;
+  const environment = environmentOf(new ManualClock(), { strictReconfigCheck: true });
+  const reconfigure = new Reconfigure(
+    members,
+    replica,
+    new MaintenanceStatistics(),
+    ask,
+    { problem: undefined },
+    { isKnown: hasAlarm },
+    environment,
+  );
+  return Object.assign(reconfigure, { change: async () => ({ ok: true }) });
+}
+
+test("a hung disk counts even if the member that changes is disconnected", async () => {
+  expect(await beside({}, 2n).remove(2n)).toEqual({ ok: true });
+  expect(await beside({ isDiskHung: true }, 2n).remove(2n)).toEqual({ ok: false, error: ErrUnhealthy });
+  expect(await beside({ isDiskHung: true }, 0n).promote(4n)).toEqual({ ok: true });
+  expect(await beside({ isDiskHung: true }, 4n).promote(4n)).toEqual({
+    ok: false,
+    error: ErrLearnerNotReady,
+  });
+});
+
+test("a full disk counts as down, except under the NOSPACE alarm", async () => {
+  expect(await beside({ isDiskFull: true }, 0n).remove(2n)).toEqual({ ok: false, error: ErrUnhealthy });
+  expect(await beside({ isDiskFull: true }, 0n).remove(3n)).toEqual({ ok: true });
+  expect(await beside({ isDiskFull: true }, 0n, true).remove(2n)).toEqual({ ok: true });
 });

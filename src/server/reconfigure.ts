@@ -8,6 +8,7 @@ import {
   type Connectivity,
   changeContext,
   hexId,
+  lacksDisks,
   type Member,
   type Membership,
   memberIdOf,
@@ -35,6 +36,8 @@ import { confirmed } from "./own-requests.js";
 import type { AskPeerStatus } from "./peers.js";
 import { isElectable } from "./placement/objection.js";
 import { sha1 } from "./sha1.js";
+import type { FullDisk } from "./tasks/full-disk.js";
+import type { NoSpace } from "./tasks/no-space.js";
 
 /** Resolves once a change is applied, or to the reason why it was rejected. */
 type Applied = Promise<Outcome<undefined>>;
@@ -49,6 +52,8 @@ export class Reconfigure {
     private readonly replica: Replica,
     private readonly statistics: MaintenanceStatistics,
     private readonly askPeerStatus: AskPeerStatus,
+    private readonly fullDisk: Pick<FullDisk, "problem">,
+    private readonly noSpace: Pick<NoSpace, "isKnown">,
     private readonly environment: Pick<Environment, "clock" | "config" | "logger">,
   ) {}
 
@@ -163,9 +168,11 @@ export class Reconfigure {
     const learner = this.members.member(id);
     if (learner === undefined) return { ok: false, error: ErrMemberNotFound };
     if (!learner.isLearner) return { ok: false, error: ErrMemberNotLearner };
-    const check: Check = (members, { stalled }) =>
-      stalled?.has(id) ? ErrLearnerNotReady : promoteError(members);
-    const rejection = this.notReady(id) ?? (await this.ifStrict(check, [id]));
+    const check: Check = (members, view) => {
+      const voters = members.filter((member) => !member.isLearner || member.id === id);
+      return view.stalled?.has(id) || lacksDisks(voters, view) ? ErrLearnerNotReady : promoteError(members);
+    };
+    const rejection = this.notReady(id) ?? (await this.ifStrict(check, [...this.voters(), id]));
     if (rejection !== undefined) return { ok: false, error: rejection };
     const promoted: Member = { ...learner, isLearner: false };
     return this.change(ConfChangeType.AddNode, id, changeContext(promoted, true));
@@ -232,15 +239,19 @@ export class Reconfigure {
   }
 
   /**
-   * The Go etcd and earlier releases cannot be probed, so their connection has to do.
+   * The Go etcd and earlier releases cannot be probed, so their connection has to do. A full disk counts
+   * like a hung one, except under the NOSPACE alarm, for which a change of the members may be the remedy.
    * @param voters those of which the member must reach a quorum, if any
    */
   private async isStalled(id: MemberId, voters: readonly MemberId[]): Promise<boolean> {
     const { replica } = this;
-    if (id === replica.localId) return !(await replica.probeDisk());
+    const needsSpace = !this.noSpace.isKnown;
+    if (id === replica.localId)
+      return (needsSpace && this.fullDisk.problem !== undefined) || !(await replica.probeDisk());
     if (replica.links.activeSince(id) === undefined) return false;
     const peerStatus = await this.askPeerStatus(id, true);
     if (peerStatus === "unsupported") return false;
+    if (needsSpace && peerStatus?.isDiskFull) return true;
     return !isElectable(peerStatus, voters, voters.length === 0 ? 0 : quorumOf(voters.length));
   }
 }

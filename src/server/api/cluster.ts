@@ -17,7 +17,10 @@ export class ClusterService {
   constructor(
     private readonly members: Membership,
     private readonly responder: Responder,
-    private readonly tasks: Pick<BackgroundTasks, "askPeerStatus" | "leader" | "statistics">,
+    private readonly tasks: Pick<
+      BackgroundTasks,
+      "askPeerStatus" | "fullDisk" | "leader" | "noSpace" | "statistics"
+    >,
     environment: Pick<Environment, "clock" | "config" | "logger">,
   ) {
     this.reconfigure = new Reconfigure(
@@ -25,6 +28,8 @@ export class ClusterService {
       responder.replica,
       tasks.statistics,
       tasks.askPeerStatus,
+      tasks.fullDisk,
+      tasks.noSpace,
       environment,
     );
   }

@@ -96,7 +96,10 @@ export class MaintenanceService {
     if (!isKnown(request)) return failWith(call, ErrUnknownMethod);
     if (isChange) return responder.propose(call, Operation.Alarm, request);
     // Every `etcdctl endpoint health` lists the alarms. It must fail for a member whose disk hangs, as it does
-    // in etcd, because operators and scripts take its success as permission to stop another member.
+    // in etcd, because operators and scripts take its success as permission to stop another member. The same goes
+    // for a full disk for which no alarm is raised.
+    if (this.tasks.fullDisk.verdict === "spared" && !this.tasks.noSpace.isKnown)
+      return failWith(call, ErrDiskBehind);
     void responder.replica.probeDisk().then((works) => {
       if (call.cancelled) return;
       if (works || responder.replica.isStopped) responder.propose(call, Operation.Alarm, request);

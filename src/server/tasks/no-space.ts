@@ -165,7 +165,7 @@ export class NoSpace implements BackgroundTask {
   }
 
   /** The alarm is active, or about to be. */
-  private get isKnown(): boolean {
+  get isKnown(): boolean {
     return this.proposed || this.state.alarms.noSpace;
   }
 
