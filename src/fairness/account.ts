@@ -8,6 +8,8 @@ import { IDLE_CLIENTS_KEPT } from "./limits.js";
 export interface Account {
   /** The client's name, as in `user=alice` or `address=10.0.0.7`. */
   readonly client: string;
+  /** Set until a call has shown who the client is. What it holds may then turn out to be a heavy user's. */
+  readonly isProvisional?: true;
 }
 
 /** The account of work that the member does for itself. */

@@ -28,6 +28,8 @@ export const CONNECTION_RESERVE = 0.5;
 export const IDLE_CLIENTS_KEPT = 4096;
 /** The reserve of a memory budget, as a part of its limit. */
 export const STOCK_RESERVE = 0.5;
+/** The part of that reserve that provisional accounts may use. It is above CONNECTION_RESERVE. */
+export const PROVISIONAL_RESERVE = 0.75;
 /** A connection may always hold this much of a memory budget, which is enough for a few small calls. */
 export const HOLDING_MIN = 16 * KIB;
 

@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { seeds } from "#testing";
+import type { Account } from "./account.js";
 import { HOLDING_MIN, STOCK_RESERVE } from "./limits.js";
 import { Holding, Stock } from "./stock.js";
 
@@ -58,6 +59,19 @@ test("a crowd of clients cannot exceed the reserve, but may still make small cal
   }
   expect(stock.bytes).toBeLessThanOrEqual(LIMIT * (1 + STOCK_RESERVE) + 100_000);
   expect(holdingOf(stock, "late").admits(HOLDING_MIN)).toBe(true);
+});
+
+test("a user who keeps opening connections leaves a part of the reserve to the others", () => {
+  const stock = new Stock(LIMIT);
+  for (let i = 0; i < 1000; i++) {
+    const connection: { account: Account } = { account: { client: "address=10.0.0.7", isProvisional: true } };
+    const holding = new Holding(stock, connection);
+    if (holding.admits(400_000)) holding.add(400_000);
+    connection.account = { client: "user=batch" };
+    holding.add(0);
+  }
+  expect(stock.bytes).toBeGreaterThan(LIMIT);
+  expect(admitsBurst(holdingOf(stock, "user=application"), 20)).toBe(true);
 });
 
 test("what a connection holds follows it when it logs in", () => {

@@ -4,7 +4,7 @@
 // of its client's share.
 
 import { type Account, ClientTable } from "./account.js";
-import { CONNECTION_RESERVE, HOLDING_MIN, LIGHT_RATIO, STOCK_RESERVE } from "./limits.js";
+import { CONNECTION_RESERVE, HOLDING_MIN, LIGHT_RATIO, PROVISIONAL_RESERVE, STOCK_RESERVE } from "./limits.js";
 
 /** What one client holds, and on how many connections. */
 class Holder {
@@ -42,9 +42,11 @@ export class Holding {
   admits(more: number): boolean {
     const { bytes, clients, holders, limit } = this.stock;
     if (bytes <= limit || this.bytes + more <= HOLDING_MIN) return true;
-    const holder = holders.rowOf(this.owner.account.client);
+    const { client, isProvisional } = this.owner.account;
+    const holder = holders.rowOf(client);
     const share = limit / (clients + Number(holder.isIdle));
-    if (holder.bytes + more <= share) return bytes <= limit * (1 + STOCK_RESERVE);
+    const reserve = STOCK_RESERVE * (isProvisional ? PROVISIONAL_RESERVE : 1);
+    if (holder.bytes + more <= share) return bytes <= limit * (1 + reserve);
     const part = share / (holder.connections + Number(this.bytes === 0));
     const isLight = (this.bytes + more) * LIGHT_RATIO <= part;
     return isLight && bytes <= limit * (1 + CONNECTION_RESERVE * STOCK_RESERVE);

@@ -504,5 +504,5 @@ function waitsSince(stream: Http2Stream): number {
  * @param remote the caller's address, as `host:port`
  */
 export function callerAccount(commonName: string, remote: string): Account {
-  return { client: targetOf({ user: commonName, address: addressOf(remote) }) };
+  return { client: targetOf({ user: commonName, address: addressOf(remote) }), isProvisional: true };
 }
