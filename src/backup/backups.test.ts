@@ -14,7 +14,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { Client } from "#client";
 import { Etcd } from "#embed";
 import { ZapShapedLogger } from "#observability";
@@ -265,6 +265,26 @@ test("a stopping member does not wait for its backup to be read back", async () 
   // Three pieces and the sum are written before.
   await expect(folder.write(image(), 0, () => ++asked > 4)).rejects.toThrow("the member is stopping");
   expect(readdirSync(root)).toEqual([]);
+});
+
+test("a stopping member closes its ports while a backup waits for a hung disk", async () => {
+  let thaw = (_: undefined): void => {};
+  const hung = new Promise<undefined>((resolve) => (thaw = resolve));
+  const write = vi.spyOn(BackupDirectory.prototype, "write").mockReturnValue(hung);
+  onTestFinished(() => write.mockRestore());
+  const url = await start(root);
+  await until(() => write.mock.calls.length > 0, "the backup");
+  void etcd?.stop();
+  const isClosed = (): Promise<boolean> =>
+    fetch(`${url}/livez`).then(
+      () => false,
+      () => true,
+    );
+  try {
+    await expect.poll(isClosed).toBe(true);
+  } finally {
+    thaw(undefined);
+  }
 });
 
 test("an interrupted backup leaves nothing behind, and only this cluster's backups are deleted", async () => {

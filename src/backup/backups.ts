@@ -225,13 +225,11 @@ export class Backups {
     this.scheduleCheck(0);
   }
 
-  /** Stops the schedule, and aborts a backup in progress. The archiver runs until it is closed itself. */
-  async close(): Promise<void> {
+  /** Stops the schedule, and aborts a backup in progress. `finish` waits for it, because its disk may hang. */
+  close(): void {
     this.isClosed = true;
     if (this.timer !== undefined) this.clock.clearTimer(this.timer);
     this.destination.close();
-    // A backup may be waiting for the archiver's store, which is still open.
-    if (this.archiver === undefined) await this.running;
   }
 
   /** Archives the last writes. Call it after `close`, once clients can no longer write. */

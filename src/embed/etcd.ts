@@ -256,7 +256,7 @@ export class Etcd {
     const { config, logger, server, listeners } = this;
     logger.info("closing etcd server", { name: config.name, "data-dir": dataDirOf(config) });
     for (const poller of this.pollers) poller.close();
-    await this.backups?.close();
+    this.backups?.close();
     await server.handOver();
     server.services.health.setServing(false);
     await listeners.close();

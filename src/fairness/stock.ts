@@ -4,7 +4,13 @@
 // of its client's share.
 
 import { type Account, ClientTable } from "./account.js";
-import { CONNECTION_RESERVE, HOLDING_MIN, LIGHT_RATIO, PROVISIONAL_RESERVE, STOCK_RESERVE } from "./limits.js";
+import {
+  CONNECTION_RESERVE,
+  HOLDING_MIN,
+  LIGHT_RATIO,
+  PROVISIONAL_RESERVE,
+  STOCK_RESERVE,
+} from "./limits.js";
 
 /** What one client holds, and on how many connections. */
 class Holder {
