@@ -7,6 +7,7 @@ export type { IdentityOptions } from "./identity.js";
 export { RENEWAL_BATCH_MAX } from "./limits.js";
 export { Peers, type PeersOptions } from "./peers.js";
 export * from "./ports.js";
+export type { ClockOffset } from "./probing.js";
 export type { CheckClient } from "./server.js";
 export type { PeerStatistics, SnapshotCounters } from "./statistics.js";
 export { LinkCodec } from "./streams.js";

@@ -12,7 +12,7 @@ import type { PeerParts } from "./peer-parts.js";
 import { PeerUrls } from "./peer-urls.js";
 import { Pipeline } from "./pipeline.js";
 import type { PeerAddress } from "./ports.js";
-import { Prober } from "./probing.js";
+import { type ClockOffset, Prober } from "./probing.js";
 import { rejectionOf } from "./screen.js";
 import { closeTransfer, SnapshotSender } from "./snapshot-sender.js";
 import { PeerStatistics } from "./statistics.js";
@@ -72,8 +72,8 @@ export class Peer {
     return this.activity.sinceMs;
   }
 
-  get clockOffsetMs(): number | undefined {
-    return this.prober.clockOffsetMs;
+  get clockOffset(): ClockOffset | undefined {
+    return this.prober.clockOffset;
   }
 
   /**

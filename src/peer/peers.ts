@@ -19,6 +19,7 @@ import { HEARTBEATS_PER_PROBE, LINK_HEARTBEAT_MS, STRANGERS_MAX, STREAM_SILENCE_
 import { Peer } from "./peer.js";
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerAddress, PeerHost } from "./ports.js";
+import type { ClockOffset } from "./probing.js";
 import { type CheckClient, PeerServer } from "./server.js";
 import { closeTransfer } from "./snapshot-sender.js";
 import type { PeerStatistics } from "./statistics.js";
@@ -143,8 +144,8 @@ export class Peers {
   }
 
   /** Returns what has to be added to `Clock.now` to get the time of day of each member that has told it. */
-  clockOffsets(): number[] {
-    return [...this.members.values()].flatMap((peer) => peer.clockOffsetMs ?? []);
+  clockOffsets(): ClockOffset[] {
+    return [...this.members.values()].flatMap((peer) => peer.clockOffset ?? []);
   }
 
   /** Returns the `Clock.now` time at which the last byte arrived from a member, or 0 if none has. */

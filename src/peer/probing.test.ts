@@ -28,7 +28,8 @@ async function probe(roundTripMs: number, aheadMs: number, share: number) {
   const urls = new PeerUrls(["http://127.0.0.1:1"]);
   const prober = new Prober(urls, { client: new PlayedClient(), clock, logger }, new PeerStatistics(0));
   await prober.probe();
-  return { warnings, seenAheadMs: clock.now() + prober.clockOffsetMs! - clock.wallTime() };
+  const { minMs, maxMs } = prober.clockOffset!;
+  return { warnings, seenAheadMs: [minMs, maxMs].map((ms) => clock.now() + ms - clock.wallTime()) };
 }
 
 test.each([
@@ -42,7 +43,7 @@ test.each([
   async (roundTripMs, aheadMs, share, expected) => {
     expect(await probe(roundTripMs, aheadMs, share)).toEqual({
       warnings: expected,
-      seenAheadMs: aheadMs - roundTripMs * (1 - share),
+      seenAheadMs: [aheadMs - roundTripMs * (1 - share), aheadMs + roundTripMs * share],
     });
   },
 );

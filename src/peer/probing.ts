@@ -17,9 +17,14 @@ const CLOCK_DRIFT_MS_MAX = 1000;
  */
 const UNTRUSTED = /unknown (certificate )?authority|bad certificate/;
 
+/** The least and the most that has to be added to `Clock.now` to get a peer's time of day. */
+export interface ClockOffset {
+  readonly minMs: number;
+  readonly maxMs: number;
+}
+
 export class Prober {
-  /** The least that has to be added to `Clock.now` to get the peer's time of day. */
-  clockOffsetMs: number | undefined;
+  clockOffset: ClockOffset | undefined;
   private isRunning = false;
   /** The number of consecutive failed probes. */
   private failures = 0;
@@ -55,7 +60,8 @@ export class Prober {
   private checkClock(url: string, text: string, roundTripMs: number): void {
     const theirs = Date.parse(/"Now":"([^"]+)"/.exec(text)?.[1] ?? "");
     if (Number.isNaN(theirs)) return;
-    this.clockOffsetMs = theirs - this.parts.clock.now();
+    const minMs = theirs - this.parts.clock.now();
+    this.clockOffset = { minMs, maxMs: minMs + roundTripMs };
     // The peer could have read its clock at any point of the round trip, so allow half of it in either
     // direction.
     const halfMs = roundTripMs / 2;

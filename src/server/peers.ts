@@ -3,7 +3,7 @@
 // network.
 
 import type { Member, Membership } from "#cluster";
-import type { Ask } from "#peer";
+import type { Ask, ClockOffset } from "#peer";
 import type { MemberId } from "#proto";
 import type { Links } from "#replica";
 
@@ -12,7 +12,7 @@ export interface PeerLinks extends Links {
   /** Called when the membership, or a member's URLs, have changed. */
   updateMembers(): void;
   /** What has to be added to `Clock.now` to get the time of day of each other member, as last probed. */
-  clockOffsets(): number[];
+  clockOffsets(): ClockOffset[];
 }
 
 /** The requests that a server can send to another member outside of Raft. */

@@ -6,6 +6,7 @@
 // step back that undoes a recent step forward is a correction, and is followed at once too.
 
 import type { Clock } from "#base";
+import type { ClockOffset } from "#peer";
 
 /** How long a later clock is kept to after it was last seen, and how long a step forward can be undone. */
 export const LATER_CLOCK_MS = 3_600_000;
@@ -19,6 +20,8 @@ const JITTER_MS = 10;
 
 /** What has to be added to `Clock.now` to get milliseconds since 1970. */
 export interface Offsets {
+  /** By this member's wall clock, as it is now. */
+  readonly wallMs: number;
   /** By the latest clock that is known. */
   readonly latestMs: number;
   /** The same without a step forward that can still be undone. */
@@ -30,9 +33,20 @@ export interface Offsets {
  * Returns `ownMs`, or the later offset that the clocks of a majority have reached. So one clock that is behind
  * is overruled, and one that is ahead affects no other member.
  */
-export function withMajority(ownMs: number, others: readonly number[]): number {
-  const majorityMs = [ownMs, ...others].sort((a, b) => a - b)[Math.floor(others.length / 2)];
+export function withMajority(ownMs: number, others: readonly ClockOffset[]): number {
+  const all = [ownMs, ...others.map(({ minMs }) => minMs)];
+  const majorityMs = all.sort((a, b) => a - b)[Math.floor(others.length / 2)];
   return majorityMs > ownMs + STEP_MS ? majorityMs : ownMs;
+}
+
+/**
+ * Returns how far the own wall clock is certain to be ahead of a majority's. Just after a step forward that is
+ * unknown, because all clocks may have made the step since they were probed.
+ */
+export function leadOverMajority({ wallMs, isInDoubt }: Offsets, others: readonly ClockOffset[]): number {
+  const all = [wallMs, ...others.map(({ maxMs }) => maxMs)];
+  const leadMs = wallMs - all.sort((a, b) => b - a)[Math.floor(others.length / 2)];
+  return leadMs > STEP_MS && !isInDoubt ? leadMs : 0;
 }
 
 export class TimeOfDay {
@@ -56,7 +70,8 @@ export class TimeOfDay {
     const otherMs = nowMs - other.seenAtMs < LATER_CLOCK_MS ? other.offsetMs : Number.NEGATIVE_INFINITY;
     const establishedMs = Math.max(this.establish(wallMs - nowMs, nowMs), otherMs);
     const isInDoubt = this.steppedAtMs !== undefined && nowMs - this.steppedAtMs < DOUBT_MS;
-    return { latestMs: Math.max(establishedMs, wallMs - nowMs), establishedMs, isInDoubt };
+    const latestMs = Math.max(establishedMs, wallMs - nowMs);
+    return { wallMs: wallMs - nowMs, latestMs, establishedMs, isInDoubt };
   }
 
   /** Returns the established offset of this member's own clock, given a new reading. */

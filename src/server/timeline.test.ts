@@ -6,13 +6,16 @@ import { DOUBT_MS, LATER_CLOCK_MS } from "./time-of-day.js";
 import { MARKS_MAX, Timeline } from "./timeline.js";
 
 /** A member that applies one entry per tick. Entry n is applied at the true time 100 n. */
-function member(otherSkews: number[] = []): {
+function member(
+  otherSkews: number[] = [],
+  roundTripMs = 0,
+): {
   timeline: Timeline;
   run(ticks: number, skewMs?: number): void;
 } {
   let [index, skew] = [0, 0];
   const clock = { now: () => 100 * index - 77, wallTime: () => 100 * index + skew };
-  const others = () => otherSkews.map((skewMs) => 77 + skewMs);
+  const others = () => otherSkews.map((skewMs) => ({ minMs: 77 + skewMs - roundTripMs, maxMs: 77 + skewMs }));
   const timeline = new Timeline(() => ({ index, revision: index }), clock, undefined, 0, others);
   const run = (ticks: number, skewMs = 0): void => {
     skew = skewMs;
@@ -53,7 +56,6 @@ test.each([
   { own: 0, others: [0, 60_000], error: 0 },
   { own: 0, others: [60_000], error: 0 },
   { own: 0, others: [0, 60_000, 60_000], error: 0 },
-  { own: 0, others: [-60_000, -60_000], error: 0 },
   { own: 0, others: [900, 900], error: 0 },
   { own: -60_000, others: [0], error: -60_000 },
 ])("only a majority overrules a clock that is behind: %j", ({ own, others, error }) => {
@@ -61,6 +63,31 @@ test.each([
   run(2, own);
   expect(timeline.marksAfter(0).map(({ timeMs }) => timeMs)).toEqual([100 + error, 200 + error]);
   expect([timeline.mark()?.timeMs, timeline.now()]).toEqual([200 + error, 200 + own]);
+});
+
+test.each([
+  { own: 60_000, others: [0, 0], error: 0 },
+  { own: 60_000, others: [-60_000, 0], error: 0 },
+  { own: 60_000, others: [0, 0, 0, 60_000], error: 0 },
+  { own: 60_000, others: [0], error: 60_000 },
+  { own: 60_000, others: [0, 0, 60_000], error: 60_000 },
+  { own: 900, others: [0, 0], error: 900 },
+  { own: 0, others: [0, 0], error: 0 },
+])(
+  "only a majority overrules a clock that is ahead, and slow probes do not: %j",
+  ({ own, others, error }) => {
+    const { timeline, run } = member(others, 5000);
+    run(2, own);
+    expect(timeline.marksAfter(0).map(({ timeMs }) => timeMs)).toEqual([100 + error, 200 + error]);
+    expect([timeline.mark()?.timeMs, timeline.now()]).toEqual([200 + error, 200 + error]);
+  },
+);
+
+test("probes from before all clocks were set forward make no mark early", () => {
+  const { timeline, run } = member([-60_000, -60_000]);
+  run(1, -60_000);
+  run(1);
+  expect(timeline.marksAfter(0).map(({ timeMs }) => timeMs)).toEqual([100, 200]);
 });
 
 test("a member that catches up gives no marks, but its entries have an age", () => {

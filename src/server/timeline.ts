@@ -10,7 +10,8 @@
 // as late, because the entries before it may have been committed long ago.
 
 import type { Clock } from "#base";
-import { TimeOfDay, withMajority } from "./time-of-day.js";
+import type { ClockOffset } from "#peer";
+import { leadOverMajority, type Offsets, TimeOfDay, withMajority } from "./time-of-day.js";
 
 /** By `timeMs`, in milliseconds since 1970, the entries up to `index` were applied and led to `revision`. */
 export interface Mark {
@@ -54,7 +55,7 @@ export class Timeline {
     private readonly clock: Pick<Clock, "now" | "wallTime">,
     private readonly mayBeBehind: (wasPaused: boolean) => boolean = () => false,
     private readonly tickMs = 0,
-    private readonly otherClocks: () => readonly number[] = () => [],
+    private readonly otherClocks: () => readonly ClockOffset[] = () => [],
   ) {
     this.timeOfDay = new TimeOfDay(clock);
   }
@@ -70,7 +71,7 @@ export class Timeline {
 
   /** Records the present state, and returns it with the present time. */
   mark(): Mark | undefined {
-    const { latestMs, establishedMs } = this.timeOfDay.offsets();
+    const { latestMs, establishedMs } = this.offsets();
     const atMs = this.clock.now();
     if (atMs - this.markedAtMs > this.tickMs + STALL_MS) this.resumedAtMs = atMs;
     this.markedAtMs = atMs;
@@ -87,10 +88,10 @@ export class Timeline {
 
   /**
    * The time of day, in milliseconds since 1970. It must not be late, so it ignores a step forward that may
-   * yet be taken back, and the probes of other members, which notice a correction only after seconds.
+   * yet be taken back, and other members that are ahead, whose probes notice a correction only after seconds.
    */
   now(): number {
-    const { isInDoubt, establishedMs, latestMs } = this.timeOfDay.offsets();
+    const { isInDoubt, establishedMs, latestMs } = this.offsets();
     return Math.ceil(this.clock.now() + (isInDoubt ? establishedMs : latestMs));
   }
 
@@ -106,11 +107,12 @@ export class Timeline {
 
   /** Returns the marks with an index above `index`, oldest first. */
   marksAfter(index: number): Mark[] {
-    const latestMs = withMajority(this.timeOfDay.offsets().latestMs, this.otherClocks());
+    const own = this.offsets();
+    const latestMs = withMajority(own.latestMs, this.otherClocks());
     return this.samples.flatMap((sample, i, all): Mark | [] => {
       if (sample.index <= index || sample.isBehind) return [];
       // If the clock has been stepped forward since, it was probably behind when the sample was taken.
-      const timeMs = Math.ceil(sample.atMs + Math.max(sample.offsetMs, latestMs));
+      const timeMs = Math.ceil(sample.atMs + Math.max(sample.offsetMs - own.leadMs, latestMs));
       const mark = { index: sample.index, revision: sample.revision, timeMs };
       return all[i - 1]?.isBehind ? { ...mark, isLate: true } : mark;
     });
@@ -120,6 +122,13 @@ export class Timeline {
   ageAfter(index: number): number | undefined {
     const sample = this.samples[this.samples.findLastIndex((sample) => sample.index <= index) + 1];
     return sample === undefined ? undefined : this.clock.now() - sample.atMs;
+  }
+
+  /** Returns the own offsets, with the lead over the majority's clocks subtracted from `latestMs`. */
+  private offsets(): Offsets & { readonly leadMs: number } {
+    const own = this.timeOfDay.offsets();
+    const leadMs = leadOverMajority(own, this.otherClocks());
+    return { ...own, latestMs: own.latestMs - leadMs, leadMs };
   }
 
   /**

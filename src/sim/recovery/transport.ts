@@ -98,7 +98,7 @@ export class Transport implements PeerLinks {
     return this.peers.get(id)?.dialed?.sinceMs;
   }
 
-  clockOffsets(): number[] {
+  clockOffsets(): never[] {
     return [];
   }
 
