@@ -19,7 +19,8 @@ export function runSeeded(directory, prefix, defaults, describe) {
   });
   process.stdout.write(`seed ${values.seed}, ${describe(values)}\n`);
   const root = join(import.meta.dirname, "../..");
-  const env = { ...process.env };
+  // Without CI, vitest.config.ts leaves out the slow files, which are what these commands are for.
+  const env = { CI: "1", ...process.env };
   if (Object.values(values).some((value) => value.includes("reference"))) env.TESTS_NEED = "reference";
   for (const [name, value] of Object.entries(values)) env[`${prefix}_${name.toUpperCase()}`] = value;
   const vitest = join(root, "node_modules/vitest/vitest.mjs");
