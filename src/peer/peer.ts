@@ -172,6 +172,8 @@ export class Peer {
     this.statistics.openStreams++;
     this.wasConnected = true;
     this.activity.onStreamOpen();
+    // The archive's first files after a start are dated by the majority's clocks, which must be known by then.
+    if (this.clockOffset === undefined) this.probe();
     this.log("info", "established TCP streaming connection with remote peer", kind, undefined);
   }
 

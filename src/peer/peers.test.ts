@@ -44,6 +44,15 @@ function append(from: Member, to: Member, index: number, data = new Uint8Array([
 }
 
 describe("three members", () => {
+  test("a member reads the others' clocks when it connects, before the first periodic probe", async () => {
+    const setTimer = NODE_CLOCK.setTimer.bind(NODE_CLOCK);
+    vi.spyOn(NODE_CLOCK, "setTimer").mockImplementation((delayMs, callback) =>
+      setTimer(delayMs === LINK_HEARTBEAT_MS ? 3_600_000 : delayMs, callback),
+    );
+    const members = await start(3);
+    await until(() => members.every(({ peers }) => peers.clockOffsets().length === 2));
+  });
+
   test("messages and appends reach the member they are for, each stream in order", async () => {
     const members = await start(3);
     await connected(members);
