@@ -9,9 +9,9 @@
 //
 // The evidence is what Raft knows anyway, sampled at every tick. The leader is behind in a sample if its own
 // WAL lacks an entry that was committed a tick earlier. A follower is behind if it has not acknowledged an
-// entry that was appended a tick earlier. Only a follower that has almost never been behind is a candidate,
-// so when all disks are slow, nothing moves. A new leader starts without samples, which keeps transfers at
-// least a window apart.
+// entry that was appended a tick earlier. For the first two reasons, only a follower that has almost never
+// been behind is a candidate, so when all disks are slow, nothing moves. A new leader starts without samples,
+// which keeps transfers at least a window apart.
 //
 // Every transfer restarts the TTLs of all leases. So a move waits for a candidate's backoff (backoff.ts), and
 // for the expiry of a lease that earlier changes of leader have already kept alive beyond its TTL. It waits
@@ -163,8 +163,12 @@ export class Placement {
     return { reason, candidates, delay, isUrgent };
   }
 
-  private unstick({ nowMs, followers }: Sample): Move | undefined {
-    const current = followers.filter(({ id }) => this.keepsUp(id, SLOW_WINDOW_SAMPLES));
+  /** Any voter that has stored a waiting write will do, however slow or far away it is. */
+  private unstick({ nowMs, followers, commitIndex, lastIndex }: Sample): Move | undefined {
+    const index = Math.min(commitIndex + 1, lastIndex);
+    const current = followers.filter(
+      ({ id, match }) => match >= index && (this.histories.get(id) ?? []).length >= SLOW_WINDOW_SAMPLES,
+    );
     if (current.length === 0) return undefined;
     return {
       reason: "stuck writes",

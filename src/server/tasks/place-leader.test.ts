@@ -19,6 +19,7 @@ function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagg
   const offered: MemberId[] = [];
   const node = {
     last: { index: 1 },
+    commitIndex: stuck === undefined ? 1 : 0,
     durableIndex: stuck?.ownDisk === "hangs" ? 0 : 1,
     status: () => ({ members: ids.map((id) => ({ id, match: stuck?.lagging.includes(id) ? 0 : 1 })) }),
     confState: () => ({ voters: ids }),
@@ -48,7 +49,7 @@ function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagg
       clock.advance(100);
     }
   };
-  return { clock, offered, run, task };
+  return { clock, node, offered, run, task };
 }
 
 test.each<[string, Other[], MemberId[], MemberId[]]>([
@@ -105,6 +106,17 @@ test.each<[string, string, Other[], MemberId[], MemberId[]]>([
     expect(offered).toEqual(to);
   },
 );
+
+test("a leader that commits nothing also chooses a voter that is far away or has a slow disk", async () => {
+  const { node, offered, run } = leaderOf(["unreachable", {}], {}, { ownDisk: "hangs", lagging: [] });
+  // Clients keep writing, and the voter acknowledges each entry three ticks later.
+  node.status = () => ({ members: [1n, 2n, 3n].map((id) => ({ id, match: node.last.index - 3 })) });
+  for (let tick = 0; tick < 45; tick++) {
+    node.last.index++;
+    await run(100);
+  }
+  expect(offered).toEqual([3n]);
+});
 
 test("a voter with a higher priority is offered leadership only once its database works again", async () => {
   const others = [{ leaderPriority: 1, isDatabaseStalled: true }, {}];
