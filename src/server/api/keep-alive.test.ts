@@ -156,9 +156,22 @@ describe("KeepAliveStream", () => {
   test("gives up if the confirmation took so long that it is stale", async () => {
     server.leadsForCertain = false;
     ask(1);
+    server.clock.advance(9500);
     server.reads[0].onReady(0);
     await settled();
     expect(responses).toEqual(["etcdserver: request timed out"]);
+  });
+
+  test("renews after a late confirmation, also in a batch, and promises that much less", async () => {
+    server.leadsForCertain = false;
+    ask(1);
+    const batch = renewBatch([1n, 2n]);
+    server.clock.advance(600);
+    for (const read of server.reads) read.onReady(0);
+    await settled();
+    expect(responses).toEqual(["1: 9"]);
+    expect(await batch).toEqual({ ok: true, value: [9, undefined] });
+    expect(server.lessor.lookup(1n)?.expiryMs).toBe(server.clock.now() + 10_000);
   });
 
   test("forwards to the leader if another member leads, and a slow response delays no other", async () => {

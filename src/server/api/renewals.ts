@@ -1,6 +1,7 @@
 // Renews leases on the leader, which is the only member that tracks their expiry. A renewal does not go
 // through the log, so it is valid only while this member really is the leader. After a process pause, or
-// without recent contact with a quorum, leadership is therefore confirmed first.
+// without recent contact with a quorum, leadership is therefore confirmed first. If the confirmation comes late,
+// another leader may have restarted the TTL since it was asked for, so the response promises that much less.
 
 import type { Clock } from "#base";
 import type { Lessor } from "#lease";
@@ -45,9 +46,16 @@ export class Renewals {
     const { replica } = this;
     if (!replica.isLeader) return { ok: false, error: ErrNotLeader };
     const isReady = replica.leadsForCertain && this.leases.isPrimary;
+    const askedMs = this.clock.now();
     const error = isReady ? undefined : await confirmed(replica, true, true);
     if (error !== undefined) return { ok: false, error };
-    return { ok: true, value: ids.map((id) => this.renewAtOnce(id)) };
+    if (!replica.isLeader) return { ok: false, error: ErrNotLeader };
+    const renew = (id: LeaseId): number | undefined => {
+      const outcome = this.leases.renew(id, this.clock.now());
+      if (typeof outcome === "object") return this.certainTtl(outcome.ttl, askedMs);
+      return outcome === "not found" && replica.readableNow ? 0 : undefined;
+    };
+    return { ok: true, value: ids.map(renew) };
   }
 
   /**
@@ -59,15 +67,19 @@ export class Renewals {
     let error: RpcError | undefined;
     /** Whether this member has applied every entry that can affect the lease. */
     let isCurrent = false;
+    const askedMs = this.clock.now();
+    let isConfirmed = false;
     while (error === undefined && replica.isLeader) {
-      if (!replica.leadsForCertain) {
+      if (!replica.leadsForCertain && !isConfirmed) {
         error = await confirmed(replica, false, true);
-        // The confirmation came too late to be used. The other members are slow, so a retry would fail too.
-        if (replica.isLeader && !replica.leadsForCertain) error ??= ErrTimeout;
+        isConfirmed = true;
         continue;
       }
       const outcome = leases.renew(id, revokeLeases.nowAfterPause());
-      if (typeof outcome === "object") return { ok: true, value: outcome.ttl };
+      if (typeof outcome === "object") {
+        const ttl = this.certainTtl(outcome.ttl, askedMs);
+        return ttl === undefined ? { ok: false, error: ErrTimeout } : { ok: true, value: ttl };
+      }
       if (outcome === "expired") await new Promise<void>((resolve) => revokeLeases.onceGone(id, resolve));
       else if (outcome === "checkpointed") error = await this.clearCheckpoint(id);
       else if (isCurrent || replica.readableNow)
@@ -79,6 +91,16 @@ export class Renewals {
       }
     }
     return { ok: false, error: error ?? ErrNotLeader };
+  }
+
+  /**
+   * Returns the part of a renewed TTL that any other leader would honour too, or undefined if none is left.
+   * @param askedMs a time at which this member is confirmed to have been the leader
+   */
+  private certainTtl(ttl: number, askedMs: number): number | undefined {
+    if (this.replica.leadsForCertain) return ttl;
+    const left = ttl - Math.ceil((this.clock.now() - askedMs) / 1000);
+    return left > 0 ? left : undefined;
   }
 
   private clearCheckpoint(id: LeaseId): Promise<RpcError | undefined> {

@@ -239,7 +239,10 @@ class LeaseCheck {
       ({ grant, revoke }) => grant.time <= returnedAt && (revoke?.time ?? Infinity) >= calledAt,
     );
     if (life !== undefined) {
-      if (life.ttl !== ttl)
+      // A renewal whose confirmation came late promises less, by at most the duration of its call.
+      const lateMs = (returnedAt - calledAt) * (1 + this.history.clockDriftMax);
+      const isLate = operation.op.type === "leaseKeepAlive" && lateMs >= this.history.electionTimeoutMs / 4;
+      if (ttl > life.ttl || ttl < life.ttl - (isLate ? Math.ceil(lateMs / 1000) : 0))
         this.report.add(
           `call ${call}: lease ${id} has TTL ${ttl}, but ${life.ttl} was granted`,
           returnedAt,
