@@ -62,8 +62,15 @@ export function byKey<F extends Formats>(formats: F): KeyedCodec<F> {
   return {
     formats,
     usesKey: true,
-    encode: (value, key) => codecAt(key).encode(value),
-    decode: (bytes, key) => codecAt(key).decode(bytes),
+    // No release has passed the key on to a format without `usesKey`, so there is nothing to guess.
+    encode: (value, key) => {
+      const codec = codecAt(key);
+      return codec.usesKey ? codec.encode(value, key) : codec.encode(value);
+    },
+    decode: (bytes, key) => {
+      const codec = codecAt(key);
+      return codec.usesKey ? codec.decode(bytes, key) : codec.decode(bytes);
+    },
   };
 }
 

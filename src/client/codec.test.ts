@@ -81,3 +81,11 @@ test("each key has its own format", () => {
   };
   expect(types).toBeTypeOf("function");
 });
+
+test("byKey passes the key only to the formats that set usesKey", () => {
+  const echo = (_: unknown, key?: string): string => key ?? "none";
+  const plain = { encode: echo, decode: echo };
+  const codec = byKey({ "a/*": { ...plain, usesKey: true }, b: plain });
+  expect([codec.encode("", "a/1"), codec.decode(bytesOf(""), "a/1")]).toEqual(["a/1", "a/1"]);
+  expect([codec.encode("", "b"), codec.decode(bytesOf(""), "b")]).toEqual(["none", "none"]);
+});
