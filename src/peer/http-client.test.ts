@@ -12,6 +12,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { ADDRESSES } from "#rpc";
 import { Authority } from "../../test/e2e/client/certificates.js";
 import { PeerHttpClient } from "./http-client.js";
+import { ADDRESS_CHECK_MS } from "./limits.js";
 
 const REQUEST = { path: "/raft", headers: { "X-Raft-To": "2" }, silenceMs: 10_000 };
 
@@ -62,3 +63,43 @@ test("an invalid port is a connection error", async () => {
   for (const scheme of ["http", "https"])
     await expect(get(new PeerHttpClient(), `${scheme}://127.0.0.1:99999`)).rejects.toThrow("99999");
 });
+
+test.each(["http", "https"])(
+  "over %s a busy connection follows its name, and outlasts a DNS failure",
+  async (scheme) => {
+    const find = vi.spyOn(ADDRESSES, "find").mockResolvedValue([{ address: "127.0.0.2", family: 4 }]);
+    let nowMs = 0;
+    vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+    onTestFinished(() => void vi.restoreAllMocks());
+    const authority = await Authority.create();
+    const own = await authority.issue({ dns: ["one.test"] });
+    const serve: RequestListener = ({ socket }, response) => response.end(socket.localAddress);
+    let port = 0;
+    for (const address of ["127.0.0.1", "127.0.0.2"]) {
+      const server = scheme === "https" ? createSecureServer(own, serve) : createServer(serve);
+      onTestFinished(() => void server.close());
+      await once(server.listen(port, address), "listening");
+      ({ port } = server.address() as AddressInfo);
+    }
+    const client = new PeerHttpClient(() => ({ ca: authority.cert }));
+    onTestFinished(() => client.close());
+    const reached = async (): Promise<string> => {
+      let text = "";
+      for (let i = 0; i < 4; i++) {
+        nowMs += ADDRESS_CHECK_MS;
+        ({ text } = await client.exchange(
+          `${scheme}://one.test:${port}`,
+          { ...REQUEST, method: "GET" },
+          new Uint8Array(0),
+        ));
+        await new Promise(setImmediate);
+      }
+      return text;
+    };
+    expect(await reached()).toBe("127.0.0.2");
+    find.mockRejectedValue(new Error("no such name"));
+    expect(await reached()).toBe("127.0.0.2");
+    find.mockResolvedValue([{ address: "127.0.0.1", family: 4 }]);
+    expect(await reached()).toBe("127.0.0.1");
+  },
+);

@@ -17,6 +17,7 @@ import { bracketed, EMPTY_BYTES, errorCode, errorText, splitUrl } from "#base";
 import { ADDRESSES, type DialOptions, explainTlsError } from "#rpc";
 import { HISTORY_HEADER } from "./identity.js";
 import { BODY_BYTES_MAX, IDLE_CONNECTION_MS } from "./limits.js";
+import { closingStaleConnections } from "./stale-connections.js";
 import { TlsAgent } from "./tls-agent.js";
 
 /** Returns the client certificate, CAs and verification options for a new connection to a peer. */
@@ -64,7 +65,7 @@ export class PeerHttpClient {
     localAddress?: string,
   ) {
     this.localAddress = localAddress;
-    this.plain = new HttpAgent({ ...AGENT_OPTIONS, localAddress });
+    this.plain = closingStaleConnections(new HttpAgent({ ...AGENT_OPTIONS, localAddress }));
   }
 
   /** Starts a request. The caller listens for `response` and `error`, and sends the body. */
@@ -139,7 +140,9 @@ export class PeerHttpClient {
   }
 
   private secureAgent(): TlsAgent {
-    this.secure ??= new TlsAgent(this.tls, { ...AGENT_OPTIONS, localAddress: this.localAddress });
+    this.secure ??= closingStaleConnections(
+      new TlsAgent(this.tls, { ...AGENT_OPTIONS, localAddress: this.localAddress }),
+    );
     return this.secure;
   }
 }

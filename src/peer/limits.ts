@@ -91,6 +91,8 @@ export const PROBED_PEER_STATUS_MS_MAX = 3000;
 export const HEARTBEATS_PER_PROBE = 2;
 /** An outgoing connection is not reused after being idle for this long, because peers close it after 5 s. */
 export const IDLE_CONNECTION_MS = 4000;
+/** How often the name of a reused connection is resolved again. */
+export const ADDRESS_CHECK_MS = 5000;
 /**
  * This member closes an incoming connection that has been idle for this long. Clients stop reusing it
  * earlier.
