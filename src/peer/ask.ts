@@ -134,7 +134,7 @@ export class Ask {
 
   private renewSingle(urls: readonly string[], id: bigint): Promise<Outcome<number>> {
     const question = messageBytes(rpcpb.LeaseKeepAliveRequestSchema, { ID: id });
-    return this.ask(urls, postOf("/leases"), question, (response) =>
+    return this.ask(urls, this.leaseRequest("/leases"), question, (response) =>
       Number(fromBinary(rpcpb.LeaseKeepAliveResponseSchema, response.body).TTL),
     );
   }
@@ -144,14 +144,14 @@ export class Ask {
     const question = messageBytes(rpcpb.LeaseLeasesResponseSchema, { leases: ids.map((ID) => ({ ID })) });
     const read: Read<BatchTtls> = ({ body }) =>
       Object.values(objectIn(body)).map((ttl) => (typeof ttl === "number" ? ttl : undefined));
-    return this.ask(urls, postOf("/leases/batch"), question, read, []);
+    return this.ask(urls, this.leaseRequest("/leases/batch"), question, read, []);
   }
 
   leaseTimeToLive(urls: readonly string[], id: bigint, withKeys: boolean): Promise<Outcome<LeaseTimeToLive>> {
     const question = messageBytes(leasepb.LeaseInternalRequestSchema, {
       LeaseTimeToLiveRequest: { ID: id, keys: withKeys },
     });
-    return this.ask(urls, postOf("/leases/internal"), question, (response) => {
+    return this.ask(urls, this.leaseRequest("/leases/internal"), question, (response) => {
       const lease = fromBinary(leasepb.LeaseInternalResponseSchema, response.body).LeaseTimeToLiveResponse;
       if (lease === undefined) return undefined;
       return { id: lease.ID, ttl: Number(lease.TTL), grantedTtl: Number(lease.grantedTTL), keys: lease.keys };
@@ -170,6 +170,15 @@ export class Ask {
       if (typeof current !== "number" || typeof hash_revision !== "number") return undefined;
       return { revision: current, hash, compactRevision: compact_revision, hashRevision: hash_revision };
     });
+  }
+
+  /** It names the cluster, because after a stale DNS record another one would respond about its own leases. */
+  private leaseRequest(path: string): PeerRequest {
+    const headers = {
+      "Content-Type": "application/protobuf",
+      "X-Etcd-Cluster-ID": this.client.clusterHeader,
+    };
+    return { method: "POST", path, headers, silenceMs: ASK_MS_MAX };
   }
 
   /** @param ifUnsupported the result if the peer lacks the endpoint */
@@ -225,10 +234,6 @@ function peerStatusIn(body: Uint8Array): PeerStatus | undefined {
     isDatabaseStalled: fields.isDatabaseStalled === true,
     disconnectedFrom: Array.isArray(fields.disconnectedFrom) ? fields.disconnectedFrom.map(String) : [],
   };
-}
-
-function postOf(path: string): PeerRequest {
-  return { method: "POST", path, headers: { "Content-Type": "application/protobuf" }, silenceMs: ASK_MS_MAX };
 }
 
 /** Parses a JSON object. Throws SyntaxError or TypeError for any other input. */

@@ -55,6 +55,8 @@ const AGENT_OPTIONS = {
 export class PeerHttpClient {
   /** Returns the history claim that every request carries. It is empty until the member's data is open. */
   historyClaim = (): string => "";
+  /** The ID of this member's cluster, as a header value. It is empty until the peers are served. */
+  clusterHeader = "";
   private readonly plain: HttpAgent;
   private readonly localAddress: string | undefined;
   private secure: TlsAgent | undefined;

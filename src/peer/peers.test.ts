@@ -328,6 +328,21 @@ test("queries to a peer return its responses, or the error", async () => {
   client.close();
 });
 
+test("a member of another cluster does not respond about leases", async () => {
+  const [one] = await start(1);
+  const client = new PeerHttpClient();
+  const ask = new Ask(client, SILENT);
+  const urls = [one.url];
+  client.clusterHeader = (CLUSTER_ID + 1n).toString(16);
+  const failed = { ok: false, error: ErrTimeout };
+  expect(await ask.renewLease(urls, 8n)).toEqual(failed);
+  expect(await ask.renewLeases(urls, [7n])).toEqual(failed);
+  expect(await ask.leaseTimeToLive(urls, 7n, true)).toEqual(failed);
+  client.clusterHeader = CLUSTER_ID.toString(16);
+  expect(await ask.renewLease(urls, 7n)).toEqual({ ok: true, value: 300 });
+  client.close();
+});
+
 test("a message that raft must not see is dropped, and the stream continues", async () => {
   const members = await start(2);
   await connected(members);

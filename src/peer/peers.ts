@@ -61,6 +61,7 @@ export class Peers {
     if (this.parts !== undefined) panic("the peers are served already");
     const { identity } = this;
     const { client, logger, checkClient, readTimeoutMs = 0, writeTimeoutMs = 0 } = this.options;
+    client.clusterHeader = identity.clusterHeader;
     const silence = {
       readMs: Math.max(readTimeoutMs, STREAM_SILENCE_MS),
       writeMs: Math.max(writeTimeoutMs, STREAM_SILENCE_MS),

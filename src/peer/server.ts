@@ -62,6 +62,8 @@ const ANONYMOUS = new Set(["/raft/probing", "/members/hashkv", "/leases", "/leas
 /** The routes that also serve a member of another history. They let it find out what is wrong. */
 const ANY_HISTORY = new Set(["/raft/probing", "/members", "/members/standing/", AUTO_JOIN_PATH, "/version"]);
 const OTHER_HISTORY = textReply(412, "history ID mismatch", { Connection: "close" });
+/** Its text is not in rejections.ts, so the sender treats this member like one that does not respond. */
+const OTHER_CLUSTER = textReply(412, "this is a member of another cluster", { Connection: "close" });
 /** The route that is exempt from the body timeout. */
 const LONG = "/raft/snapshot";
 const NOT_FOUND = textReply(404, "404 page not found");
@@ -99,8 +101,12 @@ export class PeerServer {
     const claim = textOf(request.headers[HISTORY_HEADER]);
     if (!ANY_HISTORY.has(own) && this.isOtherHistory(request, claim))
       return writeReply(response, OTHER_HISTORY);
-    if (request.headers.expect !== undefined) response.writeContinue();
     const { clock, identity } = this.parts;
+    // The Go etcd and earlier releases name no cluster in their lease requests.
+    const cluster = textOf(request.headers["x-etcd-cluster-id"]) || identity.clusterHeader;
+    if (own.startsWith("/leases") && cluster !== identity.clusterHeader)
+      return writeReply(response, OTHER_CLUSTER);
+    if (request.headers.expect !== undefined) response.writeContinue();
     if (!ANONYMOUS.has(own)) response.setHeader("X-Etcd-Cluster-ID", identity.clusterHeader);
     const timer = clock.setTimer(BODY_MS_MAX, () => {
       if (!request.complete && own !== LONG) request.destroy(new Error("the body took too long"));
