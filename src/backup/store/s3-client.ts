@@ -110,7 +110,11 @@ export class ReloadingClient implements S3Client {
         else if (connection && connections.deadTunnels > deadTunnels) changed = "connection";
         // If the other route has not helped, this returns to the first one.
         else if (route && connections.leaveRoute(rejectedRoutes)) changed = "route";
-        if (changed === undefined || retried.has(changed)) throw explained(error, this.bundleError);
+        if (changed === undefined || retried.has(changed)) {
+          // After a failover by DNS, retries would keep a connection to the former address open for good.
+          if (this.kindOf(command) !== "delete") connections.closeIdle();
+          throw explained(error, this.bundleError);
+        }
         retried.add(changed);
       }
     }

@@ -78,6 +78,11 @@ export class S3Connections {
     return true;
   }
 
+  /** Makes the next request open a new connection, and so resolve the server's name again. */
+  closeIdle(): void {
+    for (const socket of this.idleSockets()) socket.destroy();
+  }
+
   close(): void {
     this.isClosed = true;
     for (const attempt of this.connecting) attempt.destroy(new Error("the connection was canceled"));
@@ -104,9 +109,14 @@ export class S3Connections {
   }
 
   private closeIdleOfOtherRoute(): void {
-    for (const { freeSockets } of Object.values(this.agents))
-      for (const socket of Object.values(freeSockets).flatMap((sockets) => sockets ?? []))
-        if (this.routes.get(socket) === !this.prefersDirect) socket.destroy();
+    for (const socket of this.idleSockets())
+      if (this.routes.get(socket) === !this.prefersDirect) socket.destroy();
+  }
+
+  private idleSockets(): Socket[] {
+    return Object.values(this.agents).flatMap(({ freeSockets }) =>
+      Object.values(freeSockets).flatMap((sockets) => sockets ?? []),
+    );
   }
 
   /** The context is kept, because parsing the system's CAs blocks the event loop for milliseconds. */

@@ -214,6 +214,18 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     return store;
   }
 
+  test("after a failure the next request has a new connection, which may lead to another address", async () => {
+    vi.stubEnv("AWS_MAX_ATTEMPTS", "1");
+    let first: unknown;
+    const store = await openImpatient(({ socket }, response) => {
+      first ??= socket;
+      if (socket === first) response.writeHead(503).end("<Error><Message>down</Message></Error>");
+      else response.end(EMPTY_LISTING);
+    });
+    await expect(store.list("")).rejects.toThrow("down");
+    expect(await store.list("")).toEqual([]);
+  });
+
   test("a slow part and a slow assembly are limited only by the store's deadlines", async () => {
     const methods: unknown[] = [];
     const store = await openImpatient((request, response) => {
