@@ -34,11 +34,15 @@ export class Renewals {
    * if the caller must use `renew`.
    */
   renewAtOnce(id: LeaseId): number | undefined {
-    const { leases, replica, clock } = this;
-    if (!replica.leadsForCertain) return undefined;
-    const outcome = leases.renew(id, clock.now());
-    if (typeof outcome === "object") return outcome.ttl;
-    return outcome === "not found" && replica.readableNow ? 0 : undefined;
+    return this.replica.leadsForCertain ? this.renewConfirmed(id) : undefined;
+  }
+
+  /** @param askedMs see `certainTtl`; undefined if this member leads for certain now */
+  private renewConfirmed(id: LeaseId, askedMs?: number): number | undefined {
+    const outcome = this.leases.renew(id, this.clock.now());
+    if (typeof outcome !== "object")
+      return outcome === "not found" && this.replica.readableNow ? 0 : undefined;
+    return askedMs === undefined ? outcome.ttl : this.certainTtl(outcome.ttl, askedMs);
   }
 
   /** Renews those of the leases that need no waiting of their own. */
@@ -50,12 +54,7 @@ export class Renewals {
     const error = isReady ? undefined : await confirmed(replica, true, true);
     if (error !== undefined) return { ok: false, error };
     if (!replica.isLeader) return { ok: false, error: ErrNotLeader };
-    const renew = (id: LeaseId): number | undefined => {
-      const outcome = this.leases.renew(id, this.clock.now());
-      if (typeof outcome === "object") return this.certainTtl(outcome.ttl, askedMs);
-      return outcome === "not found" && replica.readableNow ? 0 : undefined;
-    };
-    return { ok: true, value: ids.map(renew) };
+    return { ok: true, value: ids.map((id) => this.renewConfirmed(id, askedMs)) };
   }
 
   /**
