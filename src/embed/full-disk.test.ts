@@ -33,13 +33,15 @@ test("a full disk stops writes only when the other members have no quorum with f
   onTestFinished(async () => void (await Promise.all(members.map((member) => member.stop()))));
   const clients = members.map((member) => member.client());
   const leaderId = async (): Promise<bigint> => (await clients[0].maintenance.status()).leader;
-  const alarms = async (): Promise<number> => (await clients[0].maintenance.alarms()).alarms.length;
   const first = await leaderId();
   const ids = await Promise.all(
     clients.map(async (client) => (await client.maintenance.status()).header.memberId),
   );
   const leader = ids.indexOf(first);
   const other = (leader + 1) % 3;
+  // A member whose disk is full does not list the alarms, unless NOSPACE is active.
+  const withSpace = clients[(leader + 2) % 3];
+  const alarms = async (): Promise<number> => (await withSpace.maintenance.alarms()).alarms.length;
 
   freeBytes[leader] = 0;
   for (let i = 0; i < 10; i++) await clients[other].kv.put("key", VALUE);
