@@ -25,6 +25,8 @@ export class CallQueue {
   private readonly calls = new Ring<QueuedCall>(4);
   /** These overtake `calls`, but wait for the connection's turn like them. */
   private readonly urgent = new Ring<QueuedCall>(2);
+  /** Handlers that have waited and can go on. They arrived before all queued calls, so they go first. */
+  readonly resumed = new Ring<() => void>(2);
   /** The total size of the queued messages, and how many calls at the front have their own copy of theirs. */
   private bytes = 0;
   private owned = 0;

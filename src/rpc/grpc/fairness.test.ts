@@ -379,3 +379,17 @@ test("a flood of stream messages takes turns with other connections, and stays i
   const replies = flooder.frames.filter((f) => f.type === DATA).map((f) => f.payload.subarray(5).toString());
   expect(replies).toEqual(words);
 });
+
+test("a handler that has waited goes on before the later calls of its connection", async () => {
+  const client = await open();
+  let costlyBefore = 0;
+  onCostly = () => {
+    onCostly = () => {};
+    queueMicrotask(() => held[0].inTurn(() => (costlyBefore = costly)));
+  };
+  client.send(
+    Buffer.concat([call(1, "x", "/t.S/Hold"), ...[3, 5, 7].map((id) => call(id, "x", "/t.S/Costly"))]),
+  );
+  expect(await answered(client, 7)).toBe(true);
+  expect(costlyBefore).toBe(1);
+});

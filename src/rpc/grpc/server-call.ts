@@ -398,15 +398,16 @@ export class ServerCall extends GrpcStream implements InboxCall {
     if (isLimited) this.armDeadline();
   }
 
-  /** Continues a handler that has waited, when it is its client's turn on the event loop. */
+  /** Continues a handler that has waited, in its connection's next turn on the event loop. */
   inTurn(work: () => void): void {
-    this.owner.group.dispatcher.inTurn(this.owner.account, () => {
+    this.owner.queue.resumed.push(() => {
       try {
         work();
       } catch (error) {
         this.onHandlerError(error);
       }
     });
+    this.owner.awaitTurn();
   }
 
   /** @param message empty for a client-streaming method */

@@ -325,10 +325,12 @@ export class ServerConnection extends Http2Connection {
       // Calls wait while the connection has too much unread output or too many calls in flight, and while
       // reading is paused, because their resets may not have been read yet.
       const mayCall = !this.hasMuchUnread && !this.restsFromReading;
-      this.awaitsTurn = !this.stopped && (inbox.length > 0 || (mayCall && queue.hasNext));
+      const hasBegun = inbox.length + queue.resumed.length > 0;
+      this.awaitsTurn = !this.stopped && (hasBegun || (mayCall && queue.hasNext));
       if (!this.awaitsTurn || nowMs >= endMs) break;
-      if (inbox.length > 0) {
-        inbox.deliverNext();
+      if (hasBegun) {
+        if (inbox.length > 0) inbox.deliverNext();
+        else queue.resumed.shift()!();
         nowMs = this.group.clock.now();
         continue;
       }

@@ -72,22 +72,15 @@ export class Dispatcher {
 
   /** Resolves when it is the account's turn for work outside a handler, which takes about `ms`. */
   turnFor(account: Account, ms: number): Promise<void> {
-    return new Promise((resolve) =>
-      this.inTurn(account, () => {
+    return new Promise((resolve) => {
+      const dispatchFrom = (): boolean => {
         this.charge(account, ms);
         resolve();
-      }),
-    );
-  }
-
-  /** Runs `work` when it is the account's turn, which may be now, and charges the time that it takes. */
-  inTurn(account: Account, work: () => void): void {
-    const dispatchFrom = (): boolean => {
-      work();
-      return false;
-    };
-    const waiting: Waiting = { account, dispatchFrom, awaitTurn: () => this.add(waiting) };
-    this.serveOnArrival(waiting);
+        return false;
+      };
+      const waiting: Waiting = { account, dispatchFrom, awaitTurn: () => this.add(waiting) };
+      this.serveOnArrival(waiting);
+    });
   }
 
   private serve(connection: Waiting): void {
