@@ -17,8 +17,8 @@ export function mapLargeBuffers(logger: Logger, env = process.env, load = loadKo
   if (env["MALLOC_MMAP_THRESHOLD_"] || env["GLIBC_TUNABLES"]?.includes("mmap_threshold")) return;
   try {
     const mallopt = load().load(null).func("int mallopt(int parameter, int value)");
-    mallopt(M_MMAP_THRESHOLD, MAPPED_FROM_BYTES);
-    mallopt(M_TRIM_THRESHOLD, TRIMMED_FROM_BYTES);
+    if (!mallopt(M_MMAP_THRESHOLD, MAPPED_FROM_BYTES) || !mallopt(M_TRIM_THRESHOLD, TRIMMED_FROM_BYTES))
+      throw new Error("the C library rejected the setting");
   } catch (error) {
     logger.info("cannot configure the allocator, so large values may fragment the memory under its limit", {
       error: errorText(error).split("\n")[0],
