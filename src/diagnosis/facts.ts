@@ -109,9 +109,6 @@ const NAMES: ReadonlySet<string> = new Set([
   "process_start_time_seconds",
 ]);
 
-/** The key that observers read to probe a member, as `etcdctl endpoint health` does. It need not exist. */
-export const PROBE_KEY = "health";
-
 /**
  * What observers exclude from /health, so that it only performs a linearizable read. Alarms and hung disks
  * have their own findings.

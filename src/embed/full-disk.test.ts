@@ -1,8 +1,9 @@
 // Tests a cluster of three members whose disks report that they are full, one after the other.
 
 import { expect, onTestFinished, test } from "vitest";
+import { Client } from "#client";
 import type { EtcdSettings } from "#config";
-import { ErrNoSpace } from "#proto";
+import { ErrNoSpace, PROBE_KEY } from "#proto";
 import { MemoryDisk } from "#storage";
 import { until } from "#testing";
 import { freePort } from "../../test/support/ports.js";
@@ -39,9 +40,7 @@ test("a full disk stops writes only when the other members have no quorum with f
   );
   const leader = ids.indexOf(first);
   const other = (leader + 1) % 3;
-  // A member whose disk is full does not list the alarms, unless NOSPACE is active.
-  const withSpace = clients[(leader + 2) % 3];
-  const alarms = async (): Promise<number> => (await withSpace.maintenance.alarms()).alarms.length;
+  const alarms = async (): Promise<number> => (await clients[leader].maintenance.alarms()).alarms.length;
 
   freeBytes[leader] = 0;
   for (let i = 0; i < 10; i++) await clients[other].kv.put("key", VALUE);
@@ -51,6 +50,11 @@ test("a full disk stops writes only when the other members have no quorum with f
   );
   for (const client of clients) await client.kv.put("key", "small");
   expect(await alarms()).toBe(0);
+  // These are the two calls of `etcdctl endpoint health`.
+  const checker = new Client({ endpoints: [`127.0.0.1:${members[leader].clientPort()}`] });
+  onTestFinished(() => checker.close());
+  await checker.kv.get(PROBE_KEY);
+  await expect(checker.maintenance.alarms({ timeoutMs: 1000 })).rejects.toThrow("disk");
 
   freeBytes[other] = 0;
   const put = (): Promise<unknown> => clients[other].kv.put("key", VALUE).catch((error: unknown) => error);

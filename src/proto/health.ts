@@ -2,3 +2,6 @@
 
 /** Why a member's health checks fail although it serves reads. The gRPC proxy looks for this text. */
 export const STUCK_WRITES = "writes are not being committed; the disks of a quorum may be hung";
+
+/** The key that observers read to probe a member, as `etcdctl endpoint health` does. It need not exist. */
+export const PROBE_KEY = "health";

@@ -57,6 +57,7 @@ import {
 import { OutcomeCallbacks } from "#replica";
 import type { CallObserver } from "#rpc";
 import { auditOf } from "../audit/audited-call.js";
+import { noteHealthCheck } from "../clients/session.js";
 import { KEY_COST, RANGE_COST, READ_COST, STREAM_MESSAGES_PER_REPLY, WHOLE_REPLY_BYTES } from "../limits.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import {
@@ -106,6 +107,7 @@ export class KvService {
     const request = decodeRangeRequest(message, 0, message.length);
     const rejection = checkRange(request);
     if (rejection !== undefined) return failWith(call, rejection);
+    noteHealthCheck(call, request.key);
     if (request.serializable || this.responder.replica.readableNow) return this.serveRange(call, request);
     if (this.responder.replica.isLearner) return failWith(call, ErrNotSupportedForLearner);
     // The message's memory is reused after this call returns, but the read may have to wait.

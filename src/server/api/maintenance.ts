@@ -20,7 +20,7 @@ import {
 import type { CallObserver } from "#rpc";
 import { AlarmType, type State } from "#state";
 import type { BackendView } from "#storage";
-import { accountOf } from "../clients/session.js";
+import { accountOf, sessionOf } from "../clients/session.js";
 import {
   HASHES_AT_ONCE,
   SNAPSHOT_TURN_BLOBS,
@@ -94,10 +94,9 @@ export class MaintenanceService {
     const isChange = request.action !== rpcpb.AlarmRequest_AlarmAction.GET;
     if (responder.authorizer.authorizeAs(call, isChange ? "root" : "user") === undefined) return;
     if (!isKnown(request)) return failWith(call, ErrUnknownMethod);
-    if (isChange) return responder.propose(call, Operation.Alarm, request);
-    // Every `etcdctl endpoint health` lists the alarms. It must fail for a member whose disk hangs, as it does
-    // in etcd, because operators and scripts take its success as permission to stop another member. The same goes
-    // for a full disk for which no alarm is raised.
+    if (isChange || !sessionOf(call)?.checksHealth) return responder.propose(call, Operation.Alarm, request);
+    // Every `etcdctl endpoint health` ends by listing the alarms. It must fail for a member whose disk hangs, or is
+    // full without an alarm, as it does in etcd, because its success is taken as permission to stop another member.
     if (this.tasks.fullDisk.verdict === "spared" && !this.tasks.noSpace.isKnown)
       return failWith(call, ErrDiskBehind);
     void responder.replica.probeDisk().then((works) => {

@@ -12,6 +12,7 @@ import {
   type UsageRow,
   type UsageTable,
 } from "#fairness";
+import { PROBE_KEY } from "#proto";
 import type { CallMeter } from "#rpc";
 import type { Caller } from "../api/call.js";
 import type { SubjectKind } from "./subject.js";
@@ -38,6 +39,8 @@ export class Session implements Account {
   /** The limit that applies, as of `limitsVersion`. Both belong to throttling.ts. */
   limiter: RateLimiter | undefined = undefined;
   limitsVersion = 0;
+  /** Whether it has read `PROBE_KEY`, which is how every `etcdctl endpoint health` begins. */
+  checksHealth = false;
   private readonly meters: Meter[] = [];
   private nextReplaced = 0;
 
@@ -105,6 +108,12 @@ export class Meter implements CallMeter {
 /** The session of a call that has passed Admission. */
 export function sessionOf({ meter }: Caller): Session | undefined {
   return meter instanceof Meter ? meter.session : undefined;
+}
+
+/** Records that the call's session checks this member's health, if the key that it reads shows that. */
+export function noteHealthCheck(call: Caller, key: Uint8Array): void {
+  const session = isText(PROBE_KEY, key, 0, key.length) ? sessionOf(call) : undefined;
+  if (session !== undefined) session.checksHealth = true;
 }
 
 /** Whom the work for a call is charged to. */

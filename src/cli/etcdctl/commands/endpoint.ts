@@ -4,8 +4,7 @@
 
 import { errorText } from "#base";
 import { type Client, EtcdError, fetchPage, parseEndpoint } from "#client";
-import { PROBE_KEY } from "#diagnosis";
-import { ErrPermissionDenied, rpcpb, StatusCode } from "#proto";
+import { ErrPermissionDenied, PROBE_KEY, rpcpb, StatusCode } from "#proto";
 import { size } from "#text";
 import { ExitCode, ExitError } from "../../command/command.js";
 import { type Flag, flag, formatDuration } from "../../flags/index.js";

@@ -17,10 +17,10 @@ import {
   type Metrics,
   metricsIn,
   noResponse,
-  PROBE_KEY,
   readFailureOf,
   withRead,
 } from "#diagnosis";
+import { PROBE_KEY } from "#proto";
 import { probeRead } from "../probe-read.js";
 
 /** How the observer reaches members. */
