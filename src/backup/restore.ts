@@ -51,6 +51,7 @@ import {
   openDatabaseFile,
   rewriteDatabase,
   Snapshotter,
+  syncAncestors,
   temporaryName,
   Wal,
   WalSnapshot,
@@ -176,6 +177,8 @@ async function restoreFile(
       throw new OfflineError(`expected ${JSON.stringify(walDir)} to be empty, got ${found}`);
     }
     await writeWal(members, local, buildingWal, `${building}/snap`);
+    // The data directory may be new, and a member that finds a WAL takes the path to it for durable.
+    await syncAncestors(disk, `${building}/snap`);
     moveIntoPlace(building, final);
     if (!isElsewhere) return disk.syncDirectory(dataDir);
     // Without its WAL, no member can have started on this directory.

@@ -115,6 +115,20 @@ test("a restore names the members of the new cluster, as tools expect", async ()
   expect(added[0]).toMatchObject({ "local-member-id": "0", "added-peer-is-learner": false });
 });
 
+test("a restore fsyncs every directory on the path to its database", async () => {
+  const { syncDirectory } = NodeDisk.prototype;
+  const synced = new Set<number>();
+  const spy = vi.spyOn(NodeDisk.prototype, "syncDirectory").mockImplementation((path) => {
+    synced.add(statSync(path).ino);
+    return syncDirectory.call(new NodeDisk(), path);
+  });
+  onTestFinished(() => spy.mockRestore());
+  mkdirSync(join(root, "wal-volume"));
+  await restoreTo("new/data", { walDir: join(root, "wal-volume/wal") });
+  const paths = [".", "new", "new/data", "new/data/member", "new/data/member/snap"];
+  expect(paths.filter((path) => !synced.has(statSync(join(root, path)).ino))).toEqual([]);
+});
+
 test("a restore warns if it reuses the old cluster's ids, but not with another token", async () => {
   const warnings: string[] = [];
   const logger = new ZapShapedLogger("warn", "json", { write: (line) => void warnings.push(line) });
