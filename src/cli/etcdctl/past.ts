@@ -93,5 +93,11 @@ export async function* pastKeys(
   if (point === undefined || (flags.has("from") && (flags.has("history") || flags.has("cluster-id"))))
     return yield* readingBackups((await openBackupsOf(context)).keysAt(selection, point ?? "newest"));
   const past = pastOf(context, await quietClient(context, endpoints), selection);
-  yield* past.keysAt(await past.find(point));
+  const found = await past.find(point);
+  // The backups may be of another history, in which this revision is another state.
+  if (flags.text("from") !== "" && "revision" in point && found.backups === undefined)
+    context.streams.err(
+      `Warning: revision ${found.revision} is read from the cluster, which has not compacted it, and not from ${flags.text("from")}.\n`,
+    );
+  yield* past.keysAt(found);
 }

@@ -481,6 +481,19 @@ describe("from backups", () => {
     });
   });
 
+  test("export and diff warn if they read a revision from the cluster instead of --from", async () => {
+    const [other, { kv, ctl }] = [await start(), await start()];
+    const file = join(directory, "other-cluster.db");
+    await other.kv.put("/app/a", "other");
+    await other.ctl("snapshot", "save", file);
+    await kv.put("/app/a", "own");
+    for (const command of ["export", "diff"])
+      expect(await ctl(command, "/app/", "--from", file, "--rev=2")).toMatchObject({
+        code: 0,
+        stderr: `Warning: revision 2 is read from the cluster, which has not compacted it, and not from ${file}.\n`,
+      });
+  });
+
   test("a revision of the history that --history names is not taken from the cluster", async () => {
     const { location } = await abandonedArchive();
     const [{ id }] = (await inventoryOf(location)).histories;
