@@ -5,7 +5,7 @@ import { open, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { errorCode, systemReason } from "#base";
 import { checkSnapshotHash, OfflineError } from "#offline";
-import { allOrNothing, CorruptImageError, temporaryName } from "#storage";
+import { allOrNothing, CorruptImageError, NodeDisk, syncName, temporaryName } from "#storage";
 import { AGE_MAGIC } from "./store/decoding.js";
 import { BackupFileError, type Identities, openStore, readDecoded, splitEncoding } from "./store/index.js";
 
@@ -36,6 +36,7 @@ export async function fetchBackup(
       throw new Error(`${source} has no SHA-256 at its end: it is not a backup, or it is truncated`);
     await rename(part, target);
   });
+  await syncName(new NodeDisk(), target);
 }
 
 /**

@@ -22,8 +22,12 @@ export async function makeDurableDirectory(disk: Disk, path: string): Promise<vo
 
 /** Makes an existing path durable, which someone else or an interrupted start may have created just now. */
 export async function syncAncestors(disk: Disk, path: string): Promise<void> {
-  for (let at = path; parentOf(at) !== at; at = parentOf(at))
-    await disk.syncDirectory(parentOf(at)).catch((error: unknown) => {
-      if (!(error instanceof DiskError && NOT_OURS.has(error.code))) throw error;
-    });
+  for (let at = path; parentOf(at) !== at; at = parentOf(at)) await syncName(disk, at);
+}
+
+/** Makes the last name of a path durable, in a directory that may belong to someone else. */
+export async function syncName(disk: Disk, path: string): Promise<void> {
+  await disk.syncDirectory(parentOf(path)).catch((error: unknown) => {
+    if (!(error instanceof DiskError && NOT_OURS.has(error.code))) throw error;
+  });
 }

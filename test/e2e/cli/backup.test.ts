@@ -16,6 +16,7 @@ import { join } from "node:path";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { rpcpb } from "#proto";
+import { NodeDisk } from "#storage";
 import { FakeCluster } from "../../../src/client/testkit.js";
 import { newMember } from "../../support/index.js";
 import { runOurs, runOurUtl } from "./in-process.js";
@@ -195,4 +196,21 @@ test("a snapshot that a signal interrupts leaves no file", async () => {
   expect(kill).toHaveBeenCalledWith(process.pid, "SIGTERM");
   member.streams[0].observer.onEnd(undefined);
   expect((await saving).code).toBe(5);
+});
+
+test("snapshot save and backup get fsync the directory of their output", async () => {
+  const member = await newMember("embedded", []).start();
+  const [before, here] = [process.cwd(), mkdtempSync(join(folder, "output-"))];
+  const name = "etcd-e-20260102T030405Z.db";
+  const syncDirectory = vi.spyOn(NodeDisk.prototype, "syncDirectory");
+  onTestFinished(() => {
+    syncDirectory.mockRestore();
+    process.chdir(before);
+    return member.destroy();
+  });
+  await runOurs({ args: ["--endpoints", member.endpoint, "snapshot", "save", join(folder, name)] });
+  expect(syncDirectory).toHaveBeenCalledWith(folder);
+  process.chdir(here);
+  expect(await runOurs({ args: ["backup", "get", name, folder] })).toMatchObject({ code: 0 });
+  expect(syncDirectory).toHaveBeenCalledWith(".");
 });

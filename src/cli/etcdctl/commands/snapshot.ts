@@ -6,7 +6,7 @@ import { renameSync, statSync } from "node:fs";
 import { realpath, stat } from "node:fs/promises";
 import { type DiskFile, errorCode, errorText } from "#base";
 import { type Client, EtcdError } from "#client";
-import { allOrNothing, hasTrailer, NodeDisk, readBack, writeLong } from "#storage";
+import { allOrNothing, hasTrailer, NodeDisk, readBack, syncName, writeLong } from "#storage";
 import { type Command, ExitCode, ExitError } from "../../command/command.js";
 import type { Context, CtlCommand } from "../context.js";
 
@@ -87,6 +87,7 @@ async function download(context: Context, part: string, target: string): Promise
     // systems without stable inode numbers.
     if (statSync(part, { throwIfNoEntry: false })?.size !== size) return undefined;
     renameSync(part, target);
+    await syncName(disk, target);
     return version;
   });
   if (version !== undefined) return version;
