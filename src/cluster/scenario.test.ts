@@ -80,7 +80,8 @@ class Session {
       errorText(addError(this.membership.list(), role === "learner", this.view(self, now))),
     "may-remove": ([name, self, now]) =>
       errorText(removeError(this.membership.list(), this.id(name), this.view(self, now))),
-    "may-promote": () => errorText(promoteError(this.membership.list())),
+    "may-promote": ([name, self, now]) =>
+      errorText(promoteError(this.membership.list(), this.id(name), this.view(self, now))),
     ready: ([learner, leader]) =>
       errorText(readyError(learner === "?" ? undefined : Number(learner), Number(leader))),
     next: (servers) => this.nextVersion(servers),

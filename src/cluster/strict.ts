@@ -40,8 +40,8 @@ function startedCount(members: readonly Member[]): number {
   return members.filter(isStarted).length;
 }
 
-function connectedCount(members: readonly Member[], view: Connectivity): number {
-  const since = view.nowMs - HEALTH_INTERVAL_MS;
+function connectedCount(members: readonly Member[], view: Connectivity, forMs = HEALTH_INTERVAL_MS): number {
+  const since = view.nowMs - forMs;
   return members.filter(({ id }) => {
     if (view.stalled?.has(id)) return false;
     const active = view.activeSince(id);
@@ -50,7 +50,7 @@ function connectedCount(members: readonly Member[], view: Connectivity): number 
 }
 
 /** Whether some member's disk has stalled, and too few of these voters are left for a quorum. */
-export function lacksDisks(voters: readonly Member[], view: Connectivity): boolean {
+function lacksDisks(voters: readonly Member[], view: Connectivity): boolean {
   return (view.stalled?.size ?? 0) > 0 && connectedCount(voters, view) < quorumOf(voters.length);
 }
 
@@ -85,9 +85,18 @@ export function removeError(
 }
 
 /** Returns an error if promoting a learner now would endanger the quorum. */
-export function promoteError(members: readonly Member[]): RpcError | undefined {
+export function promoteError(
+  members: readonly Member[],
+  id: MemberId,
+  view: Connectivity,
+): RpcError | undefined {
   const voters = votersOf(members);
-  return startedCount(voters) + 1 < quorumOf(voters.length + 1) ? ErrMemberNotEnoughStarted : undefined;
+  const after = members.filter((member) => !member.isLearner || member.id === id);
+  const quorum = quorumOf(voters.length + 1);
+  if (view.stalled?.has(id) || lacksDisks(after, view)) return ErrLearnerNotReady;
+  if (startedCount(voters) + 1 < quorum) return ErrMemberNotEnoughStarted;
+  // A learner that is down keeps its match index. One that has only just connected may be promoted, as in etcd.
+  return connectedCount(after, view, 0) < quorum ? ErrLearnerNotReady : undefined;
 }
 
 /**

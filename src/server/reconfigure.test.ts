@@ -40,13 +40,17 @@ test.each<[string, string[][], MemberId, boolean]>([
 });
 
 /** Member 1 of three voters receives the request, and member 4 is a learner. */
-function beside(reportOf3: Partial<PeerStatus>, disconnected: MemberId, hasAlarm = false): Reconfigure {
+function beside(
+  reportOf3: Partial<PeerStatus>,
+  disconnected: MemberId | MemberId[],
+  hasAlarm = false,
+): Reconfigure {
   const list = [1n, 2n, 3n, 4n].map((id) => ({ id, name: "m", clientUrls: ["url"], isLearner: id === 4n }));
   const members = {
     list: () => list,
     member: (id: MemberId) => list[Number(id) - 1],
   } as unknown as Membership;
-  const links = { activeSince: (id: MemberId) => (id === disconnected ? undefined : -60_000) };
+  const links = { activeSince: (id: MemberId) => ([disconnected].flat().includes(id) ? undefined : -60_000) };
   const node = { status: () => ({ members: list.map(({ id }) => ({ id, match: 9 })) }) };
   const replica = { localId: 1n, links, node, probeDisk: async () => true } as unknown as Replica;
   const ask = async (id: MemberId) => (id === 3n ? reportOf3 : {}) as PeerStatus;
@@ -71,6 +75,12 @@ test("a hung disk counts even if the member that changes is disconnected", async
     ok: false,
     error: ErrLearnerNotReady,
   });
+});
+
+test("a learner that is down is not promoted if the quorum would need it", async () => {
+  expect(await beside({}, [2n, 4n]).promote(4n)).toEqual({ ok: false, error: ErrLearnerNotReady });
+  expect(await beside({}, 2n).promote(4n)).toEqual({ ok: true });
+  expect(await beside({}, 4n).promote(4n)).toEqual({ ok: true });
 });
 
 test("a full disk counts as down, except under the NOSPACE alarm", async () => {

@@ -8,7 +8,6 @@ import {
   type Connectivity,
   changeContext,
   hexId,
-  lacksDisks,
   type Member,
   type Membership,
   memberIdOf,
@@ -21,7 +20,6 @@ import { ConfigError, type Environment, isParsedByGo, parsePeerUrls } from "#con
 import {
   ConfChangeType,
   ErrLeaderChanged,
-  ErrLearnerNotReady,
   ErrMemberBadURLs,
   ErrMemberNotFound,
   ErrMemberNotLearner,
@@ -168,10 +166,7 @@ export class Reconfigure {
     const learner = this.members.member(id);
     if (learner === undefined) return { ok: false, error: ErrMemberNotFound };
     if (!learner.isLearner) return { ok: false, error: ErrMemberNotLearner };
-    const check: Check = (members, view) => {
-      const voters = members.filter((member) => !member.isLearner || member.id === id);
-      return view.stalled?.has(id) || lacksDisks(voters, view) ? ErrLearnerNotReady : promoteError(members);
-    };
+    const check: Check = (members, view) => promoteError(members, id, view);
     const rejection = this.notReady(id) ?? (await this.ifStrict(check, [...this.voters(), id]));
     if (rejection !== undefined) return { ok: false, error: rejection };
     const promoted: Member = { ...learner, isLearner: false };
