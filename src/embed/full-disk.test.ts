@@ -6,6 +6,7 @@ import type { EtcdSettings } from "#config";
 import { ErrNoSpace, PROBE_KEY } from "#proto";
 import { MemoryDisk } from "#storage";
 import { until } from "#testing";
+import { runOurs } from "../../test/e2e/cli/in-process.js";
 import { freePort } from "../../test/support/ports.js";
 import { Etcd } from "./etcd.js";
 
@@ -55,6 +56,12 @@ test("a full disk stops writes only when the other members have no quorum with f
   onTestFinished(() => checker.close());
   await checker.kv.get(PROBE_KEY);
   await expect(checker.maintenance.alarms({ timeoutMs: 1000 })).rejects.toThrow("disk");
+  // The read of our command does not get past a throttle, and the disk must be noticed all the same.
+  const env = { ETCDCTL_ENDPOINTS: `127.0.0.1:${members[leader].clientPort()}` };
+  const etcdctl = (line: string) => runOurs({ args: line.split(" "), env });
+  expect(await etcdctl("throttle address 127.0.0.1 --bytes 1")).toMatchObject({ code: 0 });
+  await checker.kv.get("key");
+  expect((await etcdctl("endpoint health")).stderr).toContain("Unable to fetch the alarm list");
 
   freeBytes[other] = 0;
   const put = (): Promise<unknown> => clients[other].kv.put("key", VALUE).catch((error: unknown) => error);

@@ -14,6 +14,7 @@ import {
   messageBytes,
   NO_MEMBER,
   Operation,
+  PROBE_MEMBER_ID,
   rpcpb,
   StatusCode,
 } from "#proto";
@@ -94,7 +95,8 @@ export class MaintenanceService {
     const isChange = request.action !== rpcpb.AlarmRequest_AlarmAction.GET;
     if (responder.authorizer.authorizeAs(call, isChange ? "root" : "user") === undefined) return;
     if (!isKnown(request)) return failWith(call, ErrUnknownMethod);
-    if (isChange || !sessionOf(call)?.checksHealth) return responder.propose(call, Operation.Alarm, request);
+    const checksHealth = request.memberID === PROBE_MEMBER_ID || sessionOf(call)?.checksHealth;
+    if (isChange || !checksHealth) return responder.propose(call, Operation.Alarm, request);
     // Every `etcdctl endpoint health` ends by listing the alarms. It must fail for a member whose disk hangs, or is
     // full without an alarm, as it does in etcd, because its success is taken as permission to stop another member.
     if (this.tasks.fullDisk.verdict === "spared" && !this.tasks.noSpace.isKnown)

@@ -4,7 +4,7 @@
 
 import { errorText } from "#base";
 import { type Client, EtcdError, fetchPage, parseEndpoint } from "#client";
-import { ErrPermissionDenied, PROBE_KEY, rpcpb, StatusCode } from "#proto";
+import { ErrPermissionDenied, PROBE_KEY, PROBE_MEMBER_ID, rpcpb, StatusCode } from "#proto";
 import { size } from "#text";
 import { ExitCode, ExitError } from "../../command/command.js";
 import { type Flag, flag, formatDuration } from "../../flags/index.js";
@@ -119,15 +119,17 @@ async function healthOf(context: Context, endpoint: string): Promise<EndpointHea
     if (failure.row !== ErrPermissionDenied) error = failure.text;
   }
   const took = formatDuration(Number(process.hrtime.bigint() - started));
-  if (error === "") error = await alarmsOf(client.maintenance.alarms(options));
+  if (error === "") error = await alarmsOf(context.call(client, METHOD.alarm, { memberID: PROBE_MEMBER_ID }));
   return { endpoint, health: error === "", took, error };
 }
 
-async function alarmsOf(call: Promise<{ alarms: { alarm: string }[] }>): Promise<string> {
+async function alarmsOf(call: Promise<rpcpb.AlarmResponse>): Promise<string> {
   try {
     const { alarms } = await call;
     if (alarms.length === 0) return "";
-    const names = alarms.map(({ alarm }) => (alarm === "NONE" ? "UNKNOWN " : `${alarm} `));
+    const names = alarms.map(({ alarm }) =>
+      alarm === rpcpb.AlarmType.NONE ? "UNKNOWN " : `${rpcpb.AlarmType[alarm]} `,
+    );
     return `Active Alarm(s): ${names.join("")}`;
   } catch (failure) {
     if (!(failure instanceof EtcdError)) throw failure;
