@@ -30,6 +30,8 @@ export class Throttling {
   private version = 1;
   private readonly permanent: readonly LimitInForce[];
   private seen: Throttles["limits"] | undefined;
+  /** The same throttles are in force while the wall clock, which may be stepped either way, is between these. */
+  private lastExpiryMs = Number.NEGATIVE_INFINITY;
   private nextExpiryMs = Number.POSITIVE_INFINITY;
   private isStopped = false;
   private readonly clock: Clock;
@@ -108,10 +110,13 @@ export class Throttling {
 
   private refresh(): void {
     const wallMs = this.clock.wallTime();
-    if (this.seen === this.throttles.limits && wallMs < this.nextExpiryMs) return;
+    if (this.seen === this.throttles.limits && wallMs >= this.lastExpiryMs && wallMs < this.nextExpiryMs)
+      return;
     this.seen = this.throttles.limits;
     const live = this.seen.filter(({ expiresMs }) => expiresMs > wallMs);
-    this.nextExpiryMs = Math.min(...live.map(({ expiresMs }) => Number(expiresMs)));
+    const expiries = this.seen.map(({ expiresMs }) => Number(expiresMs));
+    this.lastExpiryMs = Math.max(...expiries.filter((ms) => ms <= wallMs));
+    this.nextExpiryMs = Math.min(...expiries.filter((ms) => ms > wallMs));
     const before = this.inForce;
     const all = this.isStopped ? [] : [...this.permanent, ...live];
     this.inForce = new Map(all.map((limit) => [targetOf(limit), limit]));
