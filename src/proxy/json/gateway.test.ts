@@ -9,6 +9,7 @@ import { messageBytes, rpcpb } from "#proto";
 import { holdRequestMemory, RpcServer } from "#rpc";
 import { until } from "#testing";
 import { JsonGateway } from "./gateway.js";
+import { CHUNK_CHARS, JsonPrinter } from "./json-writer.js";
 
 const KV = { value: new Uint8Array(600_000) };
 
@@ -140,4 +141,32 @@ test("pipelined requests on a new connection share one in-process connection", a
   client.resume().write("POST / HTTP/1.1\r\nHost: test\r\nContent-Length: 2\r\n\r\n{}".repeat(20));
   await until(() => calls === 20, "all calls");
   expect(rpc.group.members.size).toBe(1);
+});
+
+test("a large message of a stream is converted in parts, and sent in order as one HTTP chunk", async () => {
+  const rpc = new RpcServer();
+  const counts = [2000, 1, 3000, 2];
+  rpc.register("etcdserverpb.Watch", "Watch", "bidi", (call) => {
+    for (const length of counts) {
+      const events = Array.from({ length }, () => ({ kv: { value: new Uint8Array(500) } }));
+      call.send(messageBytes(rpcpb.WatchResponseSchema, { events }));
+    }
+    call.fail(14, "over");
+    return {};
+  });
+  const print = vi.spyOn(JsonPrinter.prototype, "print");
+  onTestFinished(() => print.mockRestore());
+  const { client } = connect(rpc, "watch");
+  let text = "";
+  client.on("data", (data) => (text += data));
+  client.write("POST / HTTP/1.1\r\nHost: test\r\nContent-Length: 2\r\n\r\n{}");
+  await until(() => text.endsWith("\r\n0\r\n\r\n"), "the end of the response");
+  const chunks = text.split("\r\n").flatMap((line) => (line.startsWith("{") ? [JSON.parse(line)] : []));
+  expect(chunks.map(({ result, error }) => result?.events.length ?? error.message)).toEqual([
+    ...counts,
+    "over",
+  ]);
+  expect(print.mock.results.filter(({ value }) => value.length > 2 * CHUNK_CHARS).length).toBe(0);
+  const [served] = rpc.group.members;
+  expect(served.outputBytes).toBe(0);
 });

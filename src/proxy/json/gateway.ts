@@ -27,7 +27,7 @@ import {
 import { errorJson, failure, httpStatusOf, statusOf } from "./errors.js";
 import { JSON_BYTES_PER_MS, jsonObjects, REQUEST_MS } from "./json-body.js";
 import { readJsonMessage } from "./json-reader.js";
-import { JsonPrinter } from "./json-writer.js";
+import { CHUNK_CHARS, JsonPrinter } from "./json-writer.js";
 import { GATEWAY_ROUTES } from "./routes.js";
 import { GatewayStream } from "./stream.js";
 
@@ -39,11 +39,6 @@ const RESPONSE_BYTES_MAX = 0x7fffffff;
  */
 const JSON_BYTES_PER_BYTE = 4;
 
-/**
- * Large responses are encoded in chunks of this many characters, which take a few milliseconds. Each chunk
- * waits for its client's turn.
- */
-const CHUNK_CHARS = 256 * 1024;
 /**
  * The maximum unread request body that is drained to keep the connection usable. A client that sends more is
  * disconnected.
@@ -59,7 +54,7 @@ const PLAIN_TEXT = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Typ
 
 /** The two ends of an in-process connection, and the HTTP connection that it serves. */
 class Link implements Relay {
-  /** The size of the unary responses that are being sent. */
+  /** The size of the responses that are being converted or sent. */
   replyBytes = 0;
 
   constructor(
@@ -140,12 +135,13 @@ export class JsonGateway {
 
   private async stream(method: DescMethod, request: IncomingMessage, response: ServerResponse) {
     const options = callOptionsOf(request);
-    const { connection, served } = await this.linkOf(request);
+    const link = await this.linkOf(request);
+    const { connection, served } = link;
     const messages =
       method.methodKind === "server_streaming"
         ? [await this.oneMessage(method.input, request, served)]
         : this.allMessages(method.input, request, served);
-    const stream = new GatewayStream(method, response);
+    const stream = new GatewayStream(method, response, link);
     const call = await connection.stream(pathOf(method), stream, options);
     await stream.run(call, messages);
   }

@@ -6,6 +6,12 @@
 import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import { WireReader } from "#base";
 
+/**
+ * Large responses are encoded in chunks of this many characters, which take a few milliseconds. Each chunk
+ * waits for its client's turn.
+ */
+export const CHUNK_CHARS = 256 * 1024;
+
 /** Converts a message of moderate size in one step. */
 export function messageToJson(schema: DescMessage, bytes: Uint8Array): string {
   return new JsonPrinter(schema, new WireReader(bytes), bytes.length).print();

@@ -90,13 +90,20 @@ function bridge(server: Server, request: IncomingMessage, client: WebSocket): vo
 
 /** Forwards the response line by line, with backpressure from the client. */
 async function sendLines(response: IncomingMessage, client: WebSocket): Promise<void> {
-  let rest = "";
-  for await (const text of response.setEncoding("utf8")) {
-    const lines = (rest + text).split("\n");
-    rest = lines.pop() ?? "";
-    for (const line of lines) await new Promise((resolve) => client.send(line, resolve));
+  // A line may be too long for a string.
+  const parts: Buffer[] = [];
+  const send = () =>
+    new Promise((resolve) => client.send(Buffer.concat(parts.splice(0)), { binary: false }, resolve));
+  for await (const chunk of response) {
+    let rest = chunk as Buffer;
+    for (let end = rest.indexOf("\n"); end >= 0; end = rest.indexOf("\n")) {
+      parts.push(rest.subarray(0, end));
+      rest = rest.subarray(end + 1);
+      await send();
+    }
+    if (rest.length > 0) parts.push(rest);
   }
-  if (rest !== "") client.send(rest);
+  if (parts.length > 0) void send();
 }
 
 /** A browser cannot set headers on a WebSocket, so it passes "Bearer" and the token as subprotocols. */
