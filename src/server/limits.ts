@@ -119,6 +119,8 @@ export const SNAPSHOT_STALL_TIMEOUT_MS = 500;
  * reach this limit.
  */
 export const WATCH_CONTROL_QUEUE_MAX = 200_000;
+/** The largest message that gRPC sends. A larger watch response is not encoded, since no buffer may fit it. */
+export const WATCH_RESPONSE_BYTES_MAX = 0x7fffffff;
 /**
  * Budgets for sending watch responses, where a short response costs 1: the budget of one event-loop
  * iteration, and that of one stream before the next is served. Serving a stream costs extra for its system

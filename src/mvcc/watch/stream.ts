@@ -104,6 +104,12 @@ export class WatchStream extends BaseStream {
     return true;
   }
 
+  /** The size of the next response without its header, or 0 if there is none or it may be fragmented. */
+  get wholeBytes(): number {
+    const response = this.queue.first;
+    return response === undefined || this.queue.firstReceiver?.fragment ? 0 : response.size;
+  }
+
   /**
    * Dequeues the next WatchResponse. Its first part is appended to `out`, and the remainder is left in
    * `body`.

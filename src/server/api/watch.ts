@@ -21,6 +21,7 @@ import {
   ErrInvalidAuthToken,
   ErrStopped,
   ErrUnreadWatchResponses,
+  messageTooLarge,
   type RpcError,
   STATUS_NAMES,
 } from "#proto";
@@ -31,6 +32,7 @@ import {
   WATCH_BYTES_PER_COST,
   WATCH_CONTROL_QUEUE_MAX,
   WATCH_QUANTUM,
+  WATCH_RESPONSE_BYTES_MAX,
   WATCH_STREAM_COST,
   WATCH_TURN_COST,
 } from "../limits.js";
@@ -222,6 +224,10 @@ class WatchSession implements CallObserver, Task {
     const { call, stream } = this;
     let cost = 0;
     while (cost < costMax && !this.blocked && !stream.closed) {
+      if (stream.wholeBytes > WATCH_RESPONSE_BYTES_MAX) {
+        this.end(messageTooLarge(stream.wholeBytes, WATCH_RESPONSE_BYTES_MAX));
+        break;
+      }
       scratch.reset();
       if (!stream.next(scratch)) break;
       cost += 1 + (scratch.length + stream.body.length) / WATCH_BYTES_PER_COST;
