@@ -5,6 +5,7 @@ import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "#client";
+import { PROBE_KEY } from "#proto";
 import { startGrpcProxy } from "#proxy";
 import { until } from "#testing";
 import { have, newMember, newPlaces } from "../../support/index.js";
@@ -55,6 +56,9 @@ test.skipIf(!have("mount"))(
         expect(await client.namespace("").get("key")).toBe("as a follower");
         expect([await statusOf("/livez"), await statusOf("/readyz")]).toEqual([200, 200]);
         expect(await metric("etcd_disk_wal_write_pending_seconds")).toBeGreaterThan(1);
+        expect((await client.maintenance.alarms()).alarms).toEqual([]);
+        // After this read, listing the alarms is the second half of `etcdctl endpoint health`.
+        for (const member of [client, other.client]) await member.kv.get(PROBE_KEY);
         await expect(client.maintenance.alarms({ timeoutMs: 3000 })).rejects.toThrow();
         await other.client.maintenance.alarms();
 
