@@ -44,13 +44,18 @@ export class Holding {
     private readonly owner: { readonly account: Account },
   ) {}
 
-  /** Whether the connection may take this much more. */
-  admits(more: number): boolean {
+  /**
+   * Whether the connection may take this much more.
+   * @param promised what it was admitted to take, and may still take. Only for a client above its share does that
+   *   count against the minimum, which each of its new connections would otherwise get for any number of calls.
+   */
+  admits(more: number, promised = 0): boolean {
     const { bytes, clients, holders, limit } = this.stock;
-    if (bytes <= limit || this.bytes + more <= HOLDING_MIN) return true;
+    if (bytes <= limit || this.bytes + promised + more <= HOLDING_MIN) return true;
     const { client, isProvisional } = this.owner.account;
     const holder = holders.rowOf(client);
     const share = limit / (clients + Number(holder.isIdle));
+    if (holder.bytes <= share && this.bytes + more <= HOLDING_MIN) return true;
     const reserve = STOCK_RESERVE * (isProvisional ? PROVISIONAL_RESERVE : 1);
     if (holder.bytes + more <= share) return bytes <= limit * (1 + reserve);
     const part = share / (holder.connections + Number(this.bytes === 0));

@@ -91,7 +91,12 @@ export const BUDGETS = {
   callOverheadBytes: KIB,
   /** The same for the handler of a Lock or a Campaign, which makes calls of its own. */
   waitingCallOverheadBytes: 8 * KIB,
-  /** A call of the Lock and Election services up to this size is never rejected for the size of others. */
+  /**
+   * A waiting Lock or Campaign counts as a request of at least this size. With its handler and its watch it takes
+   * about ten times as much, so those that fill their budget take under half of what the memory plan has.
+   */
+  competingCallBytesMin: 3 * KIB,
+  /** Any other call of the Lock and Election services up to this size is never rejected for the size of others. */
   smallWaitingCallBytes: KIB,
   /** How many urgent calls of one connection may overtake its queue, and the maximum size of each. */
   urgentCalls: 16,

@@ -44,6 +44,8 @@ export class CallQueue {
   private readonly inFlight: Holding;
   readonly waiting: Holding;
   readonly abandoned: Holding;
+  /** What the connection's open calls would add to `abandoned` if it were closed now. */
+  abandonableBytes = 0;
 
   constructor(
     private readonly group: ConnectionGroup,

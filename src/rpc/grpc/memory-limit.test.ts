@@ -117,6 +117,38 @@ test("an abandoned call counts until its handler has cleaned up, and keeps out o
   expect([await Promise.all(served), abandoned.bytes]).toEqual([[SMALL, SMALL], 0]);
 });
 
+test("small calls that compete are bounded too, and keep out neither an Unlock nor another client", async () => {
+  server.group.waiting.limit = 30_000;
+  const [heavy, light] = [await open(), await open()];
+  await light.unary("/t.S/LogIn", SMALL);
+  const served = Array.from({ length: 10 }, () => heavy.unary("/t.S/Lock", SMALL));
+  await until(() => held.length === 10, "the calls that fit");
+  await expect(heavy.unary("/t.S/Lock", SMALL, { timeoutMs: 1000 })).rejects.toMatchObject(REFUSED);
+  served.push(heavy.unary("/t.S/Wait", SMALL), light.unary("/t.S/Lock", SMALL));
+  await until(() => held.length === 12, "the other calls");
+  for (const call of held) call.reply(SMALL);
+  expect(await Promise.all(served)).toEqual(served.map(() => SMALL));
+});
+
+test("a client that has abandoned too many calls gets only one more on each new connection", async () => {
+  server.group.abandoned.limit = 150_000;
+  const [lost, next, light] = [await open(), await open(), await open()];
+  await light.unary("/t.S/LogIn", SMALL);
+  const outcomes = await hold(lost, 3, "Lock");
+  lost.close();
+  await Promise.all(outcomes);
+  await until(() => held.every(({ cancelled }) => cancelled), "the cancellations");
+  const served = [next, light, light, light].map((client) => client.unary("/t.S/Lock", SMALL));
+  await until(() => held.length === 7, "the admitted calls");
+  await expect(next.unary("/t.S/Lock", SMALL, { timeoutMs: 1000 })).rejects.toMatchObject(REFUSED);
+  for (const call of held.slice(3)) call.reply(SMALL);
+  await Promise.all(served);
+  const again = next.unary("/t.S/Lock", SMALL);
+  await until(() => held.length === 8, "the call after the first has ended");
+  held[7].reply(SMALL);
+  expect(await again).toEqual(SMALL);
+});
+
 test("sheds the connection with the most output, and never one without any", async () => {
   const [most, some, idle] = [await open(), await open(), await open()];
   const outcomes = [...(await hold(most, 1)), ...(await hold(some, 1))];
