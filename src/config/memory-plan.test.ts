@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { BUDGETS } from "#rpc";
 import { lowered, MEMORY_LIMIT_MIN, type MemoryPlan, memoryNeeded, planMemory } from "./memory-plan.js";
 
 const MIB = 1024 * 1024;
@@ -26,6 +27,14 @@ test("a higher limit never gives a smaller share, and a very low one gives the m
     expect(shares).toEqual([...shares].sort((a, b) => a - b));
   }
   expect(planMemory(MIB, REQUEST_BYTES)).toEqual(planMemory(MEMORY_LIMIT_MIN, REQUEST_BYTES));
+});
+
+test.each([
+  [256, 2500],
+  [1024, 20_000],
+])("a limit of %d MiB admits %d waiting Lock calls", (mib, calls) => {
+  const { waitingRequestBytes } = planMemory(mib * MIB, REQUEST_BYTES);
+  expect(waitingRequestBytes / BUDGETS.competingCallBytesMin / calls).toBeCloseTo(1, 1);
 });
 
 test("the largest request always fits", () => {

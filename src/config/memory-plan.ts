@@ -15,6 +15,8 @@ export const MEMORY_LIMIT_MIN = 256 * MIB;
 
 /** What a member that sends a huge revision uses besides it. Any revision that can be sent should be. */
 const REVISION_RESERVE_BYTES = 64 * MIB;
+/** The heap and buffers of a member under a light load. */
+const BASE_HEAP_BYTES = 24 * MIB;
 
 export interface MemoryPlan {
   /** What the main thread's heap and buffers may grow to before their garbage is collected. */
@@ -23,7 +25,10 @@ export interface MemoryPlan {
   readonly shedAtBytes: number;
   /** The requests of all clients that are being received, queued or served. */
   readonly requestBytes: number;
-  /** The requests of the Lock and Election services, each of which is copied into calls of the KV service. */
+  /**
+   * The requests of the Lock and Election services, each of which is copied into calls of the KV service. The
+   * calls that wait may take most of `shedAtBytes`. The rest is for cancelling them all at once.
+   */
   readonly waitingRequestBytes: number;
   /** The stored values that one transaction or delete copies into its response, or writes again. */
   readonly writeCopyBytes: number;
@@ -56,12 +61,13 @@ export interface MemoryPlan {
 export function planMemory(limitBytes: number, requestBytesMax: number): MemoryPlan {
   const available = Math.max(limitBytes, MEMORY_LIMIT_MIN) - RUNTIME_BYTES;
   const share = (divisor: number): number => Math.floor(available / divisor);
+  const shedAtBytes = share(2);
   const revisionBytes = Math.floor((available - REVISION_RESERVE_BYTES) / 5.5);
   return {
     collectAtBytes: Math.floor(available * 0.6),
-    shedAtBytes: Math.floor(available * 0.5),
+    shedAtBytes,
     requestBytes: Math.max(share(12), 2 * requestBytesMax),
-    waitingRequestBytes: share(24),
+    waitingRequestBytes: Math.floor((shedAtBytes - BASE_HEAP_BYTES) / 7.5),
     writeCopyBytes: revisionBytes,
     connections: share(128 * KIB),
     wholeResponseBytes: share(160),

@@ -72,6 +72,9 @@ export function forwarded(metadata: Metadata | undefined): Record<string, string
   return out;
 }
 
+/** The reason of every cancellation. A lost connection ends thousands of calls, and a new error for each is slow. */
+const CALLER_GONE = new Error("the caller has cancelled the call");
+
 /**
  * Responds to a unary call with the result of `work`.
  * @param work receives a signal that is aborted if the caller cancels or disconnects
@@ -83,7 +86,7 @@ export function respond<C extends ProxyCall>(
   fail: (call: C, error: unknown) => void = failWith,
 ): void {
   const controller = new AbortController();
-  call.observer = { onCancel: () => controller.abort() };
+  call.observer = { onCancel: () => controller.abort(CALLER_GONE) };
   work(controller.signal).then(
     (response) => call.reply(response),
     (error: unknown) => fail(call, error),
@@ -122,7 +125,7 @@ export class StreamReply<C extends ProxyStreamCall> implements CallObserver {
   }
 
   onCancel(): void {
-    this.controller.abort();
+    this.controller.abort(CALLER_GONE);
     this.wake?.();
   }
 

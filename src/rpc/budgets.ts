@@ -93,7 +93,7 @@ export const BUDGETS = {
   waitingCallOverheadBytes: 8 * KIB,
   /**
    * A waiting Lock or Campaign counts as a request of at least this size. With its handler and its watch it takes
-   * about ten times as much, so those that fill their budget take under half of what the memory plan has.
+   * about six times as much.
    */
   competingCallBytesMin: 3 * KIB,
   /** Any other call of the Lock and Election services up to this size is never rejected for the size of others. */
