@@ -285,7 +285,6 @@ export class Etcd {
 function createRpcServer(config: EtcdConfig, server: Server, logger: ZapShapedLogger): RpcServer {
   const rpc = new RpcServer({
     maxReceiveBytes: config.maxRequestBytes + GRPC_OVERHEAD_BYTES,
-    maxSendBytes: 0x7fffffff,
     maxConcurrentStreams: config.maxConcurrentStreams,
     keepaliveMinTimeMs: config.grpcKeepaliveMinTimeMs,
     keepaliveIntervalMs: config.grpcKeepaliveIntervalMs,

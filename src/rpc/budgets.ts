@@ -233,10 +233,13 @@ export const BUDGETS = {
   sendQuantumBytes: 64 * KIB,
 } as const;
 
+/** The largest message that gRPC sends. */
+export const MESSAGE_BYTES_MAX = 0x7fff_ffff;
+
 /** The defaults of gRPC and etcd. The options of a server or connection override them. */
 export const DEFAULTS = {
   maxReceiveBytes: 4 * MIB,
-  maxSendBytes: 0x7fff_ffff,
+  maxSendBytes: MESSAGE_BYTES_MAX,
   /** The minimum interval between a client's pings, which is etcd's --grpc-keepalive-min-time. */
   keepaliveMinTimeMs: 5_000,
   /** The same for a client that has no open stream, and is not permitted to ping without one. */

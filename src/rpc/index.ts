@@ -1,7 +1,7 @@
 // The rpc module implements gRPC, HTTP/2 and TLS for both clients and servers, directly on Node's sockets. It
 // knows nothing about etcd's services. DESIGN.md explains its layers.
 
-export { BUDGETS, HTTP_LIMITS } from "./budgets.js";
+export { BUDGETS, HTTP_LIMITS, MESSAGE_BYTES_MAX } from "./budgets.js";
 export { ADDRESSES } from "./dns/addresses.js";
 export { canonicalAddress } from "./dns/hosts-file.js";
 export { resolverConfig, searchedNames } from "./dns/search-list.js";

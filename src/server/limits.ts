@@ -6,6 +6,7 @@
 import { assert } from "#base";
 import { REQUEST_COST, WINDOW_MAX } from "#fairness";
 import { WRITE_KEYS_MAX } from "#mvcc";
+import { MESSAGE_BYTES_MAX } from "#rpc";
 
 /** How many renewals may be queued on one LeaseKeepAlive stream before it is ended. */
 export const KEEPALIVE_QUEUE_MAX = 10_000;
@@ -119,8 +120,8 @@ export const SNAPSHOT_STALL_TIMEOUT_MS = 500;
  * reach this limit.
  */
 export const WATCH_CONTROL_QUEUE_MAX = 200_000;
-/** The largest message that gRPC sends. A larger watch response is not encoded, since no buffer may fit it. */
-export const WATCH_RESPONSE_BYTES_MAX = 0x7fffffff;
+/** A watch response that gRPC would not send is not encoded either, since no buffer may fit it. */
+export const WATCH_RESPONSE_BYTES_MAX = MESSAGE_BYTES_MAX;
 /**
  * Budgets for sending watch responses, where a short response costs 1: the budget of one event-loop
  * iteration, and that of one stream before the next is served. Serving a stream costs extra for its system

@@ -18,6 +18,7 @@ import {
   connectInProcess,
   dial,
   holdRequestMemory,
+  MESSAGE_BYTES_MAX,
   parseTimeout,
   type Relay,
   type RpcServer,
@@ -31,8 +32,6 @@ import { CHUNK_CHARS, JsonPrinter } from "./json-writer.js";
 import { GATEWAY_ROUTES } from "./routes.js";
 import { GatewayStream } from "./stream.js";
 
-/** Responses may have any size, as they may over gRPC. */
-const RESPONSE_BYTES_MAX = 0x7fffffff;
 /**
  * The JSON bytes allowed per byte of a protobuf message. Base64 needs 4/3, and the rest is for escapes and
  * whitespace.
@@ -226,7 +225,7 @@ export class JsonGateway {
     const connection = await dial({
       address: { path: "gateway" },
       openSocket: () => near,
-      maxReceiveBytes: RESPONSE_BYTES_MAX,
+      maxReceiveBytes: MESSAGE_BYTES_MAX,
     });
     const link = new Link(connection, near.served, socket);
     near.served.relay = link;
