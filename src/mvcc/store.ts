@@ -300,8 +300,8 @@ export class Store implements History {
     return this.hashes.all();
   }
 
-  readEventsFrom(revision: number, visit: RecordVisitor): void {
-    this.state.backend.scanRevisions(revision, 0, visit);
+  readEventsFrom(revision: number, visit: RecordVisitor, sub = 0): void {
+    this.state.backend.scanRevisions(revision, sub, visit);
   }
 
   previousKv(key: Uint8Array, beforeRevision: number): Uint8Array | undefined {

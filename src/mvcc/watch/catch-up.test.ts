@@ -5,7 +5,7 @@ import { SeededRandom, utf8 } from "#base";
 import { WatchHub } from "./hub.js";
 import { CATCH_UP_RECORDS, CATCH_UP_REVISIONS, CATCH_UP_VISITS } from "./limits.js";
 import { WatchStream } from "./stream.js";
-import { ModelStore } from "./testkit.js";
+import { ModelStore, pullResponse } from "./testkit.js";
 
 const FLAGS = { noPut: false, noDelete: false, prevKv: false, progressNotify: false, fragment: false };
 
@@ -20,8 +20,8 @@ function recordsInSlice(key: string, ranges: (readonly [string, string])[]): num
     stream.create({ key: utf8(from), rangeEnd: utf8(to), startRevision: 2, watchId: 0n, ...FLAGS });
   const read = store.readEventsFrom.bind(store);
   let count = 0;
-  vi.spyOn(store, "readEventsFrom").mockImplementation((from, visit) =>
-    read(from, (...record) => visit(...record) && ++count > 0),
+  vi.spyOn(store, "readEventsFrom").mockImplementation((from, visit, sub) =>
+    read(from, (...record) => visit(...record) && ++count > 0, sub),
   );
   hub.syncStep(stream);
   return count;
@@ -39,4 +39,25 @@ test.each([
   ["events", "rz", CATCH_UP_REVISIONS],
 ])("the length of a slice that finds %s", (_title, key, records) => {
   expect(recordsInSlice(key, [["r", "s"]])).toBe(records);
+});
+
+test("a large revision is read in short steps, and reaches each watcher whole, also one that comes late", () => {
+  const store = new ModelStore();
+  const keys = Array.from({ length: 300 }, (_, i) => `k${i}`);
+  store.apply(keys.map((key) => ({ key, value: "v" })));
+  store.apply(keys.map((key) => ({ key, value: undefined })));
+  const options = { random: new SeededRandom(1), fragmentBytes: 1 << 20, progressIntervalMs: 1000 };
+  const hub = new WatchHub(store, options);
+  const spec = { key: utf8("k"), rangeEnd: utf8("l"), startRevision: 3, watchId: 0n, ...FLAGS, prevKv: true };
+  const stream = new WatchStream(hub, () => {}, 0);
+  const lookups = vi.spyOn(store, "previousKv");
+  stream.create(spec);
+  for (let steps = 0; stream.catchingUp; steps++) {
+    if (steps === 3 || steps === 20) stream.create(spec);
+    lookups.mockClear();
+    hub.syncStep(stream, 10);
+    expect(lookups.mock.calls.length).toBeLessThanOrEqual(20);
+  }
+  const responses = Array.from({ length: 6 }, () => pullResponse(stream)?.events.length);
+  expect(responses).toEqual([0, 0, 0, 300, 300, 300]);
 });

@@ -10,6 +10,9 @@
 // A slice always ends on a revision boundary, and each watcher receives its events from the slice as one
 // response. Watchers that get the same events share the response, so it is encoded only once.
 //
+// One revision can have millions of events, so a slice that takes more than twice its budget is suspended, and
+// the next step continues it. Watchers that arrive meanwhile have missed events, and wait for the next slice.
+//
 // Under a memory limit, one revision can be too large to send. Its watchers would resume at it after every
 // reconnect, and exhaust the memory of one member after the other. They are canceled as if it had been
 // compacted, because clients respond to that by reading the current keys.
@@ -33,6 +36,12 @@ export class CatchUp {
   private readonly touched: Watcher[] = [];
   /** The most recent response for each watcher variant, so that it can be shared. */
   private readonly responses: (Response | undefined)[] = slotsOf(VARIANTS, undefined);
+  /** The rest of a suspended slice, and the watchers that take no part in it. */
+  private suspended: Generator<void> | undefined = undefined;
+  private readonly latecomers = new Set<Watcher>();
+  /** The records that this step may still read, and the sub revision at which it has stopped. */
+  private stepRecordsLeft = 0;
+  private nextSub: number | undefined = undefined;
   /** The hub's revision. */
   private revision = 0;
   private from = 0;
@@ -73,6 +82,7 @@ export class CatchUp {
     const { stream } = watcher;
     this.index.add(watcher);
     stream.lagging.add(watcher);
+    if (this.suspended !== undefined) this.latecomers.add(watcher);
     if (!this.endIfCompacted(watcher) && !stream.catchingUp && stream.isDrained) this.resume(stream);
   }
 
@@ -80,6 +90,8 @@ export class CatchUp {
     const { stream } = watcher;
     this.index.remove(watcher);
     stream.lagging.delete(watcher);
+    this.latecomers.delete(watcher);
+    watcher.pending = undefined;
     if (stream.lagging.size === 0) this.pause(stream);
   }
 
@@ -97,35 +109,55 @@ export class CatchUp {
 
   /** Resumes catch-up for a stream whose queue has space again. */
   resume(stream: BaseStream): void {
+    if (this.suspended !== undefined) for (const watcher of stream.lagging) this.latecomers.add(watcher);
     stream.catchingUp = true;
     this.streams.add(stream);
     stream.onCatchingUp();
   }
 
   /**
-   * Processes one slice. Returns the watchers that have reached `revision`, the hub's revision, and have been
+   * Processes one slice, or a part of it. Returns the watchers that have reached `revision`, the hub's revision, and have been
    * removed from catch-up.
    */
   step(records: number, revision: number, stream: BaseStream): readonly Watcher[] {
     for (const watcher of stream.lagging) this.endIfCompacted(watcher);
     if (!stream.catchingUp) return [];
+    if (this.suspended !== undefined && this.from < this.history.compactedRevision) this.abandon();
     this.revision = revision;
-    this.from = oldestCursor(stream);
-    this.read(records);
-    this.route();
-    return this.advance();
+    const slice = this.suspended ?? this.slice(oldestCursor(stream), records);
+    this.suspended = undefined;
+    if (slice.next().done) return this.advance();
+    this.suspended = slice;
+    if (this.streams.size === 0) this.abandon();
+    return [];
+  }
+
+  private *slice(from: number, records: number): Generator<void> {
+    this.from = from;
+    yield* this.read(records);
+    yield* this.route(records);
+  }
+
+  /** Drops a suspended slice. No cursor has moved yet, so no event is lost. */
+  private abandon(): void {
+    for (const watcher of this.touched) watcher.pending = undefined;
+    this.touched.length = 0;
+    this.events.length = 0;
+    this.latecomers.clear();
+    this.suspended = undefined;
   }
 
   private pause(stream: BaseStream): void {
     stream.catchingUp = false;
     this.streams.delete(stream);
+    if (this.suspended !== undefined && this.streams.size === 0) this.abandon();
   }
 
   /**
    * Reads the log starting at `from`, and copies the records that any lagging watcher is interested in. Sets
    * `through` to the last revision that was read completely.
    */
-  private read(records: number): void {
+  private *read(records: number): Generator<void> {
     this.events.length = 0;
     this.atRevision = 0;
     this.recordsLeft = records;
@@ -134,11 +166,22 @@ export class CatchUp {
     this.revisionsLeft = CATCH_UP_REVISIONS;
     this.groupsFound = 0;
     this.through = this.revision;
-    this.history.readEventsFrom(this.from, this.visitRecord);
+    for (let main = this.from, sub = 0; ; main = this.atRevision) {
+      this.stepRecordsLeft = 2 * records;
+      this.history.readEventsFrom(main, this.visitRecord, sub);
+      if (this.nextSub === undefined) return;
+      sub = this.nextSub;
+      this.nextSub = undefined;
+      yield;
+    }
   }
 
-  private onRecord(main: number, _sub: number, tombstone: boolean, kv: Uint8Array): boolean {
+  private onRecord(main: number, sub: number, tombstone: boolean, kv: Uint8Array): boolean {
     if (main !== this.atRevision && !this.enterRevision(main)) return false;
+    if (this.stepRecordsLeft-- <= 0) {
+      this.nextSub = sub;
+      return false;
+    }
     this.recordsLeft--;
     const groups = this.groups;
     groups.length = 0;
@@ -169,7 +212,7 @@ export class CatchUp {
 
   /** Returns true if revision `main` still fits into this slice. */
   private enterRevision(main: number): boolean {
-    if (main > this.revision) return false;
+    if (main > this.through) return false;
     const found = this.events.length;
     if (found > 0 && this.events[found - 1].revision === this.atRevision) this.revisionsLeft--;
     const spare = found === 0 ? this.idleSpare : 0;
@@ -184,10 +227,11 @@ export class CatchUp {
   }
 
   /** Assigns the events to their watchers. Lowers `through` if that would be too much work for one slice. */
-  private route(): void {
+  private *route(records: number): Generator<void> {
     const { events, groups } = this;
     let visits = 0;
     let prevBytes = 0;
+    let began = { i: 0, visits, prevBytes };
     for (let i = 0; i < events.length; i++) {
       const event = events[i];
       if (i === 0 || event.revision !== events[i - 1].revision) {
@@ -196,6 +240,14 @@ export class CatchUp {
           break;
         }
         this.revisionBytes = 0;
+      }
+      if (
+        i - began.i >= 2 * records ||
+        visits - began.visits > 2 * CATCH_UP_VISITS ||
+        prevBytes - began.prevBytes > 2 * this.sliceBytes
+      ) {
+        began = { i, visits, prevBytes };
+        yield;
       }
       groups.length = 0;
       this.index.collect(event.key, groups);
@@ -218,7 +270,8 @@ export class CatchUp {
       watcher.stream.catchingUp &&
       watcher.cursor >= this.from &&
       watcher.cursor <= revision &&
-      watcher.wants(isDelete)
+      watcher.wants(isDelete) &&
+      !this.latecomers.has(watcher)
     );
   }
 
@@ -233,7 +286,6 @@ export class CatchUp {
 
   private endAsTooLarge(watcher: Watcher, revision: number): void {
     this.remove(watcher);
-    watcher.pending = undefined;
     watcher.stream.end(watcher, canceledResponse(0, revision + 1));
     if (revision !== this.reported) this.onTooLarge(revision);
     this.reported = revision;
@@ -248,10 +300,12 @@ export class CatchUp {
     this.flush(arrived);
     for (const stream of this.streams) {
       for (const watcher of stream.lagging) {
+        if (this.latecomers.has(watcher)) continue;
         if (watcher.cursor >= this.from && watcher.cursor <= this.through) this.moveOn(watcher, arrived);
       }
       if (!stream.hasRoom) this.pause(stream);
     }
+    this.latecomers.clear();
     for (const watcher of arrived) this.remove(watcher);
     return arrived;
   }

@@ -13,10 +13,10 @@ export interface History {
   /** The revision below which history has been compacted. A value below 1 means that nothing has been. */
   readonly compactedRevision: number;
   /**
-   * Visits all records with a main revision of at least `revision`, in ascending order. The visitor must not
-   * call the store.
+   * Visits all records from `revision` and its sub revision `sub` on, in ascending order. The visitor must
+   * not call the store.
    */
-  readEventsFrom(revision: number, visit: RecordVisitor): void;
+  readEventsFrom(revision: number, visit: RecordVisitor, sub?: number): void;
   /**
    * Returns the encoded KeyValue of `key` just before `beforeRevision`, or undefined if the key did not exist
    * or that revision has been compacted. The buffer is valid until the next call to the store.

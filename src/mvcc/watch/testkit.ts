@@ -62,10 +62,10 @@ export class ModelStore implements History {
     this.compactedRevision = revision;
   }
 
-  readEventsFrom(revision: number, visit: RecordVisitor): void {
+  readEventsFrom(revision: number, visit: RecordVisitor, sub = 0): void {
     const buffer = Buffer.alloc(1 << 16); // Reused for every record, as a real backend may do.
     for (const record of this.log) {
-      if (record.main < revision) continue;
+      if (record.main < revision || (record.main === revision && record.sub < sub)) continue;
       if (record.main < this.compactedRevision) throw new Error(`read of compacted revision ${record.main}`);
       buffer.fill(0xee);
       buffer.set(record.bytes);
