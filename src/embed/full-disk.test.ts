@@ -44,6 +44,9 @@ test("a full disk stops writes only when the other members have no quorum with f
   const alarms = async (): Promise<number> => (await clients[leader].maintenance.alarms()).alarms.length;
 
   freeBytes[leader] = 0;
+  // No file has had to grow yet.
+  const idle = { ETCDCTL_ENDPOINTS: `127.0.0.1:${members[leader].clientPort()}` };
+  expect(await runOurs({ args: ["endpoint", "health"], env: idle })).toMatchObject({ code: 1 });
   for (let i = 0; i < 10; i++) await clients[other].kv.put("key", VALUE);
   await until(
     async () => ![first, 0n].includes(await leaderId()),

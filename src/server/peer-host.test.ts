@@ -40,7 +40,13 @@ function hostOf(storage: MemoryLogStorage, isLearner: boolean): PeerHost {
   return createPeerHost(
     state,
     replica,
-    { archive: {}, fullDisk: { problem: undefined } as never, hashKv: unused, history, votingRight: unused },
+    {
+      archive: {},
+      fullDisk: { isFull: async () => false } as never,
+      hashKv: unused,
+      history,
+      votingRight: unused,
+    },
     { cluster: unused, lease: unused },
     { clock: unused, config: defaultConfig(), failure: unused },
   );

@@ -67,12 +67,13 @@ export function createPeerHost(
     rejectsHistory: (claim, streamTo) => tasks.history.rejects(claim, streamTo),
     peerStatusOf: ownPeerStatus,
     probedPeerStatusOf: async (id, claim) => {
-      const isDiskHung = !(await replica.probeDisk());
+      const [works, isDiskFull] = await Promise.all([replica.probeDisk(), tasks.fullDisk.isFull()]);
       const others = members.list().filter((other) => other.id !== replica.localId);
       const disconnected = others.filter((other) => replica.links.activeSince(other.id) === undefined);
       return {
         ...ownPeerStatus(id, claim),
-        isDiskHung,
+        isDiskHung: !works,
+        isDiskFull,
         isDatabaseStalled: replica.isDatabaseStalled,
         disconnectedFrom: disconnected.map((other) => hexId(other.id)),
       };

@@ -29,7 +29,7 @@ test.each<[string, string[][], MemberId, boolean]>([
     replica as unknown as Replica,
     statistics,
     ask,
-    { problem: undefined },
+    { isFull: async () => false },
     { isKnown: false },
     environment,
   );
@@ -60,7 +60,7 @@ function beside(
     replica,
     new MaintenanceStatistics(),
     ask,
-    { problem: undefined },
+    { isFull: async () => false },
     { isKnown: hasAlarm },
     environment,
   );

@@ -50,7 +50,7 @@ export class Reconfigure {
     private readonly replica: Replica,
     private readonly statistics: MaintenanceStatistics,
     private readonly askPeerStatus: AskPeerStatus,
-    private readonly fullDisk: Pick<FullDisk, "problem">,
+    private readonly fullDisk: Pick<FullDisk, "isFull">,
     private readonly noSpace: Pick<NoSpace, "isKnown">,
     private readonly environment: Pick<Environment, "clock" | "config" | "logger">,
   ) {}
@@ -242,7 +242,7 @@ export class Reconfigure {
     const { replica } = this;
     const needsSpace = !this.noSpace.isKnown;
     if (id === replica.localId)
-      return (needsSpace && this.fullDisk.problem !== undefined) || !(await replica.probeDisk());
+      return (needsSpace && (await this.fullDisk.isFull())) || !(await replica.probeDisk());
     if (replica.links.activeSince(id) === undefined) return false;
     const peerStatus = await this.askPeerStatus(id, true);
     if (peerStatus === "unsupported") return false;

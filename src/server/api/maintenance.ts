@@ -99,13 +99,16 @@ export class MaintenanceService {
     if (isChange || !checksHealth) return responder.propose(call, Operation.Alarm, request);
     // Every `etcdctl endpoint health` ends by listing the alarms. It must fail for a member whose disk hangs, or is
     // full without an alarm, as it does in etcd, because its success is taken as permission to stop another member.
-    if (this.tasks.fullDisk.verdict === "spared" && !this.tasks.noSpace.isKnown)
-      return failWith(call, ErrDiskBehind);
-    void responder.replica.probeDisk().then((works) => {
-      if (call.cancelled) return;
-      if (works || responder.replica.isStopped) responder.propose(call, Operation.Alarm, request);
-      else failWith(call, ErrDiskBehind);
-    });
+    const { replica } = responder;
+    const { fullDisk, noSpace } = this.tasks;
+    void Promise.all([replica.probeDisk(), !replica.isOnlyVoter && fullDisk.isFull()]).then(
+      ([works, isFull]) => {
+        if (call.cancelled) return;
+        if ((works && (!isFull || noSpace.isKnown)) || replica.isStopped)
+          responder.propose(call, Operation.Alarm, request);
+        else failWith(call, ErrDiskBehind);
+      },
+    );
   }
 
   moveLeader(call: UnaryCall, message: Uint8Array): void {
