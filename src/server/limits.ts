@@ -132,10 +132,10 @@ export const WATCH_QUANTUM = 512;
 export const WATCH_STREAM_COST = 32;
 export const WATCH_BYTES_PER_COST = 1024;
 
-assert(RANGE_SLICE_BYTES <= WHOLE_REPLY_BYTES, "an answer that is sent in pieces took more than one slice");
-assert(RANGE_SLICE_KEYS >= 1, "a range must make progress");
-
 /** A disk with less free space counts as full in health checks, even if no write has failed yet. */
 export const FREE_BYTES_MIN = 1024 * 1024;
 /** How long a health check waits for statfs(2). A hung disk is found by the probe of the WAL. */
 export const FREE_BYTES_WAIT_MS = 500;
+
+assert(RANGE_SLICE_BYTES <= WHOLE_REPLY_BYTES, "an answer that is sent in pieces took more than one slice");
+assert(RANGE_SLICE_KEYS >= 1, "a range must make progress");

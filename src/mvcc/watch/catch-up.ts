@@ -116,8 +116,8 @@ export class CatchUp {
   }
 
   /**
-   * Processes one slice, or a part of it. Returns the watchers that have reached `revision`, the hub's revision, and have been
-   * removed from catch-up.
+   * Processes one slice, or a part of it. Returns the watchers that have reached `revision`, the hub's
+   * revision, and have been removed from catch-up.
    */
   step(records: number, revision: number, stream: BaseStream): readonly Watcher[] {
     for (const watcher of stream.lagging) this.endIfCompacted(watcher);
