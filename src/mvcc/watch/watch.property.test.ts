@@ -30,7 +30,7 @@ const changes = fc.uniqueArray(
     key: fc.constantFrom(...KEYS),
     value: fc.option(fc.constantFrom("x", "yy", "z".repeat(60)), { nil: undefined }),
   }),
-  { minLength: 1, maxLength: 3, selector: (change) => change.key },
+  { minLength: 1, maxLength: 4, selector: (change) => change.key },
 );
 const stream = fc.nat(2);
 const operation = fc.oneof(
@@ -61,7 +61,7 @@ const operation = fc.oneof(
   },
   {
     weight: 4,
-    arbitrary: fc.record({ kind: fc.constant("sync" as const), records: fc.integer({ min: 1, max: 6 }) }),
+    arbitrary: fc.record({ kind: fc.constant("sync" as const), records: fc.constantFrom(1, 1, 1, 2, 3, 6) }),
   },
   { weight: 4, arbitrary: fc.record({ kind: fc.constant("turnEnd" as const) }) },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("progress" as const), stream }) },
@@ -85,7 +85,7 @@ interface Expectation {
   readonly start: number;
   readonly prompt: boolean;
   /** Nothing is read from history for it. */
-  readonly live: boolean;
+  live: boolean;
   created: boolean;
   /** Records delivered, as a count into `wanted`. */
   delivered: number;
@@ -170,6 +170,7 @@ class Run {
       case "snapshot":
         for (const batch of operation.batches) this.store.apply(batch);
         this.hub.requeueAll();
+        for (const each of this.expectations.values()) for (const it of each.values()) it.live = false;
         break;
       case "close":
         this.open(operation.stream);
