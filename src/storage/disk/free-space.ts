@@ -8,6 +8,7 @@ const STAT_TIMEOUT_MS = 5000;
 
 export interface FileSystemStats {
   readonly type: number;
+  readonly blocks: number;
   readonly bavail: number;
   readonly bsize: number;
   /** Older releases of Node do not report it. */
@@ -17,9 +18,13 @@ export interface FileSystemStats {
 /** The result of stat(1) by path, so that the program runs once for each directory. */
 const fragmentSizes = new Map<string, Promise<number | undefined>>();
 
-/** The bytes that an unprivileged user can still write to the file system of `path`. */
+/**
+ * The bytes that an unprivileged user can still write to the file system of `path`. They are infinite on one
+ * that reports no size, such as ramfs, where only a failed write shows that it is full.
+ */
 export async function availableBytes(path: string, stats: FileSystemStats): Promise<number> {
-  const { type, bavail, bsize, frsize } = stats;
+  const { type, blocks, bavail, bsize, frsize } = stats;
+  if (blocks === 0 && bavail === 0) return Number.POSITIVE_INFINITY;
   if (frsize !== undefined || type !== FUSE_SUPER_MAGIC) return bavail * (frsize || bsize);
   if (!fragmentSizes.has(path)) fragmentSizes.set(path, askFragmentSize(path));
   return bavail * ((await fragmentSizes.get(path)) ?? bsize);
