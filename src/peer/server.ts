@@ -4,7 +4,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { Panic } from "#base";
-import { HTTP_LIMITS } from "#rpc";
+import { HTTP_LIMITS, limitPipelining } from "#rpc";
 import { reasonOf } from "./http-client.js";
 import { HISTORY_HEADER, parseMemberId, senderIn, textOf } from "./identity.js";
 import { BODY_MS_MAX, KEPT_CONNECTION_MS } from "./limits.js";
@@ -82,9 +82,9 @@ export class PeerServer {
     // A snapshot can take arbitrarily long, so Node's request timeout is disabled. `serve` applies one to all
     // other requests.
     const timeouts = { ...HTTP_LIMITS, requestTimeout: 0, keepAliveTimeout: KEPT_CONNECTION_MS };
-    const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
+    const onRequest = limitPipelining((request, response) => {
       this.serve(request, response).catch((error: unknown) => this.fail(request, response, error));
-    };
+    });
     this.http = createServer({ ...timeouts, noDelay: true }, onRequest);
     // Otherwise Node would send "100 Continue" even for paths that do not exist.
     this.http.on("checkContinue", onRequest);

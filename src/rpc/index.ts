@@ -29,6 +29,7 @@ export { HeaderField } from "./http2/header-field.js";
 export { BoundPort, type ListenAddress, listenOn } from "./net/bound-port.js";
 export { type ConnectOptions, dial, type ServerAddress } from "./net/dial.js";
 export { type ListenerOptions, RpcListener } from "./net/listener.js";
+export { limitPipelining } from "./net/pipelining.js";
 export { TLS_EXPECTED } from "./net/rejection.js";
 export { type DialOptions, dialTls } from "./tls/dial-tls.js";
 export { checkTlsInternals } from "./tls/internals-check.js";

@@ -7,7 +7,7 @@ import { connect } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import { afterEach, expect, test } from "vitest";
-import { ManualClock, turns } from "#testing";
+import { ManualClock, turns, until } from "#testing";
 import {
   data,
   END_HEADERS,
@@ -25,6 +25,7 @@ import { RpcServer, type RpcServerOptions } from "../grpc/server.js";
 import { BoundPort } from "./bound-port.js";
 import { dial } from "./dial.js";
 import { RpcListener } from "./listener.js";
+import { limitPipelining } from "./pipelining.js";
 
 const authority = await Authority.create();
 const tlsServer = serverRules(await authority.issue({ ips: ["127.0.0.1"] }));
@@ -365,4 +366,28 @@ test("listen fails if the port is in use", async () => {
   const { port } = await listen({ rpc: rpcServer() });
   const second = new RpcListener({ rpc: rpcServer() });
   await expect(second.listen({ host: "127.0.0.1", port })).rejects.toMatchObject({ code: "EADDRINUSE" });
+});
+
+test("pipelined requests are read and served a few at a time, in order", async () => {
+  const count = 2 * BUDGETS.waitingPipelinedRequestsTotal;
+  const paths = Array.from({ length: count }, (_, i) => `/${i}`);
+  const started: (string | undefined)[] = [];
+  let [finished, most] = [0, 0];
+  const server = http.createServer(
+    limitPipelining((request, response) => {
+      most = Math.max(most, started.push(request.url) - finished);
+      request.resume();
+      setImmediate(() => {
+        finished++;
+        response.end();
+      });
+    }),
+  );
+  const { port } = await listen({ http: server });
+  const socket = connect(port, "127.0.0.1").resume();
+  closers.push(() => void socket.destroy());
+  socket.write(paths.map((path) => `GET ${path} HTTP/1.1\r\nHost: test\r\n\r\n`).join(""));
+  await until(() => finished === count, "all responses");
+  expect(most).toBe(BUDGETS.pipelinedRequests);
+  expect(started).toEqual(paths);
 });

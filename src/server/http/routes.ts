@@ -12,7 +12,7 @@ import {
 import type { TLSSocket } from "node:tls";
 import { errorStack, errorText, type Logger, Panic } from "#base";
 import type { PeerVersions } from "#peer";
-import { HTTP_LIMITS } from "#rpc";
+import { HTTP_LIMITS, limitPipelining } from "#rpc";
 import type { Metrics } from "../metrics/registry.js";
 import { type Exchange, type Route, respond, respondWithError, TEXT } from "./exchange.js";
 import type { HealthChecks } from "./health.js";
@@ -72,11 +72,12 @@ export class HttpApi {
       requestTimeout: 0,
       shouldUpgradeCallback: isWebSocket,
     };
-    const server = createServer(options, (request, response) => {
+    const listener = limitPipelining((request, response) => {
       this.serve(request, response, routes).catch((error: unknown) =>
         this.onFailure(request, response, error),
       );
     });
+    const server = createServer(options, listener);
     return server.on("upgrade", (request, socket, head) => onUpgrade(server, request, socket, head));
   }
 
