@@ -30,6 +30,8 @@ export interface MemoryPlan {
    * calls that wait may take most of `shedAtBytes`. The rest is for cancelling them all at once.
    */
   readonly waitingRequestBytes: number;
+  /** The open HTTP/2 requests other than gRPC, such as those to the JSON gateway. */
+  readonly bridgedRequestBytes: number;
   /** The stored values that one transaction or delete copies into its response, or writes again. */
   readonly writeCopyBytes: number;
   /** The number of connections on each client port. */
@@ -68,6 +70,7 @@ export function planMemory(limitBytes: number, requestBytesMax: number): MemoryP
     shedAtBytes,
     requestBytes: Math.max(share(12), 2 * requestBytesMax),
     waitingRequestBytes: Math.floor((shedAtBytes - BASE_HEAP_BYTES) / 7.5),
+    bridgedRequestBytes: shedAtBytes,
     writeCopyBytes: revisionBytes,
     connections: share(128 * KIB),
     wholeResponseBytes: share(160),

@@ -220,6 +220,7 @@ export class Etcd {
     connections.requests.limit = plan.requestBytes;
     connections.waiting.limit = plan.waitingRequestBytes;
     connections.abandoned.limit = plan.waitingRequestBytes;
+    connections.bridged.limit = plan.bridgedRequestBytes;
     const member = { store: this.server.state.store, connections };
     this.memoryGuard = new MemoryGuard(limit, plan, member, BACKGROUND_CLOCK, this.logger);
     this.server.services.scheduler.afterResponse = this.memoryGuard.afterTraffic;

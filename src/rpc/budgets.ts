@@ -89,6 +89,8 @@ export const BUDGETS = {
   callBytesInFlightTotal: 32 * MIB,
   /** The approximate memory of a call, without its messages. */
   callOverheadBytes: KIB,
+  /** The approximate memory of an HTTP/2 request other than gRPC, which gets connections in memory. */
+  bridgedStreamBytes: 96 * KIB,
   /** The requests of one HTTP/1.1 connection that are served at a time. */
   pipelinedRequests: 8,
   /** Those that wait behind them on one server, at a few KiB each. One read of a socket can add 2000 or more. */

@@ -9,6 +9,7 @@
 import { type ClientRequest, type Server as HttpServer, type IncomingMessage, request } from "node:http";
 import { type Duplex, duplexPair } from "node:stream";
 import type { TLSSocket } from "node:tls";
+import type { Holding } from "#fairness";
 import { BUDGETS } from "../budgets.js";
 import type { Http2Connection } from "../http2/connection.js";
 import { writeHeaders } from "../http2/frame-writer.js";
@@ -33,6 +34,7 @@ const PATH = /^\/[\x21-\xff]*$/;
 /** The part of `ServerConnection` that a bridged stream uses. */
 interface BridgeOwner extends Http2Connection {
   waitingBodies: number;
+  readonly bridged: Holding;
   countHead(head: RequestHead, by: 1 | -1): number;
 }
 
@@ -65,6 +67,7 @@ export class HttpBridgeStream extends Http2Stream {
       connection.replenishStreamWindow(this);
     });
     this.outgoing.on("error", () => this.onFailure());
+    connection.bridged.add(BUDGETS.bridgedStreamBytes);
   }
 
   override receiveData(buf: Buffer, start: number, end: number, last: boolean): void {
@@ -91,6 +94,7 @@ export class HttpBridgeStream extends Http2Stream {
   override onForgotten(): void {
     this.pauseInput(false);
     this.connection.countHead(this.head, -1);
+    this.connection.bridged.add(-BUDGETS.bridgedStreamBytes);
   }
 
   override onDrained(): void {

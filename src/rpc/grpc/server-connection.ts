@@ -98,6 +98,7 @@ export class ServerConnection extends Http2Connection {
   attachment: Attachment | undefined = undefined;
   private charged: Account | undefined = undefined;
   private readonly partial: Holding;
+  readonly bridged: Holding;
   private readonly keepalive: Keepalive;
   private readonly heavyWatch = new StallWatch(BUDGETS.heavyStallMs);
   private readonly queueWatch = new QueueWatch();
@@ -119,6 +120,7 @@ export class ServerConnection extends Http2Connection {
     super(socket, server.group);
     this.queue = new CallQueue(server.group, this);
     this.partial = new Holding(server.group.partial, this);
+    this.bridged = new Holding(server.group.bridged, this);
     this.maxReceiveBytes = server.options.maxReceiveBytes;
     this.maxSendBytes = server.options.maxSendBytes;
     this.onPanic = server.options.onPanic;
@@ -178,6 +180,10 @@ export class ServerConnection extends Http2Connection {
 
   private openBridge(streamId: number, head: RequestHead, endStream: boolean, http: HttpServer): void {
     if (!isBridgeable(head)) return this.reject(streamId, BAD_REQUEST, endStream);
+    if (!this.bridged.admits(BUDGETS.bridgedStreamBytes)) {
+      this.onRejected();
+      return this.refuse(streamId);
+    }
     if (!this.holdHead(streamId, head)) return;
     const stream = new HttpBridgeStream(this, streamId, head, !endStream, http);
     this.streams.add(stream);
@@ -195,9 +201,13 @@ export class ServerConnection extends Http2Connection {
     if (this.headBytes <= BUDGETS.headBytesPerConnection && group.headBytes <= BUDGETS.headBytesTotal)
       return true;
     this.countHead(head, -1);
+    this.refuse(streamId);
+    return false;
+  }
+
+  private refuse(streamId: number): void {
     this.closedStreams.note(streamId, CLOSED_BY_US);
     this.sendReset(streamId, ErrorCode.RefusedStream);
-    return false;
   }
 
   /**

@@ -58,6 +58,8 @@ export class ConnectionGroup {
   readonly waiting = new Stock(Number.POSITIVE_INFINITY);
   /** Such calls whose client has given up, until their handlers have cleaned up. */
   readonly abandoned = new Stock(Number.POSITIVE_INFINITY);
+  /** The open HTTP/2 requests other than gRPC. They may be watches, so they have a budget of their own too. */
+  readonly bridged = new Stock(Number.POSITIVE_INFINITY);
   readonly overloadLog: OverloadLog;
   readonly dispatcher: Dispatcher;
   readonly members = new Set<GroupedConnection>();

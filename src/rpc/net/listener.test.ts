@@ -391,3 +391,23 @@ test("pipelined requests are read and served a few at a time, in order", async (
   expect(most).toBe(BUDGETS.pipelinedRequests);
   expect(started).toEqual(paths);
 });
+
+test("HTTP/2 requests other than gRPC are rejected beyond their budget, and give it back", async () => {
+  const rpc = rpcServer();
+  const { bridged } = rpc.group;
+  bridged.limit = 2.5 * BUDGETS.bridgedStreamBytes;
+  const { port } = await listen({ rpc, http: httpServer(), tls: tlsServer });
+  const session = http2.connect(`https://127.0.0.1:${port}`, tlsClient);
+  closers.push(() => session.destroy());
+  const requests = Array.from({ length: 10 }, () => session.request({ ":method": "POST" }).resume());
+  let rejected = 0;
+  for (const request of requests)
+    request.on("error", () => {
+      if (request.rstCode === http2.constants.NGHTTP2_REFUSED_STREAM) rejected++;
+    });
+  await until(() => rejected === 7, "the rejections");
+  requests[0].end();
+  await until(() => bridged.bytes === 2 * BUDGETS.bridgedStreamBytes, "the end of a request");
+  session.destroy();
+  await until(() => bridged.bytes === 0, "the end of the connection");
+});
