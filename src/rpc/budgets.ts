@@ -89,14 +89,14 @@ export const BUDGETS = {
   callBytesInFlightTotal: 32 * MIB,
   /** The approximate memory of a call, without its messages. */
   callOverheadBytes: KIB,
+  /** The same for the handler of a Lock or a Campaign, which makes calls of its own. */
+  waitingCallOverheadBytes: 8 * KIB,
   /** The approximate memory of an HTTP/2 request other than gRPC, which gets connections in memory. */
   bridgedStreamBytes: 96 * KIB,
   /** The requests of one HTTP/1.1 connection that are served at a time. */
   pipelinedRequests: 8,
   /** Those that wait behind them on one server, at a few KiB each. One read of a socket can add 2000 or more. */
   waitingPipelinedRequestsTotal: 10_000,
-  /** The same for the handler of a Lock or a Campaign, which makes calls of its own. */
-  waitingCallOverheadBytes: 8 * KIB,
   /**
    * A waiting Lock or Campaign counts as a request of at least this size. With its handler and its watch it takes
    * about six times as much.

@@ -182,7 +182,7 @@ export class ServerConnection extends Http2Connection {
     if (!isBridgeable(head)) return this.reject(streamId, BAD_REQUEST, endStream);
     if (!this.bridged.admits(BUDGETS.bridgedStreamBytes)) {
       this.onRejected();
-      return this.refuse(streamId);
+      return this.resetUnopened(streamId, ErrorCode.RefusedStream);
     }
     if (!this.holdHead(streamId, head)) return;
     const stream = new HttpBridgeStream(this, streamId, head, !endStream, http);
@@ -201,13 +201,14 @@ export class ServerConnection extends Http2Connection {
     if (this.headBytes <= BUDGETS.headBytesPerConnection && group.headBytes <= BUDGETS.headBytesTotal)
       return true;
     this.countHead(head, -1);
-    this.refuse(streamId);
+    this.resetUnopened(streamId, ErrorCode.RefusedStream);
     return false;
   }
 
-  private refuse(streamId: number): void {
+  /** Resets a stream that never entered the stream table. */
+  private resetUnopened(streamId: number, code: ErrorCode): void {
     this.closedStreams.note(streamId, CLOSED_BY_US);
-    this.sendReset(streamId, ErrorCode.RefusedStream);
+    this.sendReset(streamId, code);
   }
 
   /**
@@ -225,9 +226,7 @@ export class ServerConnection extends Http2Connection {
   private reject(streamId: number, block: Uint8Array, endStream: boolean): void {
     writeHeaders(this.out, streamId, block, true);
     this.sender.framesSent++;
-    if (endStream) return;
-    this.closedStreams.note(streamId, CLOSED_BY_US);
-    this.sendReset(streamId, ErrorCode.NoError);
+    if (!endStream) this.resetUnopened(streamId, ErrorCode.NoError);
   }
 
   /** Handles HEADERS on a stream that was opened before, which are either trailers or an error. */
