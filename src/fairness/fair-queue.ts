@@ -69,6 +69,11 @@ export class FairQueue<T> {
     this.count(flow, item, 1);
   }
 
+  /** The oldest item of the client and connection that have been served least. */
+  peek(): T | undefined {
+    return this.parties.heap[0]?.flows.heap[0].waiting.peek();
+  }
+
   /** Removes the next item, which must exist. A connection keeps its turn for about one quantum of cost. */
   shift(): T {
     if (this.serving === undefined || this.turnLeft <= 0) {

@@ -31,6 +31,7 @@ export {
 export { OverloadLog } from "./overload-log.js";
 export { PipelineGate } from "./pipeline-gate.js";
 export { RateLimiter } from "./rate-limiter.js";
+export { SlotGate } from "./slot-gate.js";
 export { Holding, Stock } from "./stock.js";
 export { ClientUsage, type Rates, UsageRow, UsageTable, weightOf } from "./usage.js";
 export { AdaptiveWindow } from "./window.js";

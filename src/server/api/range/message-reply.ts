@@ -3,7 +3,7 @@
 // it, and ChunkedReply then sends it in chunks.
 
 import { assert, type Timer, WireWriter } from "#base";
-import { QUANTUM, type Work } from "#fairness";
+import { OWN_ACCOUNT, QUANTUM, type Work } from "#fairness";
 import type { RangeReader } from "#mvcc";
 import type { RangeRequest } from "#proto";
 import {
@@ -39,6 +39,8 @@ class MessageReply extends RangeReply implements Work {
   readonly bytes = 0;
   private reader: RangeReader | undefined = undefined;
   private out = NO_BUFFER;
+  /** Who got the slot at the gate. */
+  private holder = OWN_ACCOUNT;
   private headerBytes = 0;
   /** Bytes measured so far, without the header. It is 0 while `out` still holds the whole response. */
   private measured = 0;
@@ -53,6 +55,8 @@ class MessageReply extends RangeReply implements Work {
   }
 
   start(): void {
+    this.holder = this.account;
+    this.ranges.gate.onStart(this.holder);
     this.ranges.building.add(this);
   }
 
@@ -60,9 +64,10 @@ class MessageReply extends RangeReply implements Work {
   drop(): void {}
 
   override step(keysMax: number): boolean {
-    if (super.step(keysMax)) return true;
-    this.ranges.gate.leave(this.cost);
-    return false;
+    const hasMore = super.step(keysMax);
+    if (hasMore) this.ranges.gate.onSlice(this.holder);
+    else this.ranges.gate.onEnd(this.holder);
+    return hasMore;
   }
 
   protected open(): RangeReader {

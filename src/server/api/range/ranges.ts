@@ -4,18 +4,15 @@
 // however many clients read slowly.
 
 import { type Clock, Pool, WireWriter } from "#base";
-import { Gate, Lane, QUANTUM } from "#fairness";
+import { Lane, SlotGate } from "#fairness";
 import type { Store } from "#mvcc";
 import { RANGE_SLICE_KEYS, RANGES_AT_ONCE, REPLY_BUFFERS_MAX, WHOLE_REPLY_BYTES } from "../../limits.js";
 import type { Responder } from "../responder.js";
 
-/** The transport bounds the calls in flight, so no range has to be rejected. */
-const UNBOUNDED = { length: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY };
-
 export class Ranges {
   readonly buffers: ReplyBuffers;
-  /** Responses that are being built or measured. Each costs one quantum at the gate. */
-  readonly gate = new Gate(RANGES_AT_ONCE * QUANTUM, RANGES_AT_ONCE * QUANTUM, UNBOUNDED);
+  /** Responses that are being built or measured. */
+  readonly gate = new SlotGate(RANGES_AT_ONCE);
   readonly building: Lane;
   /** Responses whose clients can accept more. Each connection has at most `callsInFlight` of them. */
   readonly sending: Lane;
