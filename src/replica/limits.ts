@@ -46,11 +46,10 @@ export const CATCHUP_LOG_BYTES = 16 * 1024 * 1024;
 export const LAGGING_ENTRIES_MAX = 1_000_000;
 export const LAGGING_LOG_BYTES = 256 * 1024 * 1024;
 /**
- * With a database of this size, entries for members that lag or are down are spilled to a file instead
- * (spilled-log.ts). The file may grow to this fraction of the database, while the disk has this much free
+ * If this fraction of the database is more than that, entries for members that lag or are down are spilled to
+ * a file instead (spilled-log.ts). The file may grow to that fraction, while the disk has this much free
  * space.
  */
-export const SPILL_FROM_BYTES = 1024 * 1024 * 1024;
 export const SPILL_SHARE_MAX = 1 / 4;
 export const SPILL_FREE_BYTES_MIN = 1024 * 1024 * 1024;
 /**

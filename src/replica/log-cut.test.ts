@@ -1,14 +1,17 @@
 import { describe, expect, test } from "vitest";
 import { EMPTY_BYTES, SILENT } from "#base";
+import { planMemory } from "#config";
 import { ConfState, Entry, EntryType } from "#proto";
 import { type MemberStatus, MemoryLogStorage, ProgressState } from "#raft";
 import { ManualClock, until } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
-import { PURGE_INTERVAL_MS, SPILL_FROM_BYTES } from "./limits.js";
+import { PURGE_INTERVAL_MS } from "./limits.js";
 import { cutIndex, LogSnapshots, neededBehind } from "./log-snapshots.js";
 import { SpilledLog } from "./spilled-log.js";
 
 const CATCHUP_ENTRIES = 10;
+const MIB = 1024 * 1024;
+const SPILL_FROM_BYTES = 1024 * MIB;
 
 function storageOf(entries: number): MemoryLogStorage {
   const storage = new MemoryLogStorage();
@@ -56,7 +59,7 @@ describe("what connected members need", () => {
 
 describe("a member that does not respond while it installs a snapshot", () => {
   /** A leader with 100 entries, of which the member has 50, after a log snapshot. */
-  async function afterCut(databaseBytes: number, freeBytes = Number.POSITIVE_INFINITY) {
+  async function afterCut(databaseBytes: number, freeBytes = Number.POSITIVE_INFINITY, memory?: object) {
     const disk = new FaultyDisk();
     disk.space = freeBytes;
     const clock = new ManualClock();
@@ -81,6 +84,7 @@ describe("a member that does not respond while it installs a snapshot", () => {
     const environment = {
       clock,
       logger: SILENT,
+      bounds: { memory },
       config: { snapshotCount: 10, snapshotCatchupEntries: CATCHUP_ENTRIES },
     };
     const state = { snapshotData: () => EMPTY_BYTES };
@@ -103,6 +107,12 @@ describe("a member that does not respond while it installs a snapshot", () => {
       })
       .toBeUndefined();
     expect(spilled.firstIndex()).toBe(91);
+  });
+
+  test("has them kept for a smaller database under a memory limit", async () => {
+    const memory = planMemory(256 * MIB, MIB);
+    expect((await afterCut(80 * MIB, undefined, memory)).spilled.firstIndex()).toBe(51);
+    expect((await afterCut(79 * MIB, undefined, memory)).spilled.firstIndex()).not.toBe(51);
   });
 
   test("gets another snapshot if the database is small or the disk is nearly full", async () => {

@@ -25,7 +25,6 @@ import {
   PURGE_INTERVAL_MS,
   SNAPSHOT_LOG_BYTES,
   SPILL_FREE_BYTES_MIN,
-  SPILL_FROM_BYTES,
   SPILL_SHARE_MAX,
 } from "./limits.js";
 import type { Origin } from "./origin.js";
@@ -178,10 +177,7 @@ export class LogSnapshots {
       cutIndex(spilled.memory, index, config.snapshotCatchupEntries, needed, bounds?.memory);
     await this.dropping;
     const usual = cutFor(Number.POSITIVE_INFINITY);
-    const databaseBytes = origin.backend.sizeInUse();
-    const maySpill =
-      databaseBytes >= (bounds?.spillFromBytes ?? SPILL_FROM_BYTES) &&
-      spilled.bytes < SPILL_SHARE_MAX * databaseBytes;
+    const maySpill = spilled.bytes < spillBytesMax(origin.backend.sizeInUse(), bounds);
     if (maySpill && this.neededByAny < usual) {
       const hasRoom = (await origin.disk.freeBytes(origin.snapshotter.directory)) >= SPILL_FREE_BYTES_MIN;
       if (hasRoom && (await spilled.spill(this.neededByAny, usual))) return usual;
@@ -223,6 +219,16 @@ export class LogSnapshots {
         this.isPurging = false;
       });
   }
+}
+
+/**
+ * Returns the size to which the spill file may grow. It is 0 while memory holds as much. Under a memory
+ * limit, the file also holds what memory would hold without one, unless a snapshot is smaller.
+ */
+function spillBytesMax(databaseBytes: number, bounds: Environment["bounds"]): number {
+  const laggingBytes = lowered(LAGGING_LOG_BYTES, bounds?.memory?.laggingLogBytes);
+  if (databaseBytes < (bounds?.spillFromBytes ?? laggingBytes / SPILL_SHARE_MAX)) return 0;
+  return Math.max(SPILL_SHARE_MAX * databaseBytes, Math.min(databaseBytes, LAGGING_LOG_BYTES));
 }
 
 /**
