@@ -21,7 +21,7 @@ const SPACE: ReadonlySet<number> = new Set(Buffer.from(" \t\r\n"));
 /** About how many bytes of JSON are read or written in a millisecond. */
 export const JSON_BYTES_PER_MS = 128 * 1024;
 /** About how long it takes to translate a request and its response, apart from their bytes. */
-export const REQUEST_MS = 0.25;
+export const REQUEST_MS = 0.5;
 /** A body takes memory for at most this multiple of what has arrived, so a false length alone takes none. */
 const AHEAD_FACTOR = 128;
 
