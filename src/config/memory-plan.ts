@@ -32,6 +32,8 @@ export interface MemoryPlan {
   readonly waitingRequestBytes: number;
   /** The open HTTP/2 requests other than gRPC, such as those to the JSON gateway. */
   readonly bridgedRequestBytes: number;
+  /** The number of pipelined HTTP/1.1 requests that wait on one client port. */
+  readonly pipelinedRequests: number;
   /** The stored values that one transaction or delete copies into its response, or writes again. */
   readonly writeCopyBytes: number;
   /** The number of connections on each client port. */
@@ -71,6 +73,7 @@ export function planMemory(limitBytes: number, requestBytesMax: number): MemoryP
     requestBytes: Math.max(share(12), 2 * requestBytesMax),
     waitingRequestBytes: Math.floor((shedAtBytes - BASE_HEAP_BYTES) / 7.5),
     bridgedRequestBytes: shedAtBytes,
+    pipelinedRequests: share(16 * KIB),
     writeCopyBytes: revisionBytes,
     connections: share(128 * KIB),
     wholeResponseBytes: share(160),

@@ -140,7 +140,7 @@ export class Etcd {
       );
       const etcd = new Etcd(config, logger, parts, listeners, auditLog);
       if (memoryLimit !== undefined && plan !== undefined) guard = etcd.guardMemory(memoryLimit, plan);
-      await unlessAborted(etcd.startServing(autoJoin), options.signal);
+      await unlessAborted(etcd.startServing(autoJoin, plan), options.signal);
       return etcd;
     } catch (error) {
       guard?.stop();
@@ -229,9 +229,9 @@ export class Etcd {
     return this.memoryGuard;
   }
 
-  private async startServing(autoJoin: AutoJoin | undefined): Promise<void> {
+  private async startServing(autoJoin: AutoJoin | undefined, plan: MemoryPlan | undefined): Promise<void> {
     const { config, logger, server, peers, certificates, listeners, rpc, backups } = this;
-    const { http, pollers } = createHttp(config, server, peers, rpc, certificates, backups, logger);
+    const { http, pollers } = createHttp(config, server, peers, rpc, certificates, backups, logger, plan);
     if (this.spans !== undefined) traceCalls(rpc, config.tracing.samplesPerMillion, this.spans);
     const peerServer = peers.serve(server.peerHost);
     if (autoJoin !== undefined) reportCallers(peerServer, server, config);

@@ -5,7 +5,7 @@
 import { type Backups, registerBackups } from "#backup";
 import type { ServerCertificates } from "#certificates";
 import { registerExpiry, registerSharedCa } from "#certificates";
-import type { EtcdConfig } from "#config";
+import type { EtcdConfig, MemoryPlan } from "#config";
 import type { ZapShapedLogger } from "#observability";
 import {
   consoleRoutes,
@@ -36,6 +36,7 @@ export function createHttp(
   certificates: ServerCertificates,
   backups: Backups | undefined,
   logger: ZapShapedLogger,
+  plan: MemoryPlan | undefined,
 ): { readonly http: HttpApi; readonly pollers: readonly Poller[] } {
   const { replica, state } = server;
   const checks = new HealthChecks(replica, state.alarms, server.tasks.stuckWrites);
@@ -60,6 +61,7 @@ export function createHttp(
     metrics,
     logger,
     onPanic: (panic) => server.fail(panic),
+    pipelinedRequests: plan?.pipelinedRequests,
     cors: config.cors,
     hostWhitelist: config.hostWhitelist,
     versions: () => server.peerHost.versions(),

@@ -1,10 +1,10 @@
 // The HTTP server of the peer port, which dispatches each request through the `ROUTES` table. Status codes
 // and error messages are the same as etcd's, because Go etcd members act on them.
 
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { Panic } from "#base";
-import { HTTP_LIMITS, limitPipelining } from "#rpc";
+import { BoundedHttpServer } from "#rpc";
 import { reasonOf } from "./http-client.js";
 import { HISTORY_HEADER, parseMemberId, senderIn, textOf } from "./identity.js";
 import { BODY_MS_MAX, KEPT_CONNECTION_MS } from "./limits.js";
@@ -81,13 +81,12 @@ export class PeerServer {
     this.raft = new RaftEndpoints(parts, peers);
     // A snapshot can take arbitrarily long, so Node's request timeout is disabled. `serve` applies one to all
     // other requests.
-    const timeouts = { ...HTTP_LIMITS, requestTimeout: 0, keepAliveTimeout: KEPT_CONNECTION_MS };
-    const onRequest = limitPipelining((request, response) => {
+    const timeouts = { requestTimeout: 0, keepAliveTimeout: KEPT_CONNECTION_MS };
+    this.http = new BoundedHttpServer({ ...timeouts, noDelay: true }, (request, response) => {
       this.serve(request, response).catch((error: unknown) => this.fail(request, response, error));
     });
-    this.http = createServer({ ...timeouts, noDelay: true }, onRequest);
     // Otherwise Node would send "100 Continue" even for paths that do not exist.
-    this.http.on("checkContinue", onRequest);
+    this.http.on("checkContinue", (request, response) => this.http.emit("request", request, response));
   }
 
   private async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -96,7 +96,7 @@ export const BUDGETS = {
   /** The requests of one HTTP/1.1 connection that are served at a time. */
   pipelinedRequests: 8,
   /** Those that wait behind them on one server, at a few KiB each. One read of a socket can add 2000 or more. */
-  waitingPipelinedRequestsTotal: 10_000,
+  waitingPipelinedRequestsTotal: 100_000,
   /**
    * A waiting Lock or Campaign counts as a request of at least this size. With its handler and its watch it takes
    * about six times as much.
@@ -254,16 +254,6 @@ export const DEFAULTS = {
   keepaliveIntervalMs: 7_200_000,
   keepaliveTimeoutMs: 20_000,
   connectTimeoutMs: 20_000,
-} as const;
-
-/** How often node:http checks for connections whose headers are overdue. */
-const HTTP_CHECK_MS = 250;
-
-/** The options of the HTTP/1.1 servers to which a listener passes connections. */
-export const HTTP_LIMITS = {
-  maxHeaderSize: BUDGETS.headerListBytes,
-  headersTimeout: BUDGETS.handshakeMs - HTTP_CHECK_MS,
-  connectionsCheckingInterval: HTTP_CHECK_MS,
 } as const;
 
 assert(BUDGETS.frameBytes >= FRAME_BYTES_MIN, "a frame limit below the protocol's minimum is not allowed");

@@ -1,7 +1,7 @@
 // The rpc module implements gRPC, HTTP/2 and TLS for both clients and servers, directly on Node's sockets. It
 // knows nothing about etcd's services. DESIGN.md explains its layers.
 
-export { BUDGETS, HTTP_LIMITS, MESSAGE_BYTES_MAX } from "./budgets.js";
+export { BUDGETS, MESSAGE_BYTES_MAX } from "./budgets.js";
 export { ADDRESSES } from "./dns/addresses.js";
 export { canonicalAddress } from "./dns/hosts-file.js";
 export { resolverConfig, searchedNames } from "./dns/search-list.js";
@@ -28,8 +28,8 @@ export { type ConnectionGroup, TransportCounters } from "./http2/connection-grou
 export { HeaderField } from "./http2/header-field.js";
 export { BoundPort, type ListenAddress, listenOn } from "./net/bound-port.js";
 export { type ConnectOptions, dial, type ServerAddress } from "./net/dial.js";
+export { BoundedHttpServer } from "./net/http-server.js";
 export { type ListenerOptions, RpcListener } from "./net/listener.js";
-export { limitPipelining } from "./net/pipelining.js";
 export { TLS_EXPECTED } from "./net/rejection.js";
 export { type DialOptions, dialTls } from "./tls/dial-tls.js";
 export { checkTlsInternals } from "./tls/internals-check.js";

@@ -3,13 +3,13 @@
 // cross-site requests, and requests for any other host name, which is how DNS rebinding would reach it.
 
 import { X509Certificate } from "node:crypto";
-import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { errorText, SILENT } from "#base";
 import { Client, type ClientConfig, EtcdError, fetchPage } from "#client";
 import { PROBE_PATH, withoutScheme } from "#diagnosis";
 import { PROBE_KEY } from "#proto";
 import { createProxyServer, JsonGateway } from "#proxy";
-import { commonNameIn, HTTP_LIMITS } from "#rpc";
+import { BoundedHttpServer, commonNameIn } from "#rpc";
 import { respondWithError, routeOf } from "#server";
 import { CONSOLE_PATH, consoleRoutes, isOfOwnPage, toConsole } from "./console-routes.js";
 import { DEADLINE_MS, MemberSamples, type MetricsSource } from "./member-samples.js";
@@ -76,7 +76,7 @@ export async function serveConsole(options: ConsoleOptions): Promise<ServedConso
       return respondWithError(response, 404, "404 page not found");
     await route.serve({ request, response, url });
   };
-  const server = createServer({ ...HTTP_LIMITS, requestTimeout: 0 }, (request, response) => {
+  const server = new BoundedHttpServer({ requestTimeout: 0 }, (request, response) => {
     serve(request, response).catch((error: unknown) => {
       if (response.headersSent) response.destroy();
       else respondWithError(response, 500, errorText(error));

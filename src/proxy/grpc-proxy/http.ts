@@ -1,11 +1,11 @@
 // The HTTP endpoints of the gRPC proxy: health checks, the proxy's own metrics, and the metrics of a cluster
 // member.
 
-import { createServer, type Server, type ServerResponse } from "node:http";
+import type { Server, ServerResponse } from "node:http";
 import { errorText } from "#base";
 import { type Client, EtcdError, fetchPage, type TlsOptions } from "#client";
 import { ErrPermissionDenied, STUCK_WRITES } from "#proto";
-import { HTTP_LIMITS, limitPipelining } from "#rpc";
+import { BoundedHttpServer } from "#rpc";
 import type { WatchProxy } from "./watch.js";
 
 const HEALTH_TIMEOUT_MS = 1000;
@@ -19,7 +19,7 @@ export function createHttpServer(client: Client, tls: TlsOptions | undefined, wa
     "/metrics": (response) => void clusterMetrics(client, tls, response),
     "/proxy/metrics": (response) => sendText(response, 200, ownMetrics(watch)),
   };
-  const listener = limitPipelining((request, response) => {
+  return new BoundedHttpServer({}, (request, response) => {
     const route = routes[(request.url ?? "").replace(/\?.*$/s, "")];
     if (route === undefined) return sendText(response, 404, "404 page not found\n");
     if (request.method !== "GET") {
@@ -28,7 +28,6 @@ export function createHttpServer(client: Client, tls: TlsOptions | undefined, wa
     }
     route(response);
   });
-  return createServer(HTTP_LIMITS, listener);
 }
 
 /** Reports healthy if the cluster responds to a read, even with "permission denied", and commits its writes. */

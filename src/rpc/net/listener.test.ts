@@ -20,12 +20,12 @@ import {
   uint32,
 } from "../../../test/compatibility/http2/raw-client.js";
 import { Authority, serverRules } from "../../../test/e2e/client/certificates.js";
-import { BUDGETS, HTTP_LIMITS } from "../budgets.js";
+import { BUDGETS } from "../budgets.js";
 import { RpcServer, type RpcServerOptions } from "../grpc/server.js";
 import { BoundPort } from "./bound-port.js";
 import { dial } from "./dial.js";
+import { BoundedHttpServer } from "./http-server.js";
 import { RpcListener } from "./listener.js";
-import { limitPipelining } from "./pipelining.js";
 
 const authority = await Authority.create();
 const tlsServer = serverRules(await authority.issue({ ips: ["127.0.0.1"] }));
@@ -45,7 +45,7 @@ function rpcServer(options: Partial<RpcServerOptions> = {}): RpcServer {
 }
 
 function httpServer(options: http.ServerOptions = {}): http.Server {
-  const server = http.createServer(options, (request, response) => {
+  const server = new BoundedHttpServer(options, (request, response) => {
     let body = "";
     request.on("data", (chunk) => {
       body += chunk;
@@ -290,7 +290,7 @@ test("the response to a half-sent body is not followed by an immediate reset", a
 });
 
 test("headers of 60 KB are accepted over HTTP/1.1 and HTTP/2", async () => {
-  const web = httpServer(HTTP_LIMITS);
+  const web = httpServer();
   const { port } = await listen({ rpc: rpcServer(), http: web, tls: tlsServer, alsoPlain: true });
   const cookie = "c".repeat(60_000);
   const long = `GET /version HTTP/1.1\r\nHost: a\r\nCookie: ${cookie}\r\nConnection: close\r\n\r\n`;
@@ -369,19 +369,21 @@ test("listen fails if the port is in use", async () => {
 });
 
 test("pipelined requests are read and served a few at a time, in order", async () => {
-  const count = 2 * BUDGETS.waitingPipelinedRequestsTotal;
+  const count = 20_000;
   const paths = Array.from({ length: count }, (_, i) => `/${i}`);
   const started: (string | undefined)[] = [];
   let [finished, most] = [0, 0];
-  const server = http.createServer(
-    limitPipelining((request, response) => {
+  const server = new BoundedHttpServer(
+    {},
+    (request, response) => {
       most = Math.max(most, started.push(request.url) - finished);
       request.resume();
       setImmediate(() => {
         finished++;
         response.end();
       });
-    }),
+    },
+    count / 2,
   );
   const { port } = await listen({ http: server });
   const socket = connect(port, "127.0.0.1").resume();
@@ -390,6 +392,37 @@ test("pipelined requests are read and served a few at a time, in order", async (
   await until(() => finished === count, "all responses");
   expect(most).toBe(BUDGETS.pipelinedRequests);
   expect(started).toEqual(paths);
+});
+
+test("the deadline for headers ends a slow client, but not one whose pipelined requests wait", async () => {
+  const held: http.ServerResponse[] = [];
+  let [isHolding, served] = [true, 0];
+  const timeouts = { headersTimeout: 100, connectionsCheckingInterval: 20 };
+  const server = new BoundedHttpServer(timeouts, (_request, response) => {
+    served++;
+    if (isHolding) held.push(response);
+    else response.end();
+  });
+  const { port } = await listen({ http: server });
+  const [head, count] = ["GET / HTTP/1.1\r\nHost: test\r\n", 2 * BUDGETS.pipelinedRequests];
+  const pipelining = connect(port, "127.0.0.1").resume();
+  closers.push(() => void pipelining.destroy());
+  pipelining.write(`${head}\r\n`.repeat(count) + head);
+  await until(() => held.length > 0, "the first requests");
+  const slow = connect(port, "127.0.0.1");
+  slow.write(head);
+  expect(String(await buffer(slow))).toMatch(/^HTTP\/1.1 408/);
+  isHolding = false;
+  for (const response of held) response.end();
+  pipelining.write("\r\n");
+  await until(() => served === count + 1, "all requests");
+});
+
+test("a connection is closed when too many pipelined requests wait", async () => {
+  const { port } = await listen({ http: new BoundedHttpServer({}, () => {}, 10) });
+  const socket = connect(port, "127.0.0.1");
+  socket.write("GET / HTTP/1.1\r\nHost: test\r\n\r\n".repeat(BUDGETS.pipelinedRequests + 11));
+  expect(await buffer(socket)).toHaveLength(0);
 });
 
 test("HTTP/2 requests other than gRPC are rejected beyond their budget, and give it back", async () => {

@@ -3,16 +3,11 @@
 // prevent DNS rebinding attacks. As in etcd, metrics listeners do neither, because probes and scrapers call a
 // member by its address.
 
-import {
-  createServer,
-  type Server as HttpServer,
-  type IncomingMessage,
-  type ServerResponse,
-} from "node:http";
+import type { Server as HttpServer, IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import type { TLSSocket } from "node:tls";
 import { errorStack, errorText, type Logger, Panic } from "#base";
 import type { PeerVersions } from "#peer";
-import { HTTP_LIMITS, limitPipelining } from "#rpc";
+import { BoundedHttpServer } from "#rpc";
 import type { Metrics } from "../metrics/registry.js";
 import { type Exchange, type Route, respond, respondWithError, TEXT } from "./exchange.js";
 import type { HealthChecks } from "./health.js";
@@ -38,6 +33,8 @@ export interface HttpOptions {
   readonly gateway?: JsonGateway | undefined;
   /** Additional routes of the embedding process, such as debugging endpoints and the console. */
   readonly more?: readonly Route[];
+  /** How many pipelined requests may wait on one port. */
+  readonly pipelinedRequests?: number | undefined;
   readonly logger: Logger;
   /** Called with an error that must stop the member. */
   readonly onPanic: (panic: Panic) => void;
@@ -67,17 +64,16 @@ export class HttpApi {
     const routes = isMonitoring ? this.monitoring : this.all;
     // There is no request timeout, because the request body of a watch stays open as long as the watch.
     const options = {
-      ...HTTP_LIMITS,
       keepAliveTimeout: KEPT_CONNECTION_MS,
       requestTimeout: 0,
       shouldUpgradeCallback: isWebSocket,
     };
-    const listener = limitPipelining((request, response) => {
+    const listener: RequestListener = (request, response) => {
       this.serve(request, response, routes).catch((error: unknown) =>
         this.onFailure(request, response, error),
       );
-    });
-    const server = createServer(options, listener);
+    };
+    const server = new BoundedHttpServer(options, listener, this.options.pipelinedRequests);
     return server.on("upgrade", (request, socket, head) => onUpgrade(server, request, socket, head));
   }
 
