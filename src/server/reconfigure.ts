@@ -228,7 +228,8 @@ export class Reconfigure {
       rejection = run();
     }
     if (rejection === undefined) return undefined;
-    const fields = stalled.size > 0 ? { "hung-or-silent-member-ids": [...stalled].map(hexId).join(",") } : {};
+    const ids = [...stalled].map(hexId).join(",");
+    const fields = ids === "" ? {} : { "hung-full-or-silent-member-ids": ids };
     logger.warn("rejecting a change of the members", { error: rejection.message, ...fields });
     return rejection;
   }
