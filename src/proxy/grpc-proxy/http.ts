@@ -2,13 +2,15 @@
 // member.
 
 import type { Server, ServerResponse } from "node:http";
-import { errorText } from "#base";
+import { BACKGROUND_CLOCK, errorText, withDeadline } from "#base";
 import { type Client, EtcdError, fetchPage, type TlsOptions } from "#client";
-import { ErrPermissionDenied, STUCK_WRITES } from "#proto";
+import { ErrPermissionDenied, STUCK_WRITES, StatusCode } from "#proto";
 import { BoundedHttpServer } from "#rpc";
 import type { WatchProxy } from "./watch.js";
 
 const HEALTH_TIMEOUT_MS = 1000;
+/** How long the other members may take to contradict the first one that reports no stuck writes. */
+const SECOND_VERDICT_MS = 250;
 const MEMBER_HEALTH_PATH = "/health?exclude=NOSPACE&exclude=CORRUPT";
 const METRICS_TIMEOUT_MS = 5000;
 
@@ -47,10 +49,11 @@ async function health(client: Client, tls: TlsOptions | undefined, response: Ser
 }
 
 /**
- * Reads go on while the disks of a quorum hang, so the members are asked, and the first verdict counts. A member
- * may be down or serve HTTP on another port, so other failures prove nothing.
+ * Reads go on while the disks of a quorum hang, so the members are asked. One that reports stuck writes is
+ * enough, because the Go etcd and earlier releases never do. If none gives a verdict, as when they serve HTTP
+ * on other ports, a request is sent through the log.
  */
-function areWritesStuck(client: Client, tls: TlsOptions | undefined): Promise<boolean> {
+async function areWritesStuck(client: Client, tls: TlsOptions | undefined): Promise<boolean> {
   const verdictOf = async (endpoint: string): Promise<boolean> => {
     try {
       await fetchPage(endpoint, MEMBER_HEALTH_PATH, tls, HEALTH_TIMEOUT_MS);
@@ -60,7 +63,20 @@ function areWritesStuck(client: Client, tls: TlsOptions | undefined): Promise<bo
       throw error;
     }
   };
-  return Promise.any(client.endpoints.map(verdictOf)).catch(() => false);
+  const verdicts = client.endpoints.map(verdictOf);
+  const first = await Promise.any(verdicts).catch(() => undefined);
+  if (first === undefined) return doesWriteTimeOut(client);
+  const reports = verdicts.map(async (verdict) => (await verdict) || Promise.reject());
+  const isReported = Promise.any(reports).catch(() => false);
+  return withDeadline(isReported, BACKGROUND_CLOCK, SECOND_VERDICT_MS, () => false);
+}
+
+/** Listing the alarms takes a log entry, and changes nothing. A rejection says nothing about the log. */
+function doesWriteTimeOut(client: Client): Promise<boolean> {
+  return client.maintenance.alarms({ timeoutMs: HEALTH_TIMEOUT_MS }).then(
+    () => false,
+    (error: unknown) => error instanceof EtcdError && error.code === StatusCode.DeadlineExceeded,
+  );
 }
 
 /** Serves the metrics of a random member, trying the next one if it does not respond. */
