@@ -49,6 +49,7 @@ export class MaintenanceService {
   private readonly addSnapshot = sharedWork<SnapshotSession>(SNAPSHOTS_AT_ONCE, (sessions) => {
     return this.beginSnapshot(sessions);
   });
+  private readonly addDefragment = sharedWork<UnaryCall>(1, (calls) => this.runDefragment(calls));
   private readonly sending: Lane;
 
   constructor(
@@ -195,18 +196,20 @@ export class MaintenanceService {
 
   defragment(call: UnaryCall, message: Uint8Array): void {
     decodeMessage(rpcpb.DefragmentRequestSchema, message);
-    void this.runDefragment(call);
+    this.addDefragment(call);
   }
 
-  private async runDefragment(call: UnaryCall): Promise<void> {
+  private async runDefragment(calls: readonly UnaryCall[]): Promise<void> {
     const stopsServing = featureEnabled(this.environment.config, "StopGRPCServiceOnDefrag");
     if (stopsServing) this.health.setServing(false);
     const failed = (error: unknown): string => this.report("maintenance request failed", error);
     const problem = await this.tasks.defragment.run().then(() => undefined, failed);
     if (stopsServing) this.health.setServing(true);
-    if (call.cancelled) return;
-    if (problem === undefined) call.reply(new Uint8Array(0));
-    else call.fail(StatusCode.Unknown, problem);
+    for (const call of calls) {
+      if (call.cancelled) continue;
+      if (problem === undefined) call.reply(new Uint8Array(0));
+      else call.fail(StatusCode.Unknown, problem);
+    }
   }
 
   private async runHash(calls: readonly UnaryCall[]): Promise<void> {

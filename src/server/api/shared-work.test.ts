@@ -27,3 +27,22 @@ test("waiting calls are served together, and concurrent runs stay within the lim
   await settle();
   expect(runs.length).toBe(4);
 });
+
+test("calls that are cancelled while a run hangs are not kept", async () => {
+  let end = (): void => {};
+  const add = sharedWork(1, () => new Promise((resolve) => (end = resolve)));
+  add({ cancelled: false });
+  await new Promise((resolve) => setImmediate(resolve));
+  let visited = 0;
+  const abandoned = {
+    get cancelled() {
+      visited++;
+      return true;
+    },
+  };
+  for (let i = 0; i < 10_000; i++) add(abandoned);
+  visited = 0;
+  end();
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(visited).toBeLessThan(100);
+});
