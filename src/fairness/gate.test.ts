@@ -6,7 +6,14 @@ import { SeededRandom } from "#base";
 import { ManualClock, seeds } from "#testing";
 import type { Account } from "./account.js";
 import type { Work } from "./backlog.js";
-import { ALONE_WINDOW_MIN, costOf, PROBE_INTERVAL_MS, WINDOW_MAX, WINDOW_MIN } from "./limits.js";
+import {
+  ALONE_WINDOW_MIN,
+  costOf,
+  PROBE_INTERVAL_MS,
+  STALL_RELEASE,
+  WINDOW_MAX,
+  WINDOW_MIN,
+} from "./limits.js";
 import { PipelineGate } from "./pipeline-gate.js";
 import { AdaptiveWindow } from "./window.js";
 
@@ -306,6 +313,16 @@ describe("with a full window", () => {
     expect(events).toEqual(["start a", "start b"]);
   });
 
+  test("a short stall admits a little of a long backlog, and a long stall all of it", () => {
+    const { gate, work } = blocked(ALONE_WINDOW_MIN);
+    gate.tick(5000);
+    for (let i = 0; i < 40; i++) gate.enqueue(work("", STALL_RELEASE));
+    for (let nowMs = 5100; nowMs < 12_000; nowMs += 100) gate.tick(nowMs);
+    expect(gate.backlog.length).toBe(34);
+    gate.tick(12_000);
+    expect(gate.backlog.length).toBe(0);
+  });
+
   test("the backlog enters at once when the gate is opened, and later work waits again", () => {
     const { gate, events, work } = blocked(ALONE_WINDOW_MIN);
     gate.enqueue(work("a"));
@@ -332,3 +349,23 @@ describe("with a full window", () => {
     expect([gate.backlog.length, gate.inFlight]).toEqual([0, 0]);
   });
 });
+
+test.each([5000, 10_000])(
+  "a light client recovers from one stall of a disk that writes %i bytes per ms",
+  (costPerMs) => {
+    const hardware = { fsyncMs: 5, networkMs: 1, costPerMs };
+    const log = new ModelLog(hardware);
+    const member = new ModelMember(log, newGate());
+    member.trickle(100, { client: "application" });
+    member.flood(40, 50, costOf(30_000));
+    log.run(20_000);
+    log.hardware = { ...hardware, fsyncMs: 1500 };
+    log.run(1000);
+    log.hardware = hardware;
+    log.run(3000);
+    member.latenciesMs = [];
+    log.run(20_000);
+    expect(member.latenciesMs.length).toBeGreaterThan(190);
+    expect(Math.max(...member.latenciesMs)).toBeLessThan(1000);
+  },
+);

@@ -49,6 +49,9 @@ export const ALONE_FACTOR = 8;
 export const ALONE_WINDOW_MIN = 8 * MIB;
 /** Light clients may exceed the window by its own size, and by at least this much. */
 export const WINDOW_RESERVE_MIN = MIB;
+/** What enters a stalled pipeline per stall time, until nothing has succeeded for this many stall times. */
+export const STALL_RELEASE = MIB;
+export const LONG_STALL_FACTOR = 7;
 /** A request that holds the event loop for this long is followed by a rest, of at most REST_MS_MAX. */
 export const LONG_WORK_MS = 2;
 export const REST_MS_MAX = 150;

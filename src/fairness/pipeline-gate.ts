@@ -7,10 +7,12 @@ import { Gate } from "./gate.js";
 import { LightClientDetector } from "./light-clients.js";
 import {
   COST_PER_CPU_MS,
+  LONG_STALL_FACTOR,
   LONG_WORK_MS,
   PIPELINE_BACKLOG_MAX,
   PIPELINE_BACKLOG_WINDOWS,
   REST_MS_MAX,
+  STALL_RELEASE,
   WINDOW_MAX,
   WINDOW_MIN,
   WINDOW_RESERVE_MIN,
@@ -22,12 +24,14 @@ export class PipelineGate extends Gate {
   /** Whether the backlog has moved since the last tick, and the last tick at which it had or was empty. */
   private hasMoved = false;
   private progressMs = 0;
+  /** The last time that work succeeded, or that the backlog was empty. */
+  private succeededMs = 0;
   private isPaused = false;
   private rests = 0;
 
   /**
-   * @param stallMs if the backlog does not move for this long, the gate opens: see `open`
-   * @param openLimit what may be in flight then. The backlog may hold PIPELINE_BACKLOG_WINDOWS times as much.
+   * @param stallMs if the backlog does not move for this long, a part of it enters: see `tick`
+   * @param openLimit what may be in flight during a stall. The backlog may hold PIPELINE_BACKLOG_WINDOWS times as much.
    */
   constructor(
     readonly window: AdaptiveWindow,
@@ -46,6 +50,7 @@ export class PipelineGate extends Gate {
 
   /** Like `leave`, for work that has succeeded. The latency of failed work says nothing about the pipeline. */
   succeed(cost: number, enteredMs: number, nowMs: number): void {
+    this.succeededMs = nowMs;
     this.window.observe(cost, nowMs - enteredMs, this.inFlight, nowMs);
     this.followWindow();
     this.leave(cost);
@@ -86,14 +91,21 @@ export class PipelineGate extends Gate {
     this.release(this.openLimit);
   }
 
-  /** To be called a few times per second. */
+  /**
+   * To be called a few times per second. At first a stall admits only a little, because a full pipeline on a
+   * slow disk would look like the next stall.
+   */
   tick(nowMs: number): void {
     this.lightClients.tick(nowMs, this.inFlight >= WINDOW_MIN || this.backlog.length > 0);
     this.window.advance(nowMs);
     this.window.isAlone = this.lightClients.isAlone;
     this.followWindow();
     this.release(this.limit);
-    if (!this.hasMoved && nowMs - this.progressMs >= this.stallMs) this.open();
+    if (!this.hasMoved && nowMs - this.progressMs >= this.stallMs) {
+      if (nowMs - this.succeededMs >= LONG_STALL_FACTOR * this.stallMs) this.open();
+      else this.release(Math.min(this.openLimit, this.inFlight + STALL_RELEASE));
+    }
+    if (this.backlog.length === 0) this.succeededMs = nowMs;
     if (this.hasMoved || this.backlog.length === 0) this.progressMs = nowMs;
     this.hasMoved = false;
   }
