@@ -6,6 +6,7 @@ import { WatchHub } from "./hub.js";
 import { CATCH_UP_RECORDS, CATCH_UP_REVISIONS, CATCH_UP_VISITS } from "./limits.js";
 import { WatchStream } from "./stream.js";
 import { ModelStore, pullResponse } from "./testkit.js";
+import { Watcher } from "./watcher.js";
 
 const FLAGS = { noPut: false, noDelete: false, prevKv: false, progressNotify: false, fragment: false };
 
@@ -60,4 +61,55 @@ test("a large revision is read in short steps, and reaches each watcher whole, a
   }
   const responses = Array.from({ length: 6 }, () => pullResponse(stream)?.events.length);
   expect(responses).toEqual([0, 0, 0, 300, 300, 300]);
+});
+
+/** Creates a stream with one watcher for each range end and start revision. */
+function watching(store: ModelStore, specs: (readonly [string, number])[], revisionBytesMax = Infinity) {
+  const options = { random: new SeededRandom(1), fragmentBytes: 1 << 20, progressIntervalMs: 1000 };
+  const hub = new WatchHub(store, { ...options, revisionBytesMax });
+  const streams = specs.map(([end, startRevision]) => {
+    const stream = new WatchStream(hub, () => {}, 0);
+    stream.create({ key: utf8("k"), rangeEnd: utf8(end), startRevision, watchId: 0n, ...FLAGS });
+    pullResponse(stream);
+    return stream;
+  });
+  const catchUp = (): void => {
+    for (const stream of streams) while (hub.syncStep(stream));
+  };
+  return { hub, streams, catchUp };
+}
+
+const puts = (length: number) => Array.from({ length }, (_, i) => ({ key: `k${i}`, value: "v" }));
+
+test("the watchers of one range share the events of a large revision, wherever they resume", () => {
+  const store = new ModelStore();
+  for (let i = 0; i < 10; i++) store.apply(puts(1));
+  store.apply(puts(5000));
+  const { streams, catchUp } = watching(
+    store,
+    Array.from({ length: 10 }, (_, i) => ["l", i + 2] as const),
+  );
+  const taken = vi.spyOn(Watcher.prototype, "takePending");
+  catchUp();
+  const lists = new Set(taken.mock.results.map(({ value }) => value as unknown[]));
+  taken.mockRestore();
+  expect([...lists].filter(({ length }) => length >= 5000)).toHaveLength(1);
+  for (const [i, stream] of streams.entries())
+    expect([pullResponse(stream)?.events.length, pullResponse(stream)?.events.length]).toEqual([
+      10 - i,
+      5000,
+    ]);
+});
+
+test.each([
+  ["is delivered in steps", Infinity, { canceled: false, events: { length: 1000 } }],
+  ["cancels them if it exceeds the memory limit", 1 << 20, { canceled: true, compactRevision: 3 }],
+])("a revision that very many different ranges watch %s", (_title, revisionBytesMax, response) => {
+  const store = new ModelStore();
+  const specs = Array.from({ length: 600 }, (_, i) => [`l${i}`, 0] as const);
+  const { hub, streams, catchUp } = watching(store, specs, revisionBytesMax);
+  hub.onEvents(store.apply(puts(1000))!);
+  expect(hub.slowWatchers).toBe(600);
+  catchUp();
+  expect(pullResponse(streams[599])).toMatchObject(response);
 });

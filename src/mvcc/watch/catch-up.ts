@@ -21,7 +21,13 @@ import { slotsOf } from "#base";
 import { keyOfRecord } from "../record.js";
 import { eventBytes, SharedEvent } from "./events.js";
 import type { History } from "./history.js";
-import { CATCH_UP_IDLE_PART, CATCH_UP_REVISIONS, CATCH_UP_VISITS } from "./limits.js";
+import {
+  CATCH_UP_IDLE_PART,
+  CATCH_UP_REVISIONS,
+  CATCH_UP_VISITS,
+  MATCH_BYTES,
+  MATCHES_PER_RECORD,
+} from "./limits.js";
 import { canceledResponse, eventResponse, type Response } from "./response.js";
 import { type BaseStream, VARIANTS, type Watcher, type WatcherGroup } from "./watcher.js";
 import type { WatcherIndex } from "./watcher-index.js";
@@ -36,6 +42,8 @@ export class CatchUp {
   private readonly touched: Watcher[] = [];
   /** The most recent response for each watcher variant, so that it can be shared. */
   private readonly responses: (Response | undefined)[] = slotsOf(VARIANTS, undefined);
+  /** The list that the current event has begun for each variant in the current group. */
+  private readonly begun: (SharedEvent[] | undefined)[] = slotsOf(VARIANTS, undefined);
   /** The rest of a suspended slice, and the watchers that take no part in it. */
   private suspended: Generator<void> | undefined = undefined;
   private readonly latecomers = new Set<Watcher>();
@@ -179,7 +187,8 @@ export class CatchUp {
   private onRecord(main: number, sub: number, tombstone: boolean, kv: Uint8Array): boolean {
     if (main !== this.atRevision && !this.enterRevision(main)) return false;
     if (this.stepRecordsLeft-- <= 0) {
-      this.nextSub = sub;
+      // A large revision gets a slice of its own, so that watchers with different cursors share its events.
+      if (!this.endsSliceBefore(main)) this.nextSub = sub;
       return false;
     }
     this.recordsLeft--;
@@ -188,8 +197,9 @@ export class CatchUp {
     this.index.collect(keyOfRecord(kv), groups);
     if (groups.length === 0) return true;
     this.groupsFound += groups.length;
+    this.stepRecordsLeft -= Math.floor(groups.length / MATCHES_PER_RECORD);
     this.revisionBytes += eventBytes(kv);
-    if (this.revisionBytes > this.revisionBytesMax) {
+    if (Math.max(this.revisionBytes, this.groupsFound * MATCH_BYTES) > this.revisionBytesMax) {
       if (this.endsSliceBefore(main)) return false;
       for (const watcher of groups.flatMap(({ watchers }) => watchers))
         if (this.concerns(main, tombstone, watcher)) this.endAsTooLarge(watcher, main);
@@ -201,7 +211,7 @@ export class CatchUp {
     return true;
   }
 
-  /** Leaves `main` to the next slice if this one has earlier events, so that they precede a cancellation. */
+  /** Leaves `main` to the next slice if this one has earlier events, which must precede a cancellation. */
   private endsSliceBefore(main: number): boolean {
     const { events } = this;
     if (events.length === 0 || events[0].revision === main) return false;
@@ -260,6 +270,7 @@ export class CatchUp {
           if (isFull && watcher.prevKv) this.endAsTooLarge(watcher, event.revision);
           else prevBytes += this.gather(event, watcher);
         }
+        this.begun.fill(undefined);
       }
     }
     events.length = 0;
@@ -275,12 +286,19 @@ export class CatchUp {
     );
   }
 
-  /** Returns the bytes of the previous value, if this watcher is the first that needs it. */
+  /**
+   * Watchers of one group and variant that begin with the same event get the same later ones, so they share a
+   * list. Returns the bytes of the previous value, if this watcher is the first that needs it.
+   */
   private gather(event: SharedEvent, watcher: Watcher): number {
-    if (watcher.pending === undefined) this.touched.push(watcher);
+    const { pending, variant } = watcher;
+    if (pending === undefined) {
+      this.touched.push(watcher);
+      this.begun[variant] ??= [event];
+      watcher.pending = this.begun[variant];
+    } else if (pending[pending.length - 1] !== event) pending.push(event);
     const prevBytes = watcher.prevKv ? event.resolvePrev(this.history) : 0;
     this.revisionBytes += prevBytes;
-    watcher.gather(event);
     return prevBytes;
   }
 
@@ -346,6 +364,7 @@ export class CatchUp {
 }
 
 function areSame(a: readonly SharedEvent[], b: readonly SharedEvent[]): boolean {
+  if (a === b) return true;
   if (a.length !== b.length) return false;
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
   return true;

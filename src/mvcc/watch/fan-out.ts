@@ -12,6 +12,7 @@ import { EventType } from "#proto";
 import type { CatchUp } from "./catch-up.js";
 import { SharedEvent, type StoreEvent } from "./events.js";
 import type { History } from "./history.js";
+import { FAN_OUT_MATCHES, FAN_OUT_MATCHES_PER_EVENT } from "./limits.js";
 import { eventResponse, type Response } from "./response.js";
 import { VARIANTS, type Watcher, type WatcherGroup } from "./watcher.js";
 import type { WatcherIndex } from "./watcher-index.js";
@@ -63,11 +64,12 @@ export class FanOut {
 
   /**
    * Gathers the changes of one revision for the groups that watch them. Returns false, and gathers none, if
-   * their previous values are too large.
+   * their previous values are too large, or if too many groups watch them.
    */
   gather(revision: number, changes: readonly StoreEvent[]): boolean {
     const { index, found, groups } = this;
     let prevBytes = 0;
+    let matchesLeft = FAN_OUT_MATCHES + FAN_OUT_MATCHES_PER_EVENT * changes.length;
     for (let i = 0; i < changes.length; i++) {
       const { type, key, kv } = changes[i];
       found.length = 0;
@@ -82,7 +84,8 @@ export class FanOut {
         if (group.gather(event)) groups.push(group);
       }
       this.bytes += event.bytes;
-      if (prevBytes > this.revisionBytesMax) {
+      matchesLeft -= found.length;
+      if (prevBytes > this.revisionBytesMax || matchesLeft < 0) {
         for (const group of groups) group.discard(revision);
         return false;
       }

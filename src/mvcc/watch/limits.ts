@@ -39,6 +39,17 @@ export const CATCH_UP_BYTES = 4 * 1024 * 1024;
 /** The maximum number of (event, watcher) pairs that one catch-up slice examines. */
 export const CATCH_UP_VISITS = 40_000;
 
+/**
+ * A match is a pair of an event and a watched key or range. A revision is left to catch-up, which works in
+ * steps, if its matches exceed this number plus FAN_OUT_MATCHES_PER_EVENT for each of its events.
+ */
+export const FAN_OUT_MATCHES = 500_000;
+export const FAN_OUT_MATCHES_PER_EVENT = 4;
+/** This many matches take about as long as reading one record. */
+export const MATCHES_PER_RECORD = 16;
+/** What a match counts toward the limit on one revision. It takes about three times as much. */
+export const MATCH_BYTES = 4;
+
 /** What an event counts in addition to its record. Sending takes about five times as much, as with values. */
 export const EVENT_OVERHEAD_BYTES = 184;
 

@@ -79,7 +79,7 @@ export class Watcher extends Receiver {
   /** The watcher's group in the index. `slot` is its position in that group. */
   group: WatcherGroup | undefined = undefined;
   slot = -1;
-  /** The events gathered for the response that catch-up is building. */
+  /** The events gathered for the response that catch-up is building. Other watchers may share the list. */
   pending: SharedEvent[] | undefined = undefined;
 
   constructor(
@@ -97,11 +97,6 @@ export class Watcher extends Receiver {
     this.prevKv = spec.prevKv;
     this.progressNotify = spec.progressNotify;
     this.variant = (spec.prevKv ? 1 : 0) + (spec.noPut ? 2 : 0) + (spec.noDelete ? 4 : 0);
-  }
-
-  gather(event: SharedEvent): void {
-    if (this.pending === undefined) this.pending = [event];
-    else this.pending.push(event);
   }
 
   takePending(): readonly SharedEvent[] {
