@@ -36,7 +36,7 @@ export function hup(
   }
   // With a committed but unapplied configuration change, this member might count votes against an outdated
   // set of voters.
-  if (hasUnappliedConfChange(raft)) return;
+  if (hasUnappliedConfChange(raft, raft.log.committed)) return;
   campaign(raft, kind);
 }
 
@@ -44,11 +44,11 @@ function mayBeElected(raft: Raft): boolean {
   return !raft.abstains && isUpToDate(raft.log.last(), raft.required);
 }
 
-function hasUnappliedConfChange(raft: Raft): boolean {
+export function hasUnappliedConfChange(raft: Raft, through: number): boolean {
   const { log } = raft;
   let lo = log.applied + 1;
-  while (lo <= log.committed) {
-    const entries = log.slice(lo, log.committed + 1, raft.config.applyingBytesMax);
+  while (lo <= through) {
+    const entries = log.slice(lo, through + 1, raft.config.applyingBytesMax);
     if (entries === undefined) return false;
     if (entries.some((entry) => entry.type !== EntryType.Normal)) return true;
     lo += entries.length;

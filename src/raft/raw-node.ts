@@ -21,7 +21,7 @@ import {
 } from "#proto";
 import { applyConfChange } from "./apply-change.js";
 import { type BootstrapPeer, bootstrap } from "./bootstrap.js";
-import { hup } from "./candidate.js";
+import { hasUnappliedConfChange, hup } from "./candidate.js";
 import { type AnyConfChange, confChangeEntry } from "./confchange.js";
 import { type RaftConfig, resolveConfig } from "./config.js";
 import type { Configuration } from "./configuration.js";
@@ -270,6 +270,11 @@ export class RawNode {
   /** Whether this leader is transferring leadership. Raft drops proposals until the transfer ends. */
   get isTransferring(): boolean {
     return this.raft.transferee !== NO_MEMBER;
+  }
+
+  /** Whether the log has a configuration change that is not applied yet. It visits the unapplied entries. */
+  get hasPendingConfChange(): boolean {
+    return hasUnappliedConfChange(this.raft, this.raft.log.lastIndex);
   }
 
   /**

@@ -1,10 +1,10 @@
 // Tests what the strict check of a removal or promotion concludes from the reports of the other members.
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Membership } from "#cluster";
 import type { PeerStatus } from "#peer";
 import { ErrLearnerNotReady, ErrUnhealthy, type MemberId } from "#proto";
-import type { Replica } from "#replica";
+import type { ReadWaiter, Replica } from "#replica";
 import { ManualClock } from "#testing";
 import { environmentOf } from "../replica/testkit.js";
 import { MaintenanceStatistics } from "./metrics/maintenance-statistics.js";
@@ -88,3 +88,38 @@ test("a full disk counts as down, except under the NOSPACE alarm", async () => {
   expect(await beside({ isDiskFull: true }, 0n).remove(3n)).toEqual({ ok: true });
   expect(await beside({ isDiskFull: true }, 0n, true).remove(2n)).toEqual({ ok: true });
 });
+
+test.each([true, false])(
+  "a removal is checked again after another one (still pending: %s)",
+  async (isPending) => {
+    let list = [1n, 2n, 3n, 4n].map((id) => ({ id, name: "m", clientUrls: ["url"] }));
+    const members = { list: () => list, member: () => undefined } as unknown as Membership;
+    const node = { hasPendingConfChange: isPending };
+    let reads = 0;
+    const read = (waiter: ReadWaiter): void => {
+      if (++reads > Number(isPending)) {
+        list = list.filter(({ id }) => id !== 3n);
+        node.hasPendingConfChange = false;
+      }
+      waiter.onReady(0);
+    };
+    const proposeConfChange = vi.fn(() => {
+      throw new Error("the removal was proposed");
+    });
+    const links = { activeSince: () => -60_000 };
+    const replica = { localId: 1n, links, node, read, proposeConfChange, probeDisk: async () => true };
+    const clock = new ManualClock();
+    const reconfigure = new Reconfigure(
+      members,
+      replica as unknown as Replica,
+      new MaintenanceStatistics(),
+      async (id) => ({ isDiskHung: id === 4n }) as PeerStatus,
+      { isFull: async () => false },
+      { isKnown: false },
+      environmentOf(clock, { strictReconfigCheck: true }),
+    );
+    const ticking = setInterval(() => clock.advance(10), 1);
+    const outcome = await reconfigure.remove(2n).finally(() => clearInterval(ticking));
+    expect(outcome).toEqual({ ok: false, error: ErrUnhealthy });
+  },
+);

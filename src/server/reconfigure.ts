@@ -2,7 +2,7 @@
 // a change, the member that received the request verifies that the cluster will still have a quorum
 // afterwards (--strict-reconfig-check). Every member validates the change again when it applies it.
 
-import { WorkQueue } from "#base";
+import { sleep, WorkQueue } from "#base";
 import {
   addError,
   type Connectivity,
@@ -28,7 +28,7 @@ import {
   type Outcome,
   type RpcError,
 } from "#proto";
-import { OutcomeCallbacks, REQUEST_TIMEOUT_MS, type Replica } from "#replica";
+import { OutcomeCallbacks, REQUEST_TIMEOUT_MS, type Replica, TICK_MS } from "#replica";
 import type { MaintenanceStatistics } from "./metrics/maintenance-statistics.js";
 import { confirmed } from "./own-requests.js";
 import type { AskPeerStatus } from "./peers.js";
@@ -96,15 +96,13 @@ export class Reconfigure {
     const urls = readUrls(peerUrls);
     if (urls === undefined || (await this.mayStopGoMember(urls)))
       return { ok: false, error: ErrMemberBadURLs };
-    const rejection = await this.ifStrict(
-      (members, view) => addError(members, isLearner, view),
-      this.voters(),
-    );
+    const strict = () => this.ifStrict((members, view) => addError(members, isLearner, view), this.voters());
+    const rejection = await strict();
     if (rejection !== undefined) return { ok: false, error: rejection };
     const id = reservedId ?? this.newId(urls);
     const member: Member = { id, name: "", peerUrls: urls, clientUrls: [], isLearner };
     const type = isLearner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode;
-    const applied = await this.change(type, id, changeContext(member, false));
+    const applied = await this.change(type, id, changeContext(member, false), strict);
     return applied.ok ? { ok: true, value: member } : applied;
   }
 
@@ -121,11 +119,13 @@ export class Reconfigure {
 
   private async tryRemove(id: MemberId): Applied {
     // The quorum does not depend on a learner, and will not depend on the member that leaves.
-    const staying = this.members.member(id)?.isLearner ? [] : this.voters().filter((voter) => voter !== id);
+    const staying = () =>
+      this.members.member(id)?.isLearner ? [] : this.voters().filter((voter) => voter !== id);
     const check: Check = (members, view) => removeError(members, id, view);
-    const rejection = await this.ifStrict(check, staying, id === this.replica.localId);
+    const strict = () => this.ifStrict(check, staying(), id === this.replica.localId);
+    const rejection = await strict();
     if (rejection !== undefined) return { ok: false, error: rejection };
-    return this.change(ConfChangeType.RemoveNode, id, NO_CONTEXT);
+    return this.change(ConfChangeType.RemoveNode, id, NO_CONTEXT, strict);
   }
 
   private async tryUpdate(id: MemberId, peerUrls: readonly string[]): Applied {
@@ -167,10 +167,11 @@ export class Reconfigure {
     if (learner === undefined) return { ok: false, error: ErrMemberNotFound };
     if (!learner.isLearner) return { ok: false, error: ErrMemberNotLearner };
     const check: Check = (members, view) => promoteError(members, id, view);
-    const rejection = this.notReady(id) ?? (await this.ifStrict(check, [...this.voters(), id]));
+    const strict = () => this.ifStrict(check, [...this.voters(), id]);
+    const rejection = this.notReady(id) ?? (await strict());
     if (rejection !== undefined) return { ok: false, error: rejection };
     const promoted: Member = { ...learner, isLearner: false };
-    return this.change(ConfChangeType.AddNode, id, changeContext(promoted, true));
+    return this.change(ConfChangeType.AddNode, id, changeContext(promoted, true), strict);
   }
 
   private notReady(id: MemberId): RpcError | undefined {
@@ -179,12 +180,30 @@ export class Reconfigure {
     return readyError(match(id), match(this.replica.localId) ?? 0);
   }
 
-  private async change(type: ConfChangeType, id: MemberId, context: Uint8Array): Applied {
+  /** @param strict the check that has just passed. It is repeated if another member's change comes first. */
+  private async change(
+    type: ConfChangeType,
+    id: MemberId,
+    context: Uint8Array,
+    strict?: () => Promise<RpcError | undefined>,
+  ): Applied {
+    const { clock, config } = this.environment;
+    const latest = clock.now() + REQUEST_TIMEOUT_MS;
+    let checked = String(this.voters());
     // A change that is lost with its leader is proposed to the next one. Without a leader it would be
     // dropped, so wait for one first.
     for (;;) {
       const error = await confirmed(this.replica, false);
       if (error !== undefined) return { ok: false, error };
+      const isChecked = strict !== undefined && config.strictReconfigCheck;
+      if (isChecked && (this.replica.node.hasPendingConfChange || String(this.voters()) !== checked)) {
+        if (clock.now() >= latest) return { ok: false, error: ErrTimeout };
+        await sleep(clock, TICK_MS);
+        checked = String(this.voters());
+        const rejection = await strict();
+        if (rejection !== undefined) return { ok: false, error: rejection };
+        continue;
+      }
       const applied = await this.propose(type, id, context);
       if (applied.ok || applied.error !== ErrLeaderChanged) return applied;
     }
