@@ -8,6 +8,8 @@ import type { Account } from "./account.js";
 import { Backlog, type BacklogLimits, type Work } from "./backlog.js";
 import { WINDOW_MAX } from "./limits.js";
 
+const UNBOUNDED = { length: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY };
+
 export class Gate {
   /** The cost of the work that has entered and not left. */
   inFlight = 0;
@@ -21,11 +23,12 @@ export class Gate {
   /**
    * @param limit work enters while less than this is in flight
    * @param reserve what light clients may add to that
+   * @param backlog not needed where the transport bounds the calls in flight
    */
   constructor(
     protected limit: number,
     protected reserve: number,
-    backlog: BacklogLimits,
+    backlog: BacklogLimits = UNBOUNDED,
   ) {
     this.backlog = new Backlog(backlog);
   }

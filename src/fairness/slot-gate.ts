@@ -6,9 +6,6 @@ import type { Account } from "./account.js";
 import { Gate } from "./gate.js";
 import { QUANTUM } from "./limits.js";
 
-/** The transport bounds the calls in flight, so nothing has to be rejected. */
-const UNBOUNDED = { length: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY };
-
 /** Each operation costs one quantum at the gate. */
 export class SlotGate extends Gate {
   /** The number of slots of each client that has any. */
@@ -16,7 +13,7 @@ export class SlotGate extends Gate {
 
   /** @param slots the number of slots. The reserve has as many again. */
   constructor(slots: number) {
-    super(slots * QUANTUM, slots * QUANTUM, UNBOUNDED);
+    super(slots * QUANTUM, slots * QUANTUM);
   }
 
   /** Credit does not show how long an operation will take, so a client that has a slot gets little more for it. */

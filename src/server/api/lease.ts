@@ -44,13 +44,11 @@ import { Renewals } from "./renewals.js";
 import { type Responder, WriteReply } from "./responder.js";
 
 const LISTING_COST_MAX = LISTED_LEASE_KEYS_MAX * LEASE_KEY_COST;
-/** The transport bounds the calls in flight, so no listing has to be rejected. */
-const UNBOUNDED = { length: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY };
 
 export class LeaseService {
   private readonly streams = new Set<KeepAliveStream>();
   /** The calls that list the keys of a lease. The leader serves forwarded ones on arrival, so they wait here. */
-  private readonly listings = new Gate(LISTING_COST_MAX, LISTING_COST_MAX, UNBOUNDED);
+  private readonly listings = new Gate(LISTING_COST_MAX, LISTING_COST_MAX);
   /** Serves the keep-alive streams, and the renewals that other members forward. */
   readonly renewals: Renewals;
   /** The number of streams that were ended with an error. */

@@ -17,14 +17,14 @@ export function sharedWork<Call extends { readonly cancelled: boolean }>(
   let waiting: Call[] = [];
   let sweepAt = 0;
   return (call) => {
-    const hasRun = waiting.length > 0;
+    const isRunQueued = waiting.length > 0;
     // A hung disk can hold up the runs for hours, while clients time out and retry.
     if (waiting.length >= sweepAt) {
       waiting = waiting.filter(({ cancelled }) => !cancelled);
       sweepAt = 2 * waiting.length;
     }
     waiting.push(call);
-    if (hasRun) return;
+    if (isRunQueued) return;
     void queue.run(async () => {
       const calls = waiting.filter(({ cancelled }) => !cancelled);
       waiting = [];
