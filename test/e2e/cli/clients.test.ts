@@ -107,7 +107,8 @@ test("a throttled user waits on every member, is rejected only with a full queue
   expect((await run("root", "throttle list")).stdout).toMatch(
     /user=carol\W+1\.0 MB\/s\W+permanent.*user=bob/s,
   );
-  await run("root", "throttle user bob --lift");
+  expect((await run("root", "throttle user bbo --lift")).stderr).toContain("still in force: user=bob");
+  expect((await run("root", "throttle user bob --lift")).stderr).toBe("");
   expect(new Set(await Promise.all(waiting))).toEqual(new Set(["done"]));
 });
 

@@ -106,10 +106,14 @@ async function liftedText(context: Context, client: string, { user, address }: C
   // A member may not have applied the entry yet, and still report the throttle itself.
   const remains = (one: ReportedLimit): boolean =>
     targetOf(one) === lifted ? one.until === undefined : [one.user, one.address].includes(ANY_CLIENT);
-  const reports = (await (await MemberReports.open(context)).fetch(1)).map((report) => ({
-    ...report,
-    limits: report.limits.filter(remains),
-  }));
+  const all = await (await MemberReports.open(context)).fetch(1);
+  // The name may be mistyped, and then the throttle that was meant is still in force.
+  const throttled = all.flatMap(({ limits }) =>
+    limits.filter(({ until }) => until !== undefined).map(targetOf),
+  );
+  const others = [...new Set(throttled)].filter((target) => target !== lifted);
+  if (others.length > 0) context.streams.err(`Other throttles are still in force: ${others.join(", ")}\n`);
+  const reports = all.map((report) => ({ ...report, limits: report.limits.filter(remains) }));
   if (reports.every(({ limits }) => limits.length === 0)) return `The ${client} is not throttled any more.\n`;
   return `The ${client} has no throttle of its own any more, but these limits stay in force:\n${limitsTable(reports)}`;
 }
