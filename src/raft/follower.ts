@@ -86,6 +86,7 @@ function forward(raft: Raft, m: RaftMessage, entries: readonly Entry[]): void {
   copy.from = m.from;
   copy.entries = entries;
   copy.context = m.context;
+  if (m.type === MessageType.Prop) copy.index = m.index;
   if (m.type === MessageType.Prop && m.from === raft.id) copy.term = raft.term;
   raft.send(copy);
 }

@@ -48,7 +48,7 @@ function keepsQuorum(raft: Raft): boolean {
 export function stepLeader(raft: Raft, m: RaftMessage): StepResult {
   switch (m.type) {
     case MessageType.Prop:
-      return handleProposal(raft, m.entries);
+      return handleProposal(raft, m.entries, m.index);
     case MessageType.ReadIndex:
       handleReadIndex(raft, m);
       return StepResult.Ok;

@@ -27,16 +27,18 @@ export function proposeData(raft: Raft, datas: readonly Uint8Array[]): StepResul
 /**
  * Proposes entries of any type, submitted locally or forwarded by a follower. Their index and term are
  * ignored, and the given objects are not modified.
+ * @param checkedAt see `RawNode.proposeConfChange`
  */
-export function handleProposal(raft: Raft, proposed: readonly Entry[]): StepResult {
+export function handleProposal(raft: Raft, proposed: readonly Entry[], checkedAt = 0): StepResult {
   const before = raft.pendingConfIndex;
+  const isOutdated = checkedAt !== 0 && checkedAt < before;
   const entries: Entry[] = [];
   let index = raft.log.lastIndex;
   for (const given of proposed) {
     index++;
     if (given.type === EntryType.Normal) {
       entries.push(new Entry(0, 0, EntryType.Normal, given.data));
-    } else if (mayChangeConfiguration(raft, given)) {
+    } else if (!isOutdated && mayChangeConfiguration(raft, given)) {
       entries.push(new Entry(0, 0, given.type, given.data));
       raft.pendingConfIndex = index;
     } else {

@@ -2,7 +2,17 @@
 
 import { describe, expect, test } from "vitest";
 import { SeededRandom, utf8, utf8Text } from "#base";
-import { ConfState, Entry, EntryType, HardState, type MemberId, MessageType, RaftMessage } from "#proto";
+import {
+  ConfChange,
+  ConfChangeType,
+  ConfState,
+  Entry,
+  EntryType,
+  HardState,
+  type MemberId,
+  MessageType,
+  RaftMessage,
+} from "#proto";
 import { MemoryLogStorage, type RaftConfig, RawNode, type Ready, Role, StepResult } from "./index.js";
 
 function newNode(id: MemberId, voters: readonly MemberId[], options: Partial<RaftConfig> = {}) {
@@ -144,6 +154,23 @@ describe("three members", () => {
     at(3n).propose([utf8("c")]);
     settle();
     for (const id of [1n, 2n, 3n]) expect(applied.get(id)).toEqual(["a", "b", "c"]);
+  });
+
+  test.each([1n, 2n])("drop a change from member %s that was checked before another one", (id) => {
+    const { at, applied, settle } = cluster();
+    at(1n).campaign();
+    settle();
+    const propose = (context: string, checkedAt?: number): void => {
+      at(id).proposeConfChange(new ConfChange(0n, ConfChangeType.UpdateNode, 3n, utf8(context)), checkedAt);
+      settle();
+    };
+    const { commitIndex } = at(id);
+    propose("first", commitIndex);
+    propose("outdated", commitIndex);
+    propose("current", at(id).commitIndex);
+    propose("unchecked");
+    const contexts = applied.get(3n)?.map((text) => /[a-z]+$/.exec(text)?.[0]);
+    expect(contexts).toEqual(["first", "current", "unchecked"]);
   });
 
   test("serve a linearizable read from a follower", () => {

@@ -123,9 +123,14 @@ export class RawNode {
   /**
    * Proposes a configuration change; `undefined` leaves a joint configuration. A change that is not possible
    * at the moment is committed as an empty normal entry.
+   * @param checkedAt a committed index, if the change is safe only in the configuration at that index. It
+   *   then counts as not possible if the leader's log has a later change. A Go leader ignores this.
    */
-  proposeConfChange(change: AnyConfChange | undefined): StepResult {
-    return this.proposeEntries([confChangeEntry(change)]);
+  proposeConfChange(change: AnyConfChange | undefined, checkedAt = 0): StepResult {
+    const m = new RaftMessage(MessageType.Prop, NO_MEMBER, this.raft.id);
+    m.entries = [confChangeEntry(change)];
+    m.index = checkedAt;
+    return step(this.raft, m);
   }
 
   /**

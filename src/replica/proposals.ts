@@ -105,6 +105,7 @@ export class Proposals {
     nodeId: MemberId,
     context: Uint8Array,
     waiter: Waiter,
+    checkedAt = 0,
   ): RpcError | undefined {
     const rejection = this.rejection(context.length, waiter);
     if (rejection !== undefined) return rejection;
@@ -112,7 +113,7 @@ export class Proposals {
     waiter.givenIn = this.node.term;
     this.waiters.add(sequence, waiter, this.now);
     const change = new ConfChange(this.ids.standaloneId(sequence), type, nodeId, context);
-    if (this.node.proposeConfChange(change) !== StepResult.Ok) this.drop(waiter);
+    if (this.node.proposeConfChange(change, checkedAt) !== StepResult.Ok) this.drop(waiter);
     return undefined;
   }
 

@@ -226,9 +226,16 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
    * Proposes a membership change. `waiter` learns whether the state machine accepted it, or gets
    * ErrLeaderChanged if it was lost with its leader. If another change is pending, Raft turns this one into
    * an empty entry, and its waiter times out.
+   * @param checkedAt see `RawNode.proposeConfChange`
    */
-  proposeConfChange(type: ConfChangeType, nodeId: MemberId, context: Uint8Array, waiter: Waiter): void {
-    const rejection = this.proposals.proposeConfChange(type, nodeId, context, waiter);
+  proposeConfChange(
+    type: ConfChangeType,
+    nodeId: MemberId,
+    context: Uint8Array,
+    waiter: Waiter,
+    checkedAt = 0,
+  ): void {
+    const rejection = this.proposals.proposeConfChange(type, nodeId, context, waiter, checkedAt);
     if (rejection === undefined) this.driver.schedule();
     else waiter.onFailed(rejection);
   }

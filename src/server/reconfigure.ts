@@ -204,17 +204,18 @@ export class Reconfigure {
         if (rejection !== undefined) return { ok: false, error: rejection };
         continue;
       }
-      const applied = await this.propose(type, id, context);
+      // The leader drops this change if another one reaches it first.
+      const applied = await this.propose(type, id, context, isChecked ? this.replica.node.commitIndex : 0);
       if (applied.ok || applied.error !== ErrLeaderChanged) return applied;
     }
   }
 
-  private propose(type: ConfChangeType, id: MemberId, context: Uint8Array): Applied {
+  private propose(type: ConfChangeType, id: MemberId, context: Uint8Array, checkedAt: number): Applied {
     return new Promise((resolve) => {
       const done = (error: RpcError | undefined): void =>
         resolve(error === undefined ? { ok: true, value: undefined } : { ok: false, error });
       const waiter = new OutcomeCallbacks((outcome) => done(outcome.error), done);
-      this.replica.proposeConfChange(type, id, context, waiter);
+      this.replica.proposeConfChange(type, id, context, waiter, checkedAt);
     });
   }
 
