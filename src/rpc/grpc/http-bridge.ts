@@ -31,6 +31,14 @@ export function isBridgeable(head: RequestHead): boolean {
 const METHOD = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
 const PATH = /^\/[\x21-\xff]*$/;
 
+/** The calls of the JSON gateway that stay open, mostly idle, for as long as their client runs. */
+const LONG_LIVED = /\/(watch|lease\/keepalive|lock\/lock|election\/(campaign|observe))(\?|$)/;
+
+/** What the request counts toward the memory of bridged requests. */
+export function bridgedBytes({ path }: RequestHead): number {
+  return LONG_LIVED.test(path) ? BUDGETS.bridgedStreamBytes : BUDGETS.bridgedRequestBytes;
+}
+
 /** The part of `ServerConnection` that a bridged stream uses. */
 interface BridgeOwner extends Http2Connection {
   waitingBodies: number;
@@ -67,7 +75,7 @@ export class HttpBridgeStream extends Http2Stream {
       connection.replenishStreamWindow(this);
     });
     this.outgoing.on("error", () => this.onFailure());
-    connection.bridged.add(BUDGETS.bridgedStreamBytes);
+    connection.bridged.add(bridgedBytes(head));
   }
 
   override receiveData(buf: Buffer, start: number, end: number, last: boolean): void {
@@ -94,7 +102,7 @@ export class HttpBridgeStream extends Http2Stream {
   override onForgotten(): void {
     this.pauseInput(false);
     this.connection.countHead(this.head, -1);
-    this.connection.bridged.add(-BUDGETS.bridgedStreamBytes);
+    this.connection.bridged.add(-bridgedBytes(this.head));
   }
 
   override onDrained(): void {

@@ -24,7 +24,7 @@ import type { Http2Stream } from "../http2/stream.js";
 import { commonNameOf } from "../x509/certificate-names.js";
 import type { Attachment, CallOrigin, Relay } from "./call-meter.js";
 import { CallQueue } from "./call-queue.js";
-import { HttpBridgeStream, isBridgeable } from "./http-bridge.js";
+import { bridgedBytes, HttpBridgeStream, isBridgeable } from "./http-bridge.js";
 import { RequestHead } from "./request-head.js";
 import { type Method, ServerCall } from "./server-call.js";
 import { StreamInbox } from "./stream-inbox.js";
@@ -180,7 +180,7 @@ export class ServerConnection extends Http2Connection {
 
   private openBridge(streamId: number, head: RequestHead, endStream: boolean, http: HttpServer): void {
     if (!isBridgeable(head)) return this.reject(streamId, BAD_REQUEST, endStream);
-    if (!this.bridged.admits(BUDGETS.bridgedStreamBytes)) {
+    if (!this.bridged.admits(bridgedBytes(head))) {
       this.onRejected();
       return this.resetUnopened(streamId, ErrorCode.RefusedStream);
     }

@@ -425,14 +425,19 @@ test("a connection is closed when too many pipelined requests wait", async () =>
   expect(await buffer(socket)).toHaveLength(0);
 });
 
-test("HTTP/2 requests other than gRPC are rejected beyond their budget, and give it back", async () => {
+test.each([
+  ["/v3/watch", BUDGETS.bridgedStreamBytes],
+  ["/v3/kv/txn", BUDGETS.bridgedRequestBytes],
+])("HTTP/2 requests for %s are rejected beyond their budget, and give it back", async (path, bytes) => {
   const rpc = rpcServer();
   const { bridged } = rpc.group;
-  bridged.limit = 2.5 * BUDGETS.bridgedStreamBytes;
+  bridged.limit = 2.5 * bytes;
   const { port } = await listen({ rpc, http: httpServer(), tls: tlsServer });
   const session = http2.connect(`https://127.0.0.1:${port}`, tlsClient);
   closers.push(() => session.destroy());
-  const requests = Array.from({ length: 10 }, () => session.request({ ":method": "POST" }).resume());
+  const requests = Array.from({ length: 10 }, () =>
+    session.request({ ":method": "POST", ":path": path }).resume(),
+  );
   let rejected = 0;
   for (const request of requests)
     request.on("error", () => {
@@ -440,7 +445,7 @@ test("HTTP/2 requests other than gRPC are rejected beyond their budget, and give
     });
   await until(() => rejected === 7, "the rejections");
   requests[0].end();
-  await until(() => bridged.bytes === 2 * BUDGETS.bridgedStreamBytes, "the end of a request");
+  await until(() => bridged.bytes === 2 * bytes, "the end of a request");
   session.destroy();
   await until(() => bridged.bytes === 0, "the end of the connection");
 });
