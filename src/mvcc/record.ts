@@ -3,8 +3,9 @@
 // record is encoded once, when it is written. Reads copy those bytes into responses, and watch events share
 // them.
 
-import { WireReader, WireWriter } from "#base";
+import { EMPTY_BYTES, WireReader, WireWriter } from "#base";
 import { KeyValue, type LeaseId, NO_LEASE } from "#proto";
+import type { KeyEntries } from "./keys/entry.js";
 import type { KeyRevision } from "./keys/history.js";
 
 const TAG_KEY = 0x0a;
@@ -23,6 +24,9 @@ const BUFFER_BYTES_MAX = 2 * 1024 * 1024;
 /** Encodes records into a reused buffer. Each result is valid only until the next call. */
 export class RecordWriter {
   private readonly out = new WireWriter();
+  /** The latest result, and the buffer that it is a view of. */
+  private view = EMPTY_BYTES;
+  private viewed = EMPTY_BYTES;
 
   put(
     key: Uint8Array,
@@ -41,15 +45,19 @@ export class RecordWriter {
     return this.written();
   }
 
-  tombstone(key: Uint8Array): Uint8Array {
+  tombstone(entries: KeyEntries, ref: number): Uint8Array {
     this.out.resetWithin(BUFFER_BYTES_MAX);
-    this.out.bytesField(TAG_KEY, key);
+    this.out.byte(TAG_KEY);
+    entries.writeKey(ref, this.out);
     return this.written();
   }
 
-  /** Equivalent to `WireWriter.view`, but several times faster, because it does not create a Buffer. */
+  /** Equivalent to `WireWriter.view`, but faster: it creates no Buffer, and reuses a view of the same length. */
   private written(): Uint8Array {
-    return new Uint8Array(this.out.buf.buffer, 0, this.out.length);
+    const { buf, length } = this.out;
+    if (buf !== this.viewed || length !== this.view.length) this.view = new Uint8Array(buf.buffer, 0, length);
+    this.viewed = buf;
+    return this.view;
   }
 }
 

@@ -66,6 +66,7 @@ export class WriteTxn {
     private readonly responseBytesMax: number,
   ) {
     this.cursor = new KeyCursor(state.index);
+    this.cursor.isBrief = true;
   }
 
   /** Starts the next revision. `out` receives the response, if a client is waiting for one. */
@@ -199,17 +200,16 @@ export class WriteTxn {
 
   private delete(ref: number): void {
     const { backend, index } = this.state;
-    const key = index.entries.keyView(ref);
     const lease = index.leaseOf(ref);
     const sub = this.changes++;
     if (++this.deletes >= LARGE_DELETE_KEYS)
       this.keysOfLargeDeletes += this.deletes === LARGE_DELETE_KEYS ? LARGE_DELETE_KEYS : 1;
     index.tombstone(ref, this.main, sub);
-    const record = this.records.tombstone(key);
+    const record = this.records.tombstone(index.entries, ref);
     backend.appendRevision(this.main, sub, true, record);
     this.state.logSpace += backend.spaceOf(record.length);
-    this.publish(EventType.Delete, record, key.length);
-    if (lease !== NO_LEASE) this.leases.detach(lease, key);
+    this.publish(EventType.Delete, record, index.entries.keyLength(ref));
+    if (lease !== NO_LEASE) this.leases.detach(lease, index.entries.keyView(ref));
   }
 
   private publish(type: EventType, record: Uint8Array, keyLength: number): void {

@@ -19,7 +19,7 @@
 // The ref of the key block identifies the key for as long as it is in the index. Do not hold a ref across a
 // call that can remove keys, because the block may be reused for another key.
 
-import { assert } from "#base";
+import { assert, type WireWriter } from "#base";
 import { offsetOf, Slabs } from "../slabs.js";
 import type { KeyRevision } from "./history.js";
 
@@ -70,6 +70,14 @@ export class KeyEntries {
   keyView(ref: number): Uint8Array {
     const start = offsetOf(ref) * 8 + HEADER_BYTES;
     return this.memory.slabOf(ref).u8.subarray(start, start + this.keyLength(ref));
+  }
+
+  /** Appends the key with its length to `out`. This is faster than creating a view. */
+  writeKey(ref: number, out: WireWriter): void {
+    const start = offsetOf(ref) * 8 + HEADER_BYTES;
+    const length = this.keyLength(ref);
+    out.varint(length);
+    out.rawRange(this.memory.slabOf(ref).u8, start, start + length);
   }
 
   equals(ref: number, key: Uint8Array): boolean {

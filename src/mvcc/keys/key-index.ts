@@ -346,8 +346,7 @@ export class KeyIndex {
     this.liveKeys += change;
     // During a bulk load, the per-leaf counts are computed when the keys are sorted.
     if (this.arrivals?.keys !== undefined) return;
-    if (!this.order.locate(this.entries.keyView(ref)))
-      panic("a key is missing from the ordered keys", { main });
+    if (!this.order.locateRef(ref)) panic("a key is missing from the ordered keys", { main });
     this.order.adjustLiveCount(this.order.leafAt, change, main);
   }
 

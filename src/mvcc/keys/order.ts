@@ -130,6 +130,15 @@ export class OrderedKeys {
     return this.searchLeaf(words, leaf, key, shared);
   }
 
+  /** Like `locate`, for a key whose ref is known. It is fast if the key follows the one located before. */
+  locateRef(ref: number): boolean {
+    const { leafAt, slotAt } = this;
+    const hasNext = leafAt < this.leafCount && slotAt + 1 < this.keyCount(leafAt);
+    if (!hasNext || this.refAt(leafAt, slotAt + 1) !== ref) return this.locate(this.entries.keyView(ref));
+    this.slotAt++;
+    return true;
+  }
+
   /** Inserts a key that is not present yet. If `live`, it counts as live from revision `main` on. */
   insert(key: Uint8Array, ref: number, live: boolean, main: number): void {
     this.locate(key);
