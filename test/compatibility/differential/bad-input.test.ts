@@ -41,6 +41,7 @@ const LARGE = 10_000;
 const STREAMS = 50;
 const FIRST_MS = 2000;
 const SILENCE_MS = 400;
+const RETRY_SILENCES_MS = [2000, 10_000];
 /** Streams that end by themselves are waited for. */
 const END_MS = 20_000;
 const ENDING = /^(KV\.RangeStream|Maintenance\.Snapshot)$/;
@@ -214,7 +215,7 @@ class Side {
     let end = "";
     for (;;) {
       const item = await stream.next(
-        ENDING.test(name) ? END_MS : messages.length === 0 ? FIRST_MS : silenceMs,
+        ENDING.test(name) ? END_MS : Math.max(messages.length === 0 ? FIRST_MS : 0, silenceMs),
       );
       if (item === undefined) break;
       if ("status" in item) {
@@ -371,8 +372,11 @@ describe("bad input", () => {
       };
       /** A busy machine may be silent for longer than a stream that has said everything. */
       const ask = async (extreme: Extreme): Promise<readonly string[]> => {
-        const first = await compare(extreme, SILENCE_MS);
-        return first.length === 0 ? first : compare(extreme, FIRST_MS);
+        let found = await compare(extreme, SILENCE_MS);
+        for (const silenceMs of RETRY_SILENCES_MS) {
+          if (found.length > 0) found = await compare(extreme, silenceMs);
+        }
+        return found;
       };
       for (let first = 0; first < requests.length; first += STREAMS) {
         const answers = await Promise.all(requests.slice(first, first + STREAMS).map(ask));

@@ -153,7 +153,8 @@ describe.runIf(hasReference)("with the reference etcd", () => {
     const cluster = `m1=${urlOf(ports.m1)},ours=${urlOf(ports.ours)},m3=${urlOf(ports.m3)}`;
     const m3 = reference("m3", urlOf(ports.m3), cluster, ["--initial-cluster-state", "existing"]);
     await m3.start();
-    expect(ours.snapshotsSent).toBe(1);
+    // Raft sends the snapshot again if the member rejects an append while it is still installing the first.
+    expect(ours.snapshotsSent).toBeGreaterThan(0);
     await ctl.out(["member", "promote", m3Id.toString(16)]);
     expect(ours.node.confState().voters).toContain(m3Id);
     const ctl3 = new Etcdctl(m3.endpoint);
