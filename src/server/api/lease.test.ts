@@ -19,14 +19,15 @@ function member(isLeader: boolean) {
   const replica = { isLeader, leadsForCertain: isLeader, read: (read: ReadWaiter) => reads.push(read) };
   const propose = vi.fn();
   const ask = vi.fn(() => new Promise(() => {}));
+  const clock = new ManualClock();
   const service = new LeaseService(
     leases,
     { replica, propose, authorizer: { authorizeAs: (call: unknown) => call } } as unknown as Arguments[1],
     { revokeLeases: { nowAfterPause: () => 0 }, leader: { ask } } as unknown as Arguments[2],
     {} as Arguments[3],
-    new ManualClock(),
+    clock,
   );
-  return { ask, leases, propose, reads, service };
+  return { ask, clock, leases, propose, reads, service };
 }
 
 function followerWithLargeLease() {
@@ -55,6 +56,18 @@ test.each([
     expect(ask).toHaveBeenCalledTimes(count);
   },
 );
+
+test("other requests get time between two listings of a large lease", async () => {
+  const { ask, clock, service } = followerWithLargeLease();
+  ask.mockResolvedValue({ ok: false, error: ErrNotLeader });
+  const request = messageBytes(rpcpb.LeaseTimeToLiveRequestSchema, { ID: 7n, keys: true });
+  for (let i = 0; i < 20; i++) service.timeToLive({ fail() {} } as never, request);
+  for (let i = 0; i < 5; i++) await new Promise(setImmediate);
+  expect(ask).toHaveBeenCalledTimes(1);
+  clock.advance(40);
+  await new Promise(setImmediate);
+  expect(ask).toHaveBeenCalledTimes(2);
+});
 
 test("a follower leaves the TTL of a lease that it does not know to the leader", async () => {
   expect(await member(false).service.timeToLiveHere(7n, false)).toEqual({ ok: false, error: ErrNotLeader });

@@ -2,7 +2,7 @@
 // only the leader tracks when leases expire, so other members forward these requests to it.
 
 import type { Clock } from "#base";
-import { costOf, Gate } from "#fairness";
+import { COST_PER_CPU_MS, costOf, Gate, LONG_WORK_MS, REST_MS_MAX } from "#fairness";
 import { type Lessor, TTL_SECONDS_MAX } from "#lease";
 import { LEASE_GRANT_COST } from "#mvcc";
 import type { BatchTtls, LeaseTimeToLive } from "#peer";
@@ -14,7 +14,6 @@ import {
   ErrStopped,
   ErrTimeout,
   type LeaseId,
-  messageBytes,
   NO_LEASE,
   Operation,
   type Outcome,
@@ -119,8 +118,12 @@ export class LeaseService {
       if (call === undefined) return;
       const { ttl, grantedTtl, keys: attached } = lease ?? { ttl: -1, grantedTtl: 0, keys: [] };
       auditOf(call)?.onLeaseKeysRead(ID, attached);
-      const fields = { ID, TTL: BigInt(ttl), grantedTTL: BigInt(grantedTtl), keys: [...attached] };
-      this.responder.respond(call, messageBytes(rpcpb.LeaseTimeToLiveResponseSchema, fields));
+      const out = this.responder.begin();
+      out.bigintField(0x10, ID);
+      out.bigintField(0x18, BigInt(ttl));
+      out.bigintField(0x20, BigInt(grantedTtl));
+      for (const key of attached) out.bytesField(0x2a, key);
+      this.responder.reply(call);
     });
   }
 
@@ -140,8 +143,10 @@ export class LeaseService {
     try {
       return clock.now() < latestMs ? await list() : { ok: false, error: ErrTimeout };
     } finally {
-      // On the leader, the next listing would otherwise follow without a pause for other requests.
-      clock.setNext(() => listings.leave(cost));
+      // A light call needs several event-loop iterations, and would wait for one long listing in each.
+      const restMs = Math.min(cost / COST_PER_CPU_MS, REST_MS_MAX);
+      const leave = (): void => listings.leave(cost);
+      clock.setNext(restMs < LONG_WORK_MS ? leave : () => clock.setTimer(restMs, leave));
     }
   }
 
@@ -176,7 +181,7 @@ export class LeaseService {
       out.bigintField(0x08, id);
       out.buf[start - 1] = out.length - start;
     }
-    call.reply(out.view());
+    this.responder.reply(call);
   }
 
   keepAlive(asked: Unauthorized<StreamCall>): CallObserver {
