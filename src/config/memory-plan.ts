@@ -17,6 +17,8 @@ export const MEMORY_LIMIT_MIN = 256 * MIB;
 const REVISION_RESERVE_BYTES = 64 * MIB;
 /** The heap and buffers of a member under a light load. */
 const BASE_HEAP_BYTES = 24 * MIB;
+/** What a flood of JSON requests leaves for their responses. */
+const RESPONSE_RESERVE_BYTES = 20 * MIB;
 
 export interface MemoryPlan {
   /** What the main thread's heap and buffers may grow to before their garbage is collected. */
@@ -32,6 +34,8 @@ export interface MemoryPlan {
   readonly waitingRequestBytes: number;
   /** The open HTTP/2 requests other than gRPC, such as those to the JSON gateway. */
   readonly bridgedRequestBytes: number;
+  /** Those that do not stay open count this many times, so that a flood of them leaves memory for responses. */
+  readonly shortRequestWeight: number;
   /** The number of pipelined HTTP/1.1 requests that wait on one client port. */
   readonly pipelinedRequests: number;
   /** The stored values that one transaction or delete copies into its response, or writes again. */
@@ -73,6 +77,7 @@ export function planMemory(limitBytes: number, requestBytesMax: number): MemoryP
     requestBytes: Math.max(share(12), 2 * requestBytesMax),
     waitingRequestBytes: Math.floor((shedAtBytes - BASE_HEAP_BYTES) / 7.5),
     bridgedRequestBytes: shedAtBytes,
+    shortRequestWeight: shedAtBytes / (shedAtBytes - BASE_HEAP_BYTES - RESPONSE_RESERVE_BYTES),
     pipelinedRequests: share(16 * KIB),
     writeCopyBytes: revisionBytes,
     connections: share(128 * KIB),

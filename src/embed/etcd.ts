@@ -221,6 +221,7 @@ export class Etcd {
     connections.waiting.limit = plan.waitingRequestBytes;
     connections.abandoned.limit = plan.waitingRequestBytes;
     connections.bridged.limit = plan.bridgedRequestBytes;
+    connections.shortRequestWeight = plan.shortRequestWeight;
     const member = { store: this.server.state.store, connections };
     this.memoryGuard = new MemoryGuard(limit, plan, member, BACKGROUND_CLOCK, this.logger);
     this.server.services.scheduler.afterResponse = this.memoryGuard.afterTraffic;

@@ -93,8 +93,6 @@ export const BUDGETS = {
   waitingCallOverheadBytes: 8 * KIB,
   /** The approximate memory of an HTTP/2 request other than gRPC, which gets connections in memory. */
   bridgedStreamBytes: 96 * KIB,
-  /** What such a request counts unless it stays open, so that a flood of them leaves memory for responses. */
-  bridgedRequestBytes: 256 * KIB,
   /** The requests of one HTTP/1.1 connection that are served at a time. */
   pipelinedRequests: 8,
   /** Those that wait behind them on one server, at a few KiB each. One read of a socket can add 2000 or more. */

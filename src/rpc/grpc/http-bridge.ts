@@ -35,8 +35,8 @@ const PATH = /^\/[\x21-\xff]*$/;
 const LONG_LIVED = /\/(watch|lease\/keepalive|lock\/lock|election\/(campaign|observe))(\?|$)/;
 
 /** What the request counts toward the memory of bridged requests. */
-export function bridgedBytes({ path }: RequestHead): number {
-  return LONG_LIVED.test(path) ? BUDGETS.bridgedStreamBytes : BUDGETS.bridgedRequestBytes;
+export function bridgedBytes({ path }: RequestHead, shortRequestWeight: number): number {
+  return Math.round(BUDGETS.bridgedStreamBytes * (LONG_LIVED.test(path) ? 1 : shortRequestWeight));
 }
 
 /** The part of `ServerConnection` that a bridged stream uses. */
@@ -55,6 +55,8 @@ export class HttpBridgeStream extends Http2Stream {
     private readonly connection: BridgeOwner,
     id: number,
     private readonly head: RequestHead,
+    /** The result of `bridgedBytes`. */
+    private readonly bytes: number,
     hasBody: boolean,
     http: HttpServer,
   ) {
@@ -75,7 +77,7 @@ export class HttpBridgeStream extends Http2Stream {
       connection.replenishStreamWindow(this);
     });
     this.outgoing.on("error", () => this.onFailure());
-    connection.bridged.add(bridgedBytes(head));
+    connection.bridged.add(bytes);
   }
 
   override receiveData(buf: Buffer, start: number, end: number, last: boolean): void {
@@ -102,7 +104,7 @@ export class HttpBridgeStream extends Http2Stream {
   override onForgotten(): void {
     this.pauseInput(false);
     this.connection.countHead(this.head, -1);
-    this.connection.bridged.add(-bridgedBytes(this.head));
+    this.connection.bridged.add(-this.bytes);
   }
 
   override onDrained(): void {

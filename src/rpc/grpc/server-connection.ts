@@ -180,12 +180,13 @@ export class ServerConnection extends Http2Connection {
 
   private openBridge(streamId: number, head: RequestHead, endStream: boolean, http: HttpServer): void {
     if (!isBridgeable(head)) return this.reject(streamId, BAD_REQUEST, endStream);
-    if (!this.bridged.admits(bridgedBytes(head))) {
+    const bytes = bridgedBytes(head, this.group.shortRequestWeight);
+    if (!this.bridged.admits(bytes)) {
       this.onRejected();
       return this.resetUnopened(streamId, ErrorCode.RefusedStream);
     }
     if (!this.holdHead(streamId, head)) return;
-    const stream = new HttpBridgeStream(this, streamId, head, !endStream, http);
+    const stream = new HttpBridgeStream(this, streamId, head, bytes, !endStream, http);
     this.streams.add(stream);
     stream.remoteClosed = endStream;
     if (endStream) stream.receiveEnd();

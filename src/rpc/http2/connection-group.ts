@@ -60,6 +60,8 @@ export class ConnectionGroup {
   readonly abandoned = new Stock(Number.POSITIVE_INFINITY);
   /** The open HTTP/2 requests other than gRPC. They may be watches, so they have a budget of their own too. */
   readonly bridged = new Stock(Number.POSITIVE_INFINITY);
+  /** How many times its memory such a request counts there, unless it is one that stays open. */
+  shortRequestWeight = 1;
   readonly overloadLog: OverloadLog;
   readonly dispatcher: Dispatcher;
   readonly members = new Set<GroupedConnection>();

@@ -427,11 +427,12 @@ test("a connection is closed when too many pipelined requests wait", async () =>
 
 test.each([
   ["/v3/watch", BUDGETS.bridgedStreamBytes],
-  ["/v3/kv/txn", BUDGETS.bridgedRequestBytes],
+  ["/v3/kv/txn", 3 * BUDGETS.bridgedStreamBytes],
 ])("HTTP/2 requests for %s are rejected beyond their budget, and give it back", async (path, bytes) => {
   const rpc = rpcServer();
   const { bridged } = rpc.group;
   bridged.limit = 2.5 * bytes;
+  rpc.group.shortRequestWeight = 3;
   const { port } = await listen({ rpc, http: httpServer(), tls: tlsServer });
   const session = http2.connect(`https://127.0.0.1:${port}`, tlsClient);
   closers.push(() => session.destroy());
