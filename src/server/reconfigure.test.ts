@@ -123,3 +123,26 @@ test.each([true, false])(
     expect(outcome).toEqual({ ok: false, error: ErrUnhealthy });
   },
 );
+
+test("a removal is proposed with the commit index at which it was checked", async () => {
+  const list = [1n, 2n, 3n].map((id) => ({ id, name: "m", clientUrls: ["url"] }));
+  const proposeConfChange = vi.fn((_type, _id, _context, waiter) => waiter.onFailed(ErrUnhealthy));
+  const replica = {
+    localId: 1n,
+    links: { activeSince: () => -60_000 },
+    node: { hasPendingConfChange: false, commitIndex: 17 },
+    read: (waiter: ReadWaiter) => waiter.onReady(0),
+    proposeConfChange,
+    probeDisk: async () => true,
+  };
+  await new Reconfigure(
+    { list: () => list, member: () => undefined } as unknown as Membership,
+    replica as unknown as Replica,
+    new MaintenanceStatistics(),
+    async () => ({}) as PeerStatus,
+    { isFull: async () => false },
+    { isKnown: false },
+    environmentOf(new ManualClock(), { strictReconfigCheck: true }),
+  ).remove(2n);
+  expect(proposeConfChange.mock.calls[0].at(-1)).toBe(17);
+});
