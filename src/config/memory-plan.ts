@@ -34,8 +34,8 @@ export interface MemoryPlan {
   readonly waitingRequestBytes: number;
   /** The open HTTP/2 requests other than gRPC, such as those to the JSON gateway. */
   readonly bridgedRequestBytes: number;
-  /** Those that do not stay open count this many times, so that a flood of them leaves memory for responses. */
-  readonly shortRequestWeight: number;
+  /** The same, if none is a call that stays open. A flood of such requests must leave memory for responses. */
+  readonly shortRequestBytes: number;
   /** The number of pipelined HTTP/1.1 requests that wait on one client port. */
   readonly pipelinedRequests: number;
   /** The stored values that one transaction or delete copies into its response, or writes again. */
@@ -77,7 +77,7 @@ export function planMemory(limitBytes: number, requestBytesMax: number): MemoryP
     requestBytes: Math.max(share(12), 2 * requestBytesMax),
     waitingRequestBytes: Math.floor((shedAtBytes - BASE_HEAP_BYTES) / 7.5),
     bridgedRequestBytes: shedAtBytes,
-    shortRequestWeight: shedAtBytes / (shedAtBytes - BASE_HEAP_BYTES - RESPONSE_RESERVE_BYTES),
+    shortRequestBytes: shedAtBytes - BASE_HEAP_BYTES - RESPONSE_RESERVE_BYTES,
     pipelinedRequests: share(16 * KIB),
     writeCopyBytes: revisionBytes,
     connections: share(128 * KIB),

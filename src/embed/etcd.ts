@@ -221,11 +221,12 @@ export class Etcd {
     connections.waiting.limit = plan.waitingRequestBytes;
     connections.abandoned.limit = plan.waitingRequestBytes;
     connections.bridged.limit = plan.bridgedRequestBytes;
-    connections.shortRequestWeight = plan.shortRequestWeight;
+    connections.shortRequestWeight = plan.bridgedRequestBytes / plan.shortRequestBytes;
     const member = { store: this.server.state.store, connections };
     this.memoryGuard = new MemoryGuard(limit, plan, member, BACKGROUND_CLOCK, this.logger);
     this.server.services.scheduler.afterResponse = this.memoryGuard.afterTraffic;
     connections.afterRead = this.memoryGuard.afterTraffic;
+    member.store.limitCopiesBy(this.memoryGuard.copyRoom);
     this.memoryGuard.start();
     return this.memoryGuard;
   }

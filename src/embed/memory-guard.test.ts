@@ -60,6 +60,21 @@ test("sheds only as much output as necessary", () => {
   expect(warnings).toEqual([expect.stringContaining("close to the memory limit")]);
 });
 
+test("memory that cannot be freed lowers what a transaction may copy, and garbage does not", () => {
+  const { heap, clock, plan, guard } = guarded();
+  heap.garbage = 100 * MIB;
+  expect(guard.copyRoom(15 * MIB)).toBe(plan.writeCopyBytes);
+  heap.fixed = plan.shedAtBytes + 40 * MIB;
+  clock.advance(1000);
+  expect(guard.copyRoom(15 * MIB)).toBe(plan.writeCopyBytes - 10 * MIB);
+  expect(heap.collections).toBe(2);
+  heap.fixed = 1000 * MIB;
+  expect(guard.copyRoom(MIB)).toBe(plan.wholeResponseBytes);
+  [heap.fixed, heap.garbage] = [20 * MIB, 100 * MIB];
+  clock.standStill(1000);
+  expect(guard.copyRoom(15 * MIB)).toBe(plan.writeCopyBytes);
+});
+
 test("does not keep collecting when nothing can be freed", () => {
   const { heap, clock } = guarded();
   heap.fixed = 150 * MIB;

@@ -5,7 +5,8 @@
 // So the guard samples the memory of the main thread, and collects garbage when that exceeds the plan. If too
 // much is still in use afterwards, it closes the connections that hold the most. Their clients reconnect, and
 // their watches resume where they were. The next sample shows whether that has helped. If not, the memory is
-// in something else, such as the keys, and the guard backs off until it has grown further.
+// in something else, such as the keys, and the guard backs off until it has grown further. What it cannot free
+// is taken from the room for a transaction's response.
 
 import { type Backoff, backoffMs, type Clock, LimitedLog, type Logger, type Timer } from "#base";
 import { type MemoryPlan, memoryNeeded } from "#config";
@@ -18,6 +19,8 @@ const SAMPLE_MS_MAX = 1000;
 const CONNECTION_BYTES = 32 * 1024;
 /** Closing connections has helped if it freed this much. */
 const RELIEF_BYTES_MIN = MIB;
+/** A transaction's response is in memory about this many times while it is built and sent. */
+const RESPONSE_COPIES = 4;
 /** The backoff after closing connections in vain. It doubles each time. */
 const IN_VAIN: Backoff = { firstMs: 10_000, maxMs: 3_600_000 };
 
@@ -55,6 +58,9 @@ export class MemoryGuard {
   private shedFromBytes: number | undefined;
   /** Set if that has not helped. No connection is closed before `untilMs`, unless the use exceeds `bytes`. */
   private backoff: { readonly retries: number; readonly untilMs: number; readonly bytes: number } | undefined;
+  /** The time of the last collection, and the memory in use after it. */
+  private collectedMs = Number.NEGATIVE_INFINITY;
+  private liveBytes = 0;
   private readonly log: LimitedLog;
 
   constructor(
@@ -90,6 +96,26 @@ export class MemoryGuard {
     this.sample();
   };
 
+  /** Returns how many stored bytes a transaction may copy now. Garbage does not count against `neededBytes`. */
+  readonly copyRoom = (neededBytes: number): number => {
+    const roomBytes = this.copyRoomBeside(this.usedBytes);
+    if (neededBytes <= roomBytes) return roomBytes;
+    if (this.clock.now() - this.collectedMs >= SAMPLE_MS_MAX) this.collect();
+    return this.copyRoomBeside(this.liveBytes);
+  };
+
+  private copyRoomBeside(usedBytes: number): number {
+    const { shedAtBytes, wholeResponseBytes, writeCopyBytes } = this.plan;
+    const lostBytes = Math.ceil(Math.max(0, usedBytes - shedAtBytes) / RESPONSE_COPIES);
+    return Math.max(wholeResponseBytes, writeCopyBytes - lostBytes);
+  }
+
+  private collect(): void {
+    this.limit.collect();
+    this.collectedMs = this.clock.now();
+    this.liveBytes = this.usedBytes;
+  }
+
   private get trafficBytes(): number {
     const { bytesRead, messageBytesSent } = this.member.connections.counters;
     return bytesRead + messageBytesSent;
@@ -110,8 +136,8 @@ export class MemoryGuard {
   private relieve(): void {
     const { collectAtBytes, shedAtBytes } = this.plan;
     const garbageBytesMin = collectAtBytes - shedAtBytes;
-    this.limit.collect();
-    const liveBytes = this.usedBytes;
+    this.collect();
+    const { liveBytes } = this;
     const isOver = liveBytes > shedAtBytes;
     this.checkRelief(liveBytes, garbageBytesMin / 2);
     const excessBytes = liveBytes - shedAtBytes + garbageBytesMin;

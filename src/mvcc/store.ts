@@ -149,6 +149,11 @@ export class Store implements History {
     return this.size.rejection(req);
   }
 
+  /** @param room returns how much a write may copy at the moment, if that is less than `WriteLimits.copyBytes` */
+  limitCopiesBy(room: (neededBytes: number) => number): void {
+    this.size.copyRoom = room;
+  }
+
   /**
    * The estimated cost, in key visits, of applying the write that `writeRefusal` measured last. It is at most
    * about WRITE_KEYS_MAX, plus the cost of any puts, and 0 if the write was too small to be measured.

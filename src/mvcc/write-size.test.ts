@@ -91,6 +91,15 @@ test.each([
   expect(storeWithLargeValue(copyBytes).writeRefusal(request)?.name).toBe(error);
 });
 
+test("a response is rejected while there is no room for it", () => {
+  const store = storeWithLargeValue(200_000);
+  const request = Object.assign(new TxnRequest(), { success: [LIST] });
+  store.limitCopiesBy(() => 50_000);
+  expect(store.writeRefusal(request)?.message).toContain("vs. 50000");
+  store.limitCopiesBy(() => 150_000);
+  expect(store.writeRefusal(request)).toBeUndefined();
+});
+
 function storeWithLargeValue(copyBytes?: number) {
   const limits = { ...WRITE_LIMITS, copyBytes };
   const store = new Store(new TestBackend(), { leases: new TestLeases(), limits });

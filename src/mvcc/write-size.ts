@@ -56,6 +56,9 @@ export class WriteSize {
   /** How many more bytes of the response may be estimated instead of measured. */
   private estimableBytes = 0;
 
+  /** See `Store.limitCopiesBy`. */
+  copyRoom = (_neededBytes: number): number => Number.POSITIVE_INFINITY;
+
   constructor(
     private readonly state: StoreState,
     private readonly limits: WriteLimits,
@@ -91,7 +94,9 @@ export class WriteSize {
     this.out.resetWithin(SLICE_BYTES);
     if (this.keys > keys) return ErrTooManyOps;
     if (this.responseBytes > responseBytes) return messageTooLarge(this.responseBytes, responseBytes);
-    return this.copiedBytes > copyBytes ? tooLargeForMemory(this.copiedBytes, copyBytes) : undefined;
+    const { copiedBytes } = this;
+    const roomBytes = copiedBytes > copyBytes ? copyBytes : this.copyRoom(copiedBytes);
+    return copiedBytes > roomBytes ? tooLargeForMemory(copiedBytes, roomBytes) : undefined;
   }
 
   ofKeptValue(key: Uint8Array): number {
