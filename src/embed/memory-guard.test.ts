@@ -11,7 +11,7 @@ const MIB = 1024 * 1024;
 
 /** Starts a guard over a model of a process. Closing connections frees `output`, but not `fixed`. */
 function guarded(limitMib = 256) {
-  const heap = { fixed: 20 * MIB, output: 0, garbage: 0, collections: 0, closed: 0 };
+  const heap = { fixed: 20 * MIB, resident: 250 * MIB, output: 0, garbage: 0, collections: 0, closed: 0 };
   const store = { keyCount: 0, indexBytes: 0 };
   const warnings: string[] = [];
   const clock = new ManualClock();
@@ -19,6 +19,7 @@ function guarded(limitMib = 256) {
   const limit = {
     bytes: limitMib * MIB,
     used: () => heap.fixed + heap.output + heap.garbage,
+    resident: () => heap.resident,
     collect: () => {
       heap.collections++;
       heap.garbage = 0;
@@ -73,6 +74,14 @@ test("memory that cannot be freed lowers what a transaction may copy, and garbag
   [heap.fixed, heap.garbage] = [20 * MIB, 100 * MIB];
   clock.standStill(1000);
   expect(guard.copyRoom(15 * MIB)).toBe(plan.writeCopyBytes);
+});
+
+test("buffers that are not resident do not lower what a transaction may copy", () => {
+  const { heap, guard } = guarded();
+  heap.fixed = 150 * MIB;
+  expect(guard.copyRoom(15 * MIB)).toBe(MIB);
+  heap.resident = 170 * MIB;
+  expect(guard.copyRoom(15 * MIB)).toBe(15 * MIB);
 });
 
 test("does not keep collecting when nothing can be freed", () => {

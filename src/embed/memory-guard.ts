@@ -29,6 +29,8 @@ export interface MemoryLimit {
   readonly bytes: number;
   /** Returns the size of this thread's heap and buffers in bytes, including garbage. */
   used(): number;
+  /** Returns the resident memory of the process. Unlike `used`, it leaves out pages that were never touched. */
+  resident?(): number;
   /** Runs a full garbage collection. */
   collect(): void;
 }
@@ -100,6 +102,8 @@ export class MemoryGuard {
   readonly copyRoom = (neededBytes: number): number => {
     const roomBytes = this.copyRoomBeside(this.usedBytes);
     if (neededBytes <= roomBytes) return roomBytes;
+    const freeBytes = this.limit.bytes - (this.limit.resident?.() ?? this.limit.bytes);
+    if (neededBytes * RESPONSE_COPIES <= freeBytes) return neededBytes;
     if (this.clock.now() - this.collectedMs >= SAMPLE_MS_MAX) this.collect();
     return this.copyRoomBeside(this.liveBytes);
   };

@@ -29,6 +29,7 @@ export function findMemoryLimit(logger: Logger): EmbedOptions["memoryLimit"] {
       const heap = getHeapStatistics();
       return heap.total_physical_size + heap.external_memory + ScratchMemory.discardedBytes - collectedBytes;
     },
+    resident: () => process.memoryUsage.rss(),
     collect: () => {
       collectedBytes = ScratchMemory.discardedBytes;
       collect?.();
