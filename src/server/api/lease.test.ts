@@ -3,8 +3,8 @@
 import { expect, test, vi } from "vitest";
 import { utf8 } from "#base";
 import { Lessor } from "#lease";
-import { ErrLeaseNotFound, ErrNotLeader, messageBytes, rpcpb } from "#proto";
-import type { ReadWaiter } from "#replica";
+import { ErrLeaseNotFound, ErrNotLeader, ErrTimeout, messageBytes, rpcpb } from "#proto";
+import { REQUEST_TIMEOUT_MS, type ReadWaiter } from "#replica";
 import { ManualClock, MemoryBuckets } from "#testing";
 import { LEASE_KEY_COST, LISTED_LEASE_KEYS_MAX } from "../limits.js";
 import { LeaseService } from "./lease.js";
@@ -22,7 +22,11 @@ function member(isLeader: boolean) {
   const clock = new ManualClock();
   const service = new LeaseService(
     leases,
-    { replica, propose, authorizer: { authorizeAs: (call: unknown) => call } } as unknown as Arguments[1],
+    {
+      replica,
+      propose,
+      authorizer: { authorizeAs: (call: unknown) => call, authorizeKeys: () => undefined },
+    } as unknown as Arguments[1],
     { revokeLeases: { nowAfterPause: () => 0 }, leader: { ask } } as unknown as Arguments[2],
     {} as Arguments[3],
     clock,
@@ -57,16 +61,51 @@ test.each([
   },
 );
 
-test("other requests get time between two listings of a large lease", async () => {
+/** Queues listings that each take `ms`. Returns the errors of the calls that have ended so far. */
+function queueListings(count: number, ms: number, outcome: unknown) {
   const { ask, clock, service } = followerWithLargeLease();
-  ask.mockResolvedValue({ ok: false, error: ErrNotLeader });
+  ask.mockImplementation(async () => {
+    await Promise.resolve();
+    clock.standStill(ms);
+    return outcome;
+  });
+  const errors: string[] = [];
+  const call = { fail: (_code: number, message: string) => errors.push(message) };
   const request = messageBytes(rpcpb.LeaseTimeToLiveRequestSchema, { ID: 7n, keys: true });
-  for (let i = 0; i < 20; i++) service.timeToLive({ fail() {} } as never, request);
-  for (let i = 0; i < 5; i++) await new Promise(setImmediate);
+  for (let i = 0; i < count; i++) service.timeToLive(call as never, request);
+  const run = async (stepMs: number, steps: number) => {
+    for (let i = 0; i < steps; i++) {
+      clock.advance(stepMs);
+      await new Promise(setImmediate);
+    }
+  };
+  return { ask, errors, run };
+}
+
+const LISTED = { ok: true, value: { ttl: 60, grantedTtl: 60, keys: [] } };
+
+test("other requests get as much time between two listings as the first one took", async () => {
+  const { ask, run } = queueListings(20, 10, LISTED);
+  await run(0, 5);
+  await run(9, 1);
   expect(ask).toHaveBeenCalledTimes(1);
-  clock.advance(40);
-  await new Promise(setImmediate);
+  await run(1, 1);
   expect(ask).toHaveBeenCalledTimes(2);
+});
+
+test("listings may wait for longer than a request's timeout while those before them succeed", async () => {
+  const { ask, errors, run } = queueListings(300, 30, LISTED);
+  await run(30, 1000);
+  expect(errors).toEqual([]);
+  expect(ask).toHaveBeenCalledTimes(300);
+});
+
+test("listings that wait behind one that has timed out fail without a rest", async () => {
+  const { ask, errors, run } = queueListings(100, REQUEST_TIMEOUT_MS, { ok: false, error: ErrTimeout });
+  await run(40, 3);
+  await run(0, 300);
+  expect(errors).toEqual(Array(100).fill(ErrTimeout.message));
+  expect(ask).toHaveBeenCalledTimes(1);
 });
 
 test("a follower leaves the TTL of a lease that it does not know to the leader", async () => {

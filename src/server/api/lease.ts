@@ -48,6 +48,8 @@ export class LeaseService {
   private readonly streams = new Set<KeepAliveStream>();
   /** The calls that list the keys of a lease. The leader serves forwarded ones on arrival, so they wait here. */
   private readonly listings = new Gate(LISTING_COST_MAX, LISTING_COST_MAX);
+  /** When a listing last succeeded. */
+  private listedMs = Number.NEGATIVE_INFINITY;
   /** Serves the keep-alive streams, and the renewals that other members forward. */
   readonly renewals: Renewals;
   /** The number of streams that were ended with an error. */
@@ -127,27 +129,37 @@ export class LeaseService {
     });
   }
 
-  /** Runs a listing when it is the client's turn, unless it has waited for a request's timeout by then. */
+  /** Runs a listing when it is the client's turn. It times out if none has succeeded for a request's timeout. */
   private async inTurn<T>(
     call: Unauthorized<UnaryCall>,
     cost: number,
     list: () => Promise<Outcome<T>>,
   ): Promise<Outcome<T>> {
     const { clock, listings } = this;
-    const latestMs = clock.now() + REQUEST_TIMEOUT_MS;
+    const arrivedMs = clock.now();
     const hasEntered = await new Promise<boolean>((resolve) => {
       const [start, drop] = [() => resolve(true), () => resolve(false)];
       listings.admit({ account: accountOf(call), cost, bytes: 0, call, start, drop });
     });
     if (!hasEntered) return { ok: false, error: ErrCanceled };
+    const beganMs = clock.now();
     try {
-      return clock.now() < latestMs ? await list() : { ok: false, error: ErrTimeout };
+      if (beganMs - Math.max(arrivedMs, this.listedMs) >= REQUEST_TIMEOUT_MS)
+        return { ok: false, error: ErrTimeout };
+      const outcome = await list();
+      if (outcome.ok) this.listedMs = clock.now();
+      return outcome;
     } finally {
-      // A light call needs several event-loop iterations, and would wait for one long listing in each.
-      const restMs = Math.min(cost / COST_PER_CPU_MS, REST_MS_MAX);
-      const leave = (): void => listings.leave(cost);
-      clock.setNext(restMs < LONG_WORK_MS ? leave : () => clock.setTimer(restMs, leave));
+      // The response has been encoded by the next iteration.
+      clock.setNext(() => this.leaveAfterRest(cost, clock.now() - beganMs));
     }
+  }
+
+  /** A light call needs several event-loop iterations, and would wait for one long listing in each. */
+  private leaveAfterRest(cost: number, tookMs: number): void {
+    const restMs = Math.min(tookMs, cost / COST_PER_CPU_MS, REST_MS_MAX);
+    if (restMs < LONG_WORK_MS) this.listings.leave(cost);
+    else this.clock.setTimer(restMs, () => this.listings.leave(cost));
   }
 
   /** Returns the remaining TTL as the leader knows it, or ErrNotLeader if this member is not the leader. */
