@@ -369,3 +369,15 @@ test.each([5000, 10_000])(
     expect(Math.max(...member.latenciesMs)).toBeLessThan(1000);
   },
 );
+
+test.each([1000, 2000, 5000])("a flood that was alone soon leaves room on a link of %i kB/s", (costPerMs) => {
+  const log = new ModelLog({ fsyncMs: 1, networkMs: 1, costPerMs });
+  const member = new ModelMember(log, newGate());
+  member.flood(10, 40, costOf(100_000));
+  log.run(3000);
+  member.trickle(1000, { client: "application" });
+  log.run(60_000);
+  expect(member.latenciesMs.length).toBeGreaterThan(55);
+  expect(Math.max(...member.latenciesMs)).toBeLessThan(5000);
+  expect(Math.max(...member.latenciesMs.slice(10))).toBeLessThan(1000);
+});

@@ -47,11 +47,15 @@ export const WINDOW_GAIN = 3;
 /** While there is no light client, the window is this many times larger, and at least ALONE_WINDOW_MIN. */
 export const ALONE_FACTOR = 8;
 export const ALONE_WINDOW_MIN = 8 * MIB;
+/** That minimum is lowered to what the pipeline completes in this time, or its requests could time out. */
+export const ALONE_LATENCY_MS = 500;
 /** Light clients may exceed the window by its own size, and by at least this much. */
 export const WINDOW_RESERVE_MIN = MIB;
 /** What enters a stalled pipeline per stall time, until nothing has succeeded for this many stall times. */
 export const STALL_RELEASE = MIB;
 export const LONG_STALL_FACTOR = 7;
+/** A slow pipeline has stalled only after this many times its latency. Until then it may be draining. */
+export const STALL_LATENCIES = 3;
 /** A request that holds the event loop for this long is followed by a rest, of at most REST_MS_MAX. */
 export const LONG_WORK_MS = 2;
 export const REST_MS_MAX = 150;

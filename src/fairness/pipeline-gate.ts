@@ -12,6 +12,7 @@ import {
   PIPELINE_BACKLOG_MAX,
   PIPELINE_BACKLOG_WINDOWS,
   REST_MS_MAX,
+  STALL_LATENCIES,
   STALL_RELEASE,
   WINDOW_MAX,
   WINDOW_MIN,
@@ -101,9 +102,11 @@ export class PipelineGate extends Gate {
     this.window.isAlone = this.lightClients.isAlone;
     this.followWindow();
     this.release(this.limit);
-    if (!this.hasMoved && nowMs - this.progressMs >= this.stallMs) {
+    const stalledMs = nowMs - this.progressMs;
+    if (!this.hasMoved && stalledMs >= this.stallMs) {
       if (nowMs - this.succeededMs >= LONG_STALL_FACTOR * this.stallMs) this.open();
-      else this.release(Math.min(this.openLimit, this.inFlight + STALL_RELEASE));
+      else if (stalledMs >= STALL_LATENCIES * this.window.loadedMs)
+        this.release(Math.min(this.openLimit, this.inFlight + STALL_RELEASE));
     }
     if (this.backlog.length === 0) this.succeededMs = nowMs;
     if (this.hasMoved || this.backlog.length === 0) this.progressMs = nowMs;

@@ -11,6 +11,7 @@
 
 import {
   ALONE_FACTOR,
+  ALONE_LATENCY_MS,
   ALONE_WINDOW_MIN,
   PROBE_INTERVAL_MS,
   QUANTUM,
@@ -29,13 +30,14 @@ export class AdaptiveWindow {
   /** There is no light client, so throughput is all that counts (light-clients.ts). */
   isAlone = false;
   private sharedSize = WINDOW_MIN;
+  private aloneMin = ALONE_WINDOW_MIN;
   private interval = Number.NaN;
   private lowestMs = Number.POSITIVE_INFINITY;
   private lowestBeforeMs = Number.POSITIVE_INFINITY;
   private isProbing = false;
   private probeEndMs = Number.NEGATIVE_INFINITY;
   /** The mean latency of the last round. A round ends when a whole window has been completed. */
-  private loadedMs = 0;
+  loadedMs = 0;
   private lastPeak = 0;
   private roundCost = 0;
   private roundCostMs = 0;
@@ -49,11 +51,8 @@ export class AdaptiveWindow {
 
   /** The cost that may be in flight, outside of probes. */
   get size(): number {
-    const { isAlone, sharedSize } = this;
-    return Math.min(
-      this.maximum,
-      isAlone ? Math.max(ALONE_WINDOW_MIN, ALONE_FACTOR * sharedSize) : sharedSize,
-    );
+    const { aloneMin, isAlone, sharedSize } = this;
+    return Math.min(this.maximum, isAlone ? Math.max(aloneMin, ALONE_FACTOR * sharedSize) : sharedSize);
   }
 
   /** The cost that may be in flight now. */
@@ -98,6 +97,7 @@ export class AdaptiveWindow {
     const unloadedMs = Math.min(this.lowestMs, this.lowestBeforeMs);
     const unloadedShare = unloadedMs < this.loadedMs ? unloadedMs / this.loadedMs : 1;
     this.sharedSize = WINDOW_MIN + WINDOW_GAIN * this.roundPeak * unloadedShare;
+    this.aloneMin = Math.min(ALONE_WINDOW_MIN, (this.roundPeak * ALONE_LATENCY_MS) / this.loadedMs);
     this.lastPeak = this.roundPeak;
     this.roundCost = 0;
     this.roundCostMs = 0;
