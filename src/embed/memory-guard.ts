@@ -100,6 +100,8 @@ export class MemoryGuard {
 
   /** Returns how many stored bytes a transaction may copy now. Garbage does not count against `neededBytes`. */
   readonly copyRoom = (neededBytes: number): number => {
+    // This much always fits, so most transactions need no sample of the heap.
+    if (neededBytes <= this.plan.wholeResponseBytes) return this.plan.wholeResponseBytes;
     const roomBytes = this.copyRoomBeside(this.usedBytes);
     if (neededBytes <= roomBytes) return roomBytes;
     const freeBytes = this.limit.bytes - (this.limit.resident?.() ?? this.limit.bytes);
