@@ -145,6 +145,9 @@ function countVote(raft: Raft, m: RaftMessage): void {
   onVoteResponse(raft);
   const result = raft.tracker.electionResult();
   if (result === VoteResult.Won && raft.role === Role.PreCandidate) {
+    // Its own pre-vote shows that the disk keeps up. A candidate whose new term never becomes durable could
+    // neither ask for votes nor follow the old leader.
+    if (!votes.has(raft.id)) return;
     if (mayBeElected(raft)) campaign(raft, Campaign.Election);
     else raft.becomeFollower(raft.term, NO_MEMBER);
   } else if (result === VoteResult.Won) {

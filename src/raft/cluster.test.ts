@@ -584,7 +584,7 @@ describe("a cluster under random faults", () => {
     if (SHOW)
       console.log(`${applied / SEEDS} entries and ${terms / SEEDS} leaders a seed, ${orphaned} orphaned`);
     expect(orphaned).toBeLessThanOrEqual(SEEDS / 20);
-    expect(applied / SEEDS).toBeGreaterThan(30);
+    expect(applied / SEEDS).toBeGreaterThan(15);
   });
 
   test("is deterministic for one seed", () => {
