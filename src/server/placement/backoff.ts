@@ -7,7 +7,7 @@ import { type MemberId, NO_MEMBER } from "#proto";
 
 const WAITING = { firstMs: 10_000, maxMs: 3_600_000, growth: 4 };
 /** A member starts afresh when its last setback is this old. */
-const FORGET_MS = 2 * WAITING.maxMs;
+export const FORGET_MS = 2 * WAITING.maxMs;
 
 export class Backoff {
   private leader = NO_MEMBER;

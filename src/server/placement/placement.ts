@@ -142,6 +142,18 @@ export class Placement {
     return followers.toSorted(compare).map(({ id }) => id);
   }
 
+  /** Applies the backoffs and the wait for leases to a move that is not urgent. */
+  pace(ranked: readonly MemberId[], nowMs: number): Pick<Move, "candidates" | "delay"> {
+    const candidates = ranked.filter((id) => this.backoff.remainingMs(id, nowMs) === 0);
+    if (candidates.length === 0)
+      return { candidates: ranked, delay: "the candidates have recently failed to keep leadership" };
+    const isOverdue = this.leases.hasOverdue(nowMs, OVERDUE_MS);
+    return {
+      candidates,
+      delay: isOverdue ? "a lease that has not been renewed must expire first" : undefined,
+    };
+  }
+
   private decide({ nowMs, followers, isBacklogFull, isDiskStalled }: Sample): Move | undefined {
     const isSlow = 2 * timesBehind(this.ownHistory, SLOW_WINDOW_SAMPLES) >= SLOW_WINDOW_SAMPLES;
     const isBetter = ({ id, priority }: Follower): boolean =>
@@ -153,14 +165,7 @@ export class Placement {
     const reason = isSlow ? "slow disk" : "leader priority";
     const isUrgent = isSlow && isBacklogFull && isDiskStalled;
     if (isUrgent) return { reason, candidates: better, delay: undefined, isUrgent };
-    const candidates = better.filter((id) => this.backoff.remainingMs(id, nowMs) === 0);
-    if (candidates.length === 0) {
-      const delay = "the candidates have recently failed to keep leadership";
-      return { reason, candidates: better, delay, isUrgent };
-    }
-    const isOverdue = this.leases.hasOverdue(nowMs, OVERDUE_MS);
-    const delay = isOverdue ? "a lease that has not been renewed must expire first" : undefined;
-    return { reason, candidates, delay, isUrgent };
+    return { reason, ...this.pace(better, nowMs), isUrgent };
   }
 
   /** Any voter that has stored a waiting write will do, however slow or far away it is. */

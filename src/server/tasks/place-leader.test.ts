@@ -41,7 +41,8 @@ function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagg
   };
   const members = { list: () => ids.map((id) => ({ id })) as never };
   const transfers = new TransferLeadership(replica, environment);
-  const task = new PlaceLeader(members, { hasOverdue: () => false }, replica, transfers, ask, environment);
+  const leases = { hasOverdue: () => false };
+  const task = new PlaceLeader(members, leases, replica, transfers, ask, environment);
   const run = async (ms: number): Promise<void> => {
     for (let left = ms; left > 0; left -= 100) {
       task.onTick(clock.now());
@@ -49,7 +50,7 @@ function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagg
       clock.advance(100);
     }
   };
-  return { clock, node, offered, run, task };
+  return { clock, leases, node, offered, run, task };
 }
 
 test.each<[string, Other[], MemberId[], MemberId[]]>([
@@ -134,6 +135,30 @@ test("a voter that fails to take over is offered leadership more and more rarely
   expect(offered).toHaveLength(3);
   await run(100_000);
   expect(offered).toHaveLength(3);
+});
+
+/** Calls for a handover every 10 s, as a member with a full disk does. */
+async function stayFull({ run, task }: ReturnType<typeof leaderOf>, times: number): Promise<void> {
+  for (let i = 0; i < times; i++) await Promise.all([task.handOver("full disk"), run(10_000)]);
+}
+
+test("moves for a full disk become rarer", async () => {
+  const leader = leaderOf([{}, {}]);
+  await stayFull(leader, 10);
+  expect(leader.offered).toHaveLength(6);
+  await stayFull(leader, 10);
+  expect(leader.offered).toHaveLength(6);
+});
+
+test("only a repeated move for a full disk waits for an abandoned lease, and only while writes succeed", async () => {
+  const backlog = { stopsLeader: false };
+  const leader = leaderOf([{}, {}], backlog);
+  leader.leases.hasOverdue = () => true;
+  await stayFull(leader, 3);
+  expect(leader.offered).toHaveLength(1);
+  backlog.stopsLeader = true;
+  await stayFull(leader, 1);
+  expect(leader.offered).toHaveLength(2);
 });
 
 test("a leader that is to be removed chooses the best of the voters that stay", async () => {

@@ -11,6 +11,7 @@ import type { Environment } from "#config";
 import type { MemberId } from "#proto";
 import type { Replica } from "#replica";
 import type { AskPeerStatus } from "../peers.js";
+import { FORGET_MS } from "../placement/backoff.js";
 import { isElectable, objectionTo, type Report, successorOfStuck } from "../placement/objection.js";
 import { type Follower, type Leases, type Move, Placement } from "../placement/placement.js";
 import type { BackgroundTask } from "./background-task.js";
@@ -35,6 +36,8 @@ export class PlaceLeader implements BackgroundTask {
   private moving: Promise<void> | undefined;
   /** Why leadership stays, as last logged. */
   private loggedDelay = "";
+  /** When this member last offered leadership because its disk was full. */
+  private fullDiskMoveMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly members: Pick<Membership, "list">,
@@ -75,14 +78,20 @@ export class PlaceLeader implements BackgroundTask {
   }
 
   /**
-   * If this member leads, transfers leadership to the best voter without waiting for backoffs or leases. The
-   * choice and the transfer take at most one election timeout each.
+   * If this member leads, transfers leadership to the best voter. The choice and the transfer take at most one
+   * election timeout each. The member may be about to exit, so it does not wait for backoffs or leases, unless
+   * its disk is full yet again and writes still succeed.
    */
   async handOver(reason: "full disk" | "shutdown"): Promise<void> {
     while (this.moving !== undefined) await this.moving;
     if (!this.replica.isLeader) return;
     const nowMs = this.environment.clock.now();
-    await this.move(reason, this.placement.rank(this.followers(nowMs), nowMs), reason === "shutdown");
+    const ranked = this.placement.rank(this.followers(nowMs), nowMs);
+    const isRepeated = reason === "full disk" && nowMs - this.fullDiskMoveMs < FORGET_MS;
+    if (!isRepeated || this.replica.driver.backlog.stopsLeader)
+      return this.move(reason, ranked, reason === "shutdown");
+    const { candidates, delay } = this.placement.pace(ranked, nowMs);
+    return delay === undefined ? this.move(reason, candidates, false) : this.logDelay(reason, delay);
   }
 
   /** Returns the best of these voters for a leader that is to be removed, or undefined if none can lead. */
@@ -110,6 +119,7 @@ export class PlaceLeader implements BackgroundTask {
       ? this.chooseWithQuorum(candidates)
       : this.choose(reason, candidates, isUrgent));
     if (to === undefined || !this.replica.isLeader || this.replica.term !== term) return;
+    if (reason === "full disk") this.fullDiskMoveMs = clock.now();
     const fields = { "transferee-member-id": hexId(to), reason };
     logger[reason === "shutdown" || reason === "leader priority" ? "info" : "warn"](
       "moving leadership to another member",
