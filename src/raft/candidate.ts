@@ -146,8 +146,8 @@ function countVote(raft: Raft, m: RaftMessage): void {
   const result = raft.tracker.electionResult();
   if (result === VoteResult.Won && raft.role === Role.PreCandidate) {
     // Its own pre-vote shows that the disk keeps up. A candidate whose new term never becomes durable could
-    // neither ask for votes nor follow the old leader.
-    if (!votes.has(raft.id)) return;
+    // neither ask for votes nor follow the old leader, which only a member that runs ahead of its disk can do.
+    if (raft.config.runAheadOfStorage && !votes.has(raft.id)) return;
     if (mayBeElected(raft)) campaign(raft, Campaign.Election);
     else raft.becomeFollower(raft.term, NO_MEMBER);
   } else if (result === VoteResult.Won) {
