@@ -46,7 +46,7 @@ export interface Sample {
   readonly durableIndex: number;
   /** The leader accepts no proposals, because too much is waiting for its disk. */
   readonly isBacklogFull: boolean;
-  /** A write to the leader's disk has been pending for long. */
+  /** A write to the leader's disk has been pending for long, or its database lacks space. */
   readonly isDiskStalled: boolean;
   /** Writes have waited for long, and none was committed. */
   readonly isStuck?: boolean;

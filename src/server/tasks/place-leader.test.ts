@@ -50,7 +50,7 @@ function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagg
       clock.advance(100);
     }
   };
-  return { clock, leases, node, offered, run, task };
+  return { clock, leases, node, offered, replica, run, task };
 }
 
 test.each<[string, Other[], MemberId[], MemberId[]]>([
@@ -83,7 +83,20 @@ test.each<[string, Other[], MemberId[]]>([
   ["no member if no voter reaches a quorum", [lacking("3"), lacking("2")], []],
   ["no member if all disks hang", [{ isDiskHung: true }, { isDiskHung: true }], []],
 ])("a leader whose disk blocks all writes chooses %s", async (_, others, expected) => {
-  const { offered, run } = leaderOf(others, { stopsLeader: true, hasStalled: true });
+  const { node, offered, run } = leaderOf(others, { stopsLeader: true, hasStalled: true });
+  node.durableIndex = 0;
+  await run(3500);
+  expect(offered).toEqual(expected);
+});
+
+test.each<[string, Other[], MemberId[]]>([
+  ["a voter that lacks a link", [lacking("5"), lacking("5"), lacking("5"), lacking("2", "3", "4")], [2n]],
+  ["a voter that needs the leader's vote", [lacking("3"), lacking("2")], [2n]],
+  ["no member if all disks are full", [{ isDiskFull: true }, { isDiskFull: true }], []],
+])("a leader whose full database blocks all writes chooses %s", async (_, others, expected) => {
+  const { leases, offered, replica, run } = leaderOf(others, { stopsLeader: true, hasStalled: false });
+  Object.assign(replica, { spaceProblem: new Error("ENOSPC") });
+  leases.hasOverdue = () => true;
   await run(3500);
   expect(offered).toEqual(expected);
 });
@@ -150,15 +163,11 @@ test("moves for a full disk become rarer", async () => {
   expect(leader.offered).toHaveLength(6);
 });
 
-test("only a repeated move for a full disk waits for an abandoned lease, and only while writes succeed", async () => {
-  const backlog = { stopsLeader: false };
-  const leader = leaderOf([{}, {}], backlog);
+test("only a repeated move for a full disk waits for an abandoned lease", async () => {
+  const leader = leaderOf([{}, {}]);
   leader.leases.hasOverdue = () => true;
   await stayFull(leader, 3);
   expect(leader.offered).toHaveLength(1);
-  backlog.stopsLeader = true;
-  await stayFull(leader, 1);
-  expect(leader.offered).toHaveLength(2);
 });
 
 test("a leader that is to be removed chooses the best of the voters that stay", async () => {

@@ -59,20 +59,22 @@ export class PlaceLeader implements BackgroundTask {
   onTick(nowMs: number): void {
     const { isLeader, isOnlyVoter, node, driver } = this.replica;
     if (!isLeader || isOnlyVoter || node.isTransferring || this.moving !== undefined) return;
+    const lacksSpace = this.replica.spaceProblem !== undefined;
     const move = this.placement.observe({
       nowMs,
       lastIndex: node.last.index,
       commitIndex: node.commitIndex,
       durableIndex: node.durableIndex,
       isBacklogFull: driver.backlog.stopsLeader,
-      isDiskStalled: driver.backlog.hasStalled,
+      isDiskStalled: driver.backlog.hasStalled || lacksSpace,
       isStuck: this.replica.isStuck,
       followers: this.followers(nowMs),
       quorum: this.quorum,
     });
     if (move === undefined) return;
-    if (move.delay !== undefined) return this.logDelay(move.reason, move.delay);
-    this.move(move.reason, move.candidates, move.isUrgent).catch((error: unknown) =>
+    const reason = lacksSpace && move.reason === "slow disk" ? "full disk" : move.reason;
+    if (move.delay !== undefined) return this.logDelay(reason, move.delay);
+    this.move(reason, move.candidates, move.isUrgent).catch((error: unknown) =>
       this.environment.failure.report(error),
     );
   }
@@ -80,7 +82,7 @@ export class PlaceLeader implements BackgroundTask {
   /**
    * If this member leads, transfers leadership to the best voter. The choice and the transfer take at most one
    * election timeout each. The member may be about to exit, so it does not wait for backoffs or leases, unless
-   * its disk is full yet again and writes still succeed.
+   * its disk is full yet again. Once that blocks writes, `onTick` makes an urgent move.
    */
   async handOver(reason: "full disk" | "shutdown"): Promise<void> {
     while (this.moving !== undefined) await this.moving;
@@ -88,8 +90,7 @@ export class PlaceLeader implements BackgroundTask {
     const nowMs = this.environment.clock.now();
     const ranked = this.placement.rank(this.followers(nowMs), nowMs);
     const isRepeated = reason === "full disk" && nowMs - this.fullDiskMoveMs < FORGET_MS;
-    if (!isRepeated || this.replica.driver.backlog.stopsLeader)
-      return this.move(reason, ranked, reason === "shutdown");
+    if (!isRepeated) return this.move(reason, ranked, reason === "shutdown");
     const { candidates, delay } = this.placement.pace(ranked, nowMs);
     return delay === undefined ? this.move(reason, candidates, false) : this.logDelay(reason, delay);
   }
@@ -140,12 +141,12 @@ export class PlaceLeader implements BackgroundTask {
     candidates: readonly MemberId[],
     isUrgent: boolean,
   ): Promise<MemberId | undefined> {
-    const { links, localId } = this.replica;
+    const { links, localId, node } = this.replica;
     const all = this.members.list().map(({ id }) => id);
     const connected = all.filter((id) => links.activeSince(id) !== undefined);
-    // A leader that shuts down still votes, unlike one whose disk hangs.
+    // The leader votes too, unless its WAL hangs.
     const electors = this.followers(this.environment.clock.now()).map(({ id }) => id);
-    if (reason === "shutdown") electors.push(localId);
+    if (reason === "shutdown" || node.durableIndex >= node.last.index) electors.push(localId);
     const reports = candidates.map((id) => this.reportOf(id));
     const objections: string[] = [];
     let fallback: MemberId | undefined;
@@ -153,7 +154,9 @@ export class PlaceLeader implements BackgroundTask {
       const report = await reports[i];
       const objection = objectionTo(report, connected);
       if (objection === undefined) return id;
-      if (isUrgent && isElectable(report, electors, this.quorum)) fallback ??= id;
+      // Members whose disks are all full would pass leadership around.
+      const isNoBetter = reason === "full disk" && typeof report === "object" && report.isDiskFull === true;
+      if (isUrgent && !isNoBetter && isElectable(report, electors, this.quorum)) fallback ??= id;
       objections.push(`${hexId(id)} cannot lead, because ${objection}`);
       this.placement.onUnfit(id);
     }
