@@ -232,7 +232,9 @@ function peerStatusIn(body: Uint8Array): PeerStatus | undefined {
     lastSegment: typeof fields.lastSegment === "string" ? fields.lastSegment : undefined,
     isDiskHung: fields.isDiskHung === true,
     isDatabaseStalled: fields.isDatabaseStalled === true,
-    disconnectedFrom: Array.isArray(fields.disconnectedFrom) ? fields.disconnectedFrom.map(String) : [],
+    disconnectedFrom: Array.isArray(fields.disconnectedFrom)
+      ? fields.disconnectedFrom.map(String)
+      : undefined,
   };
 }
 

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { utf8, WireWriter } from "#base";
 import { defaultConfig } from "#config";
+import type { RevisionHash } from "#mvcc";
 import type { PeerHost } from "#peer";
 import { Entry, EntryType, Operation, wrapRequest } from "#proto";
 import { MemoryLogStorage } from "#raft";
@@ -25,7 +26,7 @@ function publication(): Uint8Array {
 }
 
 /** A member that has applied the first of two entries. */
-function hostOf(storage: MemoryLogStorage, isLearner: boolean): PeerHost {
+function hostOf(storage: MemoryLogStorage, isLearner: boolean, store = {}): PeerHost {
   const last = { index: 2, term: 2 };
   const node = {
     term: 2,
@@ -34,7 +35,7 @@ function hostOf(storage: MemoryLogStorage, isLearner: boolean): PeerHost {
     status: () => ({ isLearner, members: [], configuration: { voters: new Set() } }),
   };
   const replica = { appliedIndex: 1, node, driver: { storage } } as unknown as Replica;
-  const state = { members: { member: () => undefined } } as unknown as State;
+  const state = { members: { member: () => undefined, list: () => [] }, store } as unknown as State;
   const unused = undefined as never;
   const history = { peerStatusFor: () => ({}) } as never;
   return createPeerHost(
@@ -43,7 +44,7 @@ function hostOf(storage: MemoryLogStorage, isLearner: boolean): PeerHost {
     {
       archive: {},
       fullDisk: { isFull: async () => false } as never,
-      hashKv: unused,
+      hashKv: async () => ({ ok: true, value: { hash: 1, revision: 9, compactRevision: 0 } }),
       history,
       votingRight: unused,
     },
@@ -68,4 +69,12 @@ test("a learner does not report entries that it does not know to be committed", 
   storage.append([new Entry(2, 1), new Entry(2, 2)]);
   expect(hostOf(storage, false).peerStatusOf(SILENT).last).toBe(2);
   expect(hostOf(storage, true).peerStatusOf(SILENT).last).toBe(1);
+});
+
+test("revision 0 is the current one, unless a compaction at revision 0 has left a hash, as in etcd", async () => {
+  const hashes: RevisionHash[] = [];
+  const host = hostOf(new MemoryLogStorage(), false, { currentRevision: 9, compactionHashes: () => hashes });
+  expect(await host.hashKv(0)).toMatchObject({ value: { hash: 1, compactRevision: 0 } });
+  hashes.push({ hash: 2, revision: 0, compactRevision: -1 });
+  expect(await host.hashKv(0)).toMatchObject({ value: { revision: 9, hash: 2, compactRevision: -1 } });
 });

@@ -30,6 +30,8 @@ export function createPeerHost(
   const ownPeerStatus = (id: MemberId, claim = ""): PeerStatus => {
     const member = members.member(id);
     const isPublished = (member?.clientUrls.length ?? 0) > 0 || isPublishing(id, replica);
+    const others = members.list().filter((other) => other.id !== replica.localId);
+    const disconnected = others.filter((other) => replica.links.activeSince(other.id) === undefined);
     return {
       ...peerStatusOf(id, replica.node, member !== undefined, isPublished),
       ...tasks.history.peerStatusFor(claim),
@@ -37,6 +39,7 @@ export function createPeerHost(
       leaderPriority: config.leaderPriority ?? 0,
       isDiskFull: tasks.fullDisk.problem !== undefined,
       isStuck: replica.isStuck,
+      disconnectedFrom: disconnected.map((other) => hexId(other.id)),
     };
   };
   return {
@@ -68,14 +71,11 @@ export function createPeerHost(
     peerStatusOf: ownPeerStatus,
     probedPeerStatusOf: async (id, claim) => {
       const [works, isDiskFull] = await Promise.all([replica.probeDisk(), tasks.fullDisk.isFull()]);
-      const others = members.list().filter((other) => other.id !== replica.localId);
-      const disconnected = others.filter((other) => replica.links.activeSince(other.id) === undefined);
       return {
         ...ownPeerStatus(id, claim),
         isDiskHung: !works,
         isDiskFull,
         isDatabaseStalled: replica.isDatabaseStalled,
-        disconnectedFrom: disconnected.map((other) => hexId(other.id)),
       };
     },
     promote: async (id, _token, remote = "") => {
@@ -90,7 +90,10 @@ export function createPeerHost(
     renewLeases: (ids) => lease.renewals.renewBatch(ids),
     leaseTimeToLive: (id, withKeys) => lease.timeToLiveHere(id, withKeys),
     hashKv: async (wanted) => {
-      const outcome = await tasks.hashKv(wanted);
+      // After a compaction at revision 0, a Go leader takes that hash for the current one, and compares it with ours.
+      const cached = state.store.compactionHashes().find(({ revision }) => revision === wanted);
+      const outcome =
+        cached === undefined ? await tasks.hashKv(wanted) : ({ ok: true, value: cached } as const);
       if (!outcome.ok) return outcome;
       const { hash, compactRevision, revision: hashRevision } = outcome.value;
       const { currentRevision: revision } = state.store;

@@ -17,6 +17,9 @@ class PlayedMember {
   readonly transfers: string[] = [];
   confState: ConfState;
   hasLeader = true;
+  leader = 2n;
+  /** What the other members report about their links. */
+  disconnectedFrom: string[] | undefined;
   isLeader = false;
   isLearner = false;
   isOnlyVoter: boolean;
@@ -30,7 +33,9 @@ class PlayedMember {
     const peerStatus = async (id: MemberId) => {
       const other = this.other(id);
       if (other === "silent") return undefined;
-      return other === "go" ? "unsupported" : ({ isDiskFull: other === "full" } as PeerStatus);
+      return other === "go"
+        ? "unsupported"
+        : ({ isDiskFull: other === "full", disconnectedFrom: this.disconnectedFrom } as PeerStatus);
     };
     const environment = environmentOf(new ManualClock());
     this.task = new FullDisk(this as unknown as Replica, this.wal, { handOver }, peerStatus, environment);
@@ -63,6 +68,24 @@ test.each<[Other[], Verdict]>([
   expect(await new PlayedMember(others).afterOneSecond()).toBe(verdict);
 });
 
+test.each<Other>(["down", "silent"])(
+  "a voter that seems %s counts while the leader is connected to it",
+  async (other) => {
+    const member = new PlayedMember(["free", other]);
+    member.disconnectedFrom = [];
+    expect(await member.afterOneSecond()).toBe("spared");
+    member.disconnectedFrom = ["3"];
+    expect(await member.afterOneSecond()).toBe("needed");
+  },
+);
+
+test("a follower that gets no response from the leader keeps its verdict", async () => {
+  const member = new PlayedMember(["free", "free"]);
+  expect(await member.afterOneSecond()).toBe("spared");
+  member.others.fill("silent");
+  expect(await member.afterOneSecond()).toBe("spared");
+});
+
 test("a joint configuration needs both quorums, and none needs a learner", async () => {
   const member = new PlayedMember(["free", "free", "down"]);
   member.confState = Object.assign(new ConfState([1n, 2n, 3n]), { votersOutgoing: [1n, 2n, 4n] });
@@ -87,6 +110,7 @@ test("the verdict follows the other members, and is withdrawn without a leader o
 test("a leader hands over, and does not retry at once", async () => {
   const member = new PlayedMember(["full", "free", "free", "free"]);
   member.isLeader = true;
+  member.leader = 1n;
   for (let i = 0; i < 5; i++) await member.afterOneSecond();
   expect(member.transfers).toEqual(["full disk"]);
 });

@@ -3,15 +3,18 @@
 // member keeps working on the space that its WAL has preallocated, and exits if that runs out, as etcd does.
 //
 // A member reports its full disk before it asks the others, so of two members that fill up together at least
-// one learns of the other. Go members report nothing and count as having space. A leader hands over, because
-// it would make proposals wait for a database that cannot commit.
+// one learns of the other. Go members report nothing and count as having space, and so does a voter that this
+// member cannot reach but the leader can. A leader hands over, because it would make proposals wait for a
+// database that cannot commit.
 
 import { type DiskError, errorText, isFullDisk, withDeadline } from "#base";
+import { hexId } from "#cluster";
 import type { Environment } from "#config";
 import type { MemberId } from "#proto";
 import type { Replica } from "#replica";
 import { FREE_BYTES_MIN, FREE_BYTES_WAIT_MS } from "../limits.js";
 import type { AskPeerStatus } from "../peers.js";
+import type { Report } from "../placement/objection.js";
 import type { BackgroundTask } from "./background-task.js";
 import type { PlaceLeader } from "./place-leader.js";
 
@@ -83,10 +86,13 @@ export class FullDisk implements BackgroundTask {
     const others = [...new Set([...voters, ...votersOutgoing])].filter((id) => id !== replica.localId);
     this.isAsking = true;
     this.nextCheckAtMs = nowMs + CHECK_INTERVAL_MS;
-    const responses = await Promise.all(others.map((id) => this.hasSpace(id)));
+    const reports = await Promise.all(others.map((id) => this.reportOf(id)));
     this.isAsking = false;
     if (this.problem === undefined || !replica.hasLeader) return;
-    const healthy = others.filter((_, i) => responses[i]);
+    const ofLeader = reports[others.indexOf(replica.leader)];
+    // The fault is then probably on this side, for example a pause, and says nothing about the others.
+    if (ofLeader === undefined && others.includes(replica.leader)) return;
+    const healthy = others.filter((id, i) => hasSpace(id, reports[i], ofLeader));
     const isSpared = replica.isLearner || (isQuorum(healthy, voters) && isQuorum(healthy, votersOutgoing));
     if (isSpared && this.verdict !== "spared")
       this.environment.logger.error(
@@ -103,11 +109,15 @@ export class FullDisk implements BackgroundTask {
     await this.placeLeader.handOver("full disk");
   }
 
-  private async hasSpace(id: MemberId): Promise<boolean> {
-    if (!this.replica.links.reaches(id)) return false;
-    const peerStatus = await this.askPeerStatus(id);
-    return peerStatus === "unsupported" || (peerStatus !== undefined && peerStatus.isDiskFull !== true);
+  private async reportOf(id: MemberId): Promise<Report> {
+    return this.replica.links.reaches(id) ? this.askPeerStatus(id) : undefined;
   }
+}
+
+/** Whether a voter is up and is not known to lack space. */
+function hasSpace(id: MemberId, report: Report, ofLeader: Report): boolean {
+  if (report !== undefined) return report === "unsupported" || report.isDiskFull !== true;
+  return typeof ofLeader === "object" && ofLeader.disconnectedFrom?.includes(hexId(id)) === false;
 }
 
 /** The outgoing half of a configuration that is not joint is empty, and needs no quorum. */
