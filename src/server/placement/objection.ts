@@ -22,6 +22,20 @@ export function objectionTo(report: Report, connected: readonly MemberId[]): str
   return missed.length === 0 ? undefined : `it has no connection to ${missed.join(", ")}`;
 }
 
+/** Whether a voter that has responded leaves open which members it is connected to. */
+export function omitsLinks(report: Report): boolean {
+  return report === "unsupported" || (report !== undefined && report.disconnectedFrom === undefined);
+}
+
+/** Adds the broken links to this voter that the others report from their end. */
+export function withLinks(id: MemberId, report: Report, others: ReadonlyMap<MemberId, Report>): Report {
+  const disconnectedFrom = [...others]
+    .filter(([, other]) => typeof other === "object" && other.disconnectedFrom?.includes(hexId(id)))
+    .map(([other]) => hexId(other));
+  if (disconnectedFrom.length === 0) return report;
+  return { ...(typeof report === "object" ? report : {}), disconnectedFrom };
+}
+
 /** Whether the voter has responded, and has not reported a hung disk. */
 function hasWorkingDisk(report: Report): boolean {
   return report === "unsupported" || (report !== undefined && !report.isDiskHung);

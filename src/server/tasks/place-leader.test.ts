@@ -59,6 +59,8 @@ test.each<[string, Other[], MemberId[], MemberId[]]>([
   ["a full disk", [{ isDiskFull: true }, "go"], [3n], [3n]],
   ["a hung database", [{ isDatabaseStalled: true }, {}], [3n], [3n]],
   ["a broken link", [{ disconnectedFrom: ["4"] }, {}, {}], [3n], [3n]],
+  ["a link that only its other end reports", [{ disconnectedFrom: ["3"] }, "go"], [], [2n]],
+  ["the same for an earlier release", [{ disconnectedFrom: ["3"] }, {}, "go"], [4n], [4n]],
   ["a member that is down for all", [{ disconnectedFrom: ["9"] }, {}], [2n], [2n]],
   ["only unfit voters", [{ isDiskHung: true }, { isDiskFull: true }], [], [3n]],
   ["only a silent voter", ["silent"], [], [2n]],

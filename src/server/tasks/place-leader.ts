@@ -12,7 +12,14 @@ import type { MemberId } from "#proto";
 import type { Replica } from "#replica";
 import type { AskPeerStatus } from "../peers.js";
 import { FORGET_MS } from "../placement/backoff.js";
-import { isElectable, objectionTo, type Report, successorOfStuck } from "../placement/objection.js";
+import {
+  isElectable,
+  objectionTo,
+  omitsLinks,
+  type Report,
+  successorOfStuck,
+  withLinks,
+} from "../placement/objection.js";
 import { type Follower, type Leases, type Move, Placement } from "../placement/placement.js";
 import type { BackgroundTask } from "./background-task.js";
 import type { TransferLeadership } from "./transfer-leadership.js";
@@ -144,14 +151,15 @@ export class PlaceLeader implements BackgroundTask {
     const { links, localId, node } = this.replica;
     const all = this.members.list().map(({ id }) => id);
     const connected = all.filter((id) => links.activeSince(id) !== undefined);
-    // The leader votes too, unless its WAL hangs.
     const electors = this.followers(this.environment.clock.now()).map(({ id }) => id);
+    const reports = new Map(electors.map((id) => [id, this.reportOf(id)]));
+    // The leader votes too, unless its WAL hangs.
     if (reason === "shutdown" || node.durableIndex >= node.last.index) electors.push(localId);
-    const reports = candidates.map((id) => this.reportOf(id));
     const objections: string[] = [];
     let fallback: MemberId | undefined;
-    for (const [i, id] of candidates.entries()) {
-      const report = await reports[i];
+    for (const id of candidates) {
+      const own = await reports.get(id);
+      const report = omitsLinks(own) ? withLinks(id, own, await allOf(reports)) : own;
       const objection = objectionTo(report, connected);
       if (objection === undefined) return id;
       // Members whose disks are all full would pass leadership around.
@@ -162,18 +170,18 @@ export class PlaceLeader implements BackgroundTask {
     }
     if (fallback !== undefined) return fallback;
     if (reason === "shutdown") return candidates.at(0);
-    this.logDelay(reason, objections.join("; ") || "no voter is connected");
+    this.logDelay(reason, objections.sort().join("; ") || "no voter is connected");
     return undefined;
   }
 
   /** Asks all voters about their disks and links, and returns a candidate that could commit writes. */
   private async chooseWithQuorum(candidates: readonly MemberId[]): Promise<MemberId | undefined> {
     const { localId, node } = this.replica;
-    const own = this.replica.probeDisk().then((works) => [localId, { isDiskHung: !works }] as const);
-    const others = this.followers(this.environment.clock.now()).map(
-      async ({ id }) => [id, await this.reportOf(id)] as const,
+    const pending = new Map(
+      this.followers(this.environment.clock.now()).map(({ id }) => [id, this.reportOf(id)]),
     );
-    const reports = new Map<MemberId, Report>(await Promise.all([own, ...others]));
+    const own = this.replica.probeDisk().then((works) => ({ isDiskHung: !works }));
+    const reports = await allOf(pending.set(localId, own));
     const to = successorOfStuck({ reports, leader: localId, voters: node.confState().voters }, candidates);
     if (typeof to !== "string") return to;
     for (const id of candidates) this.placement.onUnfit(id);
@@ -229,4 +237,8 @@ export class PlaceLeader implements BackgroundTask {
       (error: unknown) => this.environment.failure.report(error),
     );
   }
+}
+
+async function allOf(reports: ReadonlyMap<MemberId, Promise<Report>>): Promise<Map<MemberId, Report>> {
+  return new Map(await Promise.all([...reports].map(async ([id, report]) => [id, await report] as const)));
 }
