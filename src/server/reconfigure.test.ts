@@ -3,7 +3,7 @@
 import { expect, test, vi } from "vitest";
 import type { Membership } from "#cluster";
 import type { PeerStatus } from "#peer";
-import { ErrLearnerNotReady, ErrUnhealthy, type MemberId } from "#proto";
+import { ErrLearnerNotReady, ErrNotLeader, ErrUnhealthy, type MemberId } from "#proto";
 import type { ReadWaiter, Replica } from "#replica";
 import { ManualClock } from "#testing";
 import { environmentOf } from "../replica/testkit.js";
@@ -81,6 +81,37 @@ test("a learner that is down is not promoted if the quorum would need it", async
   expect(await beside({}, [2n, 4n]).promote(4n)).toEqual({ ok: false, error: ErrLearnerNotReady });
   expect(await beside({}, 2n).promote(4n)).toEqual({ ok: true });
   expect(await beside({}, 4n).promote(4n)).toEqual({ ok: true });
+});
+
+test("a leader that was replaced during a pause does not forward a promotion", async () => {
+  const list = [1n, 2n].map((id) => ({
+    id,
+    name: "m",
+    peerUrls: [],
+    clientUrls: ["url"],
+    isLearner: id === 2n,
+  }));
+  const members = { list: () => list, member: () => list[1] } as unknown as Membership;
+  const replica = {
+    localId: 1n,
+    isLeader: true,
+    node: { status: () => ({ members: list.map(({ id }) => ({ id, match: 9 })) }) },
+    read(waiter: ReadWaiter) {
+      this.isLeader = false;
+      waiter.onReady(0);
+    },
+    proposeConfChange: () => expect.fail("the promotion was proposed"),
+  };
+  const reconfigure = new Reconfigure(
+    members,
+    replica as unknown as Replica,
+    new MaintenanceStatistics(),
+    async () => undefined,
+    { isFull: async () => false },
+    { isKnown: false },
+    environmentOf(new ManualClock(), { strictReconfigCheck: false }),
+  );
+  expect(await reconfigure.promote(2n)).toEqual({ ok: false, error: ErrNotLeader });
 });
 
 test("a full disk counts as down, except under the NOSPACE alarm", async () => {

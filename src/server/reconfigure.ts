@@ -23,6 +23,7 @@ import {
   ErrMemberBadURLs,
   ErrMemberNotFound,
   ErrMemberNotLearner,
+  ErrNotLeader,
   ErrTimeout,
   type MemberId,
   type Outcome,
@@ -171,7 +172,7 @@ export class Reconfigure {
     const rejection = this.notReady(id) ?? (await strict());
     if (rejection !== undefined) return { ok: false, error: rejection };
     const promoted: Member = { ...learner, isLearner: false };
-    return this.change(ConfChangeType.AddNode, id, changeContext(promoted, true), strict);
+    return this.change(ConfChangeType.AddNode, id, changeContext(promoted, true), strict, true);
   }
 
   private notReady(id: MemberId): RpcError | undefined {
@@ -180,12 +181,16 @@ export class Reconfigure {
     return readyError(match(id), match(this.replica.localId) ?? 0);
   }
 
-  /** @param strict the check that has just passed. It is repeated if another member's change comes first. */
+  /**
+   * @param strict the check that has just passed. It is repeated if another member's change comes first.
+   * @param onlyAsLeader give up if another member leads by now, which may already have rejected a retry
+   */
   private async change(
     type: ConfChangeType,
     id: MemberId,
     context: Uint8Array,
     strict?: () => Promise<RpcError | undefined>,
+    onlyAsLeader = false,
   ): Applied {
     const { clock, config } = this.environment;
     const latest = clock.now() + REQUEST_TIMEOUT_MS;
@@ -195,6 +200,7 @@ export class Reconfigure {
     for (;;) {
       const error = await confirmed(this.replica, false);
       if (error !== undefined) return { ok: false, error };
+      if (onlyAsLeader && !this.replica.isLeader) return { ok: false, error: ErrNotLeader };
       const isChecked = strict !== undefined && config.strictReconfigCheck;
       if (isChecked && (this.replica.node.hasPendingConfChange || String(this.voters()) !== checked)) {
         if (clock.now() >= latest) return { ok: false, error: ErrTimeout };
