@@ -3,8 +3,8 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { DiskError, SILENT } from "#base";
-import { rpcpb } from "#proto";
-import { Quota, type Replica } from "#replica";
+import { ErrDiskBehind, rpcpb } from "#proto";
+import { Quota, type Replica, type Waiter } from "#replica";
 import { Alarms, AlarmType, type State } from "#state";
 import type { Verdict } from "./full-disk.js";
 import { NoSpace } from "./no-space.js";
@@ -16,6 +16,7 @@ const OTHER = 2n;
 class PlayedMember {
   size = 100;
   hasLeader = true;
+  isOverrun = false;
   proposals = 0;
   verdict: Verdict = "needed";
   /** Segments that the disk has room for. */
@@ -61,13 +62,14 @@ class PlayedMember {
     return this;
   }
 
-  private apply(_field: number, body: Uint8Array, waiter: { onApplied(outcome: object): void }): void {
+  private apply(_field: number, body: Uint8Array, waiter: Waiter): void {
     this.proposals++;
+    if (this.isOverrun) return waiter.onFailed(ErrDiskBehind);
     if (!this.hasLeader) return;
     const { memberID, action } = fromBinary(rpcpb.AlarmRequestSchema, body);
     if (action === rpcpb.AlarmRequest_AlarmAction.ACTIVATE) this.alarms.activate(memberID, AlarmType.NOSPACE);
     else this.alarms.deactivate(memberID, AlarmType.NOSPACE);
-    waiter.onApplied({});
+    waiter.onApplied({} as never);
   }
 }
 
@@ -184,6 +186,16 @@ test("a full disk raises the alarm only while the quorum depends on this member"
     return member.pass(4).alarms.noSpace;
   });
   expect(alarms).toEqual([false, false, true, true, false, true]);
+});
+
+test("an alarm that cannot be proposed is retried with a backoff", () => {
+  const member = new PlayedMember();
+  member.isOverrun = true;
+  for (let second = 0; second < 60; second++) expect(member.pass(1).put()).toBe(false);
+  expect(member.proposals).toBeLessThan(20);
+  member.isOverrun = false;
+  expect(member.pass(5).put()).toBe(false);
+  expect(member.alarms.noSpace).toBe(true);
 });
 
 test("the quota raises the alarm whatever the other members have", () => {

@@ -8,7 +8,7 @@
 // So that the alarm does not flap, this task clears it only when there is space for two segments. An operator
 // can disarm it earlier, and it then stays off if one segment fits.
 
-import { type DiskError, isFullDisk, type Logger } from "#base";
+import { backoffMs, type DiskError, isFullDisk, type Logger } from "#base";
 import { ErrNoSpace, type MemberId, Operation, type RpcError, rpcpb } from "#proto";
 import type { Replica } from "#replica";
 import { AlarmType, type State } from "#state";
@@ -39,9 +39,14 @@ const FREE_SPACE_MS = 2000;
  * The same delay for an alarm that was raised although there was space, by one large write or by an operator.
  */
 const DOUBTFUL_FREE_SPACE_MS = 60_000;
+/** A member that is too far behind rejects every proposal at once, so a failed one is not repeated at each tick. */
+const RETRYING = { firstMs: 100, maxMs: 5000 };
 
 export class NoSpace implements BackgroundTask {
   private proposed = false;
+  private failures = 0;
+  private retryAtMs = 0;
+  private nowMs = 0;
   /** The WAL error for which the alarm was last raised. Each failed attempt produces a new error object. */
   private reported: unknown;
   /** Since when there has been free space again under this member's alarm. */
@@ -81,6 +86,7 @@ export class NoSpace implements BackgroundTask {
   }
 
   onTick(nowMs: number): void {
+    this.nowMs = nowMs;
     this.watchLog();
     this.watchDatabase();
     this.watchQuota();
@@ -93,7 +99,7 @@ export class NoSpace implements BackgroundTask {
     const problem = log.spaceProblem;
     if (!isFullDisk(problem)) return;
     const { verdict } = this.fullDisk;
-    if (this.isKnown || verdict !== "needed") return log.retrySpace(true);
+    if (!this.mayRaise || verdict !== "needed") return log.retrySpace(true);
     if (problem === this.reported) return log.retrySpace(false);
     this.reported = problem;
     this.reportFull("no space for the next WAL segment", problem);
@@ -102,7 +108,7 @@ export class NoSpace implements BackgroundTask {
   /** The database grows later than the WAL, and may be on another disk. */
   private watchDatabase(): void {
     const { spaceProblem } = this.replica;
-    if (spaceProblem !== undefined && !this.isKnown && this.fullDisk.verdict === "needed")
+    if (spaceProblem !== undefined && this.mayRaise && this.fullDisk.verdict === "needed")
       this.reportFull("no space for the database", spaceProblem);
   }
 
@@ -169,9 +175,13 @@ export class NoSpace implements BackgroundTask {
     return this.proposed || this.state.alarms.noSpace;
   }
 
-  /** Proposes the alarm only once, although many writes may hit the quota before it is applied. */
+  /** The alarm is proposed only once, although many writes may hit the quota before it is applied. */
+  private get mayRaise(): boolean {
+    return !this.isKnown && this.nowMs >= this.retryAtMs;
+  }
+
   private raise(): void {
-    if (this.isKnown) return;
+    if (!this.mayRaise) return;
     this.logger.warn("no space; raising NOSPACE alarm", {
       "db-size-bytes": this.replica.quota.backend.sizeOnDisk(),
       "quota-size-bytes": this.replica.quota.reported,
@@ -188,6 +198,8 @@ export class NoSpace implements BackgroundTask {
     proposeOwn(replica, Operation.Alarm, fields, (error) => {
       this.auditLog?.record("Alarm", "server", error, (line) => describeAlarm(line, fields));
       this.proposed = false;
+      if (error === undefined) this.failures = 0;
+      else this.retryAtMs = this.nowMs + backoffMs(RETRYING, this.failures++);
     });
   }
 }
