@@ -148,13 +148,12 @@ export class PlaceLeader implements BackgroundTask {
     candidates: readonly MemberId[],
     isUrgent: boolean,
   ): Promise<MemberId | undefined> {
-    const { links, localId, node } = this.replica;
+    const { links } = this.replica;
     const all = this.members.list().map(({ id }) => id);
     const connected = all.filter((id) => links.activeSince(id) !== undefined);
-    const electors = this.followers(this.environment.clock.now()).map(({ id }) => id);
-    const reports = new Map(electors.map((id) => [id, this.reportOf(id)]));
-    // The leader votes too, unless its WAL hangs.
-    if (reason === "shutdown" || node.durableIndex >= node.last.index) electors.push(localId);
+    const followers = this.followers(this.environment.clock.now());
+    const reports = new Map(followers.map(({ id }) => [id, this.reportOf(id)]));
+    const electors = this.electors(followers, reason);
     const objections: string[] = [];
     let fallback: MemberId | undefined;
     for (const id of candidates) {
@@ -172,6 +171,20 @@ export class PlaceLeader implements BackgroundTask {
     if (reason === "shutdown") return candidates.at(0);
     this.logDelay(reason, objections.sort().join("; ") || "no voter is connected");
     return undefined;
+  }
+
+  /**
+   * Returns the voters whose votes an urgent move can count on. A vote must be durable, and while writes are
+   * blocked, every WAL that works has the last entry. Once they are stuck, a voter that this member cannot
+   * reach is presumed to work.
+   */
+  private electors(followers: readonly Follower[], reason: Reason): MemberId[] {
+    const { isStuck, localId, node } = this.replica;
+    const matches = new Map(followers.map(({ id, match }) => [id, match])).set(localId, node.durableIndex);
+    return node.confState().voters.filter((id) => {
+      const match = matches.get(id);
+      return match === undefined ? isStuck : reason === "shutdown" || match >= node.last.index;
+    });
   }
 
   /** Asks all voters about their disks and links, and returns a candidate that could commit writes. */
