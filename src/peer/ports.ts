@@ -83,9 +83,9 @@ export interface PeerStatus {
   readonly isOtherHistory?: boolean;
   /** The URL of the last segment that the responder has uploaded for --backup-continuous. */
   readonly lastSegment?: string | undefined;
-  /** True if the responder's WAL or database hangs. Without a probe, an idle member cannot tell. */
+  /** True if the responder's WAL or database hangs. This and the next field are sent only for a probe. */
   readonly isDiskHung?: boolean;
-  /** True if a commit of the responder's database has been pending for long. It is sent only for a probe. */
+  /** True if a commit of the responder's database has been pending for long. */
   readonly isDatabaseStalled?: boolean;
   /** The members that the responder has no connection to, as hexadecimal IDs. Earlier releases omit it. */
   readonly disconnectedFrom?: readonly string[] | undefined;

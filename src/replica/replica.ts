@@ -380,17 +380,10 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     return this.committer.pendingMs >= DATABASE_STALL_MS;
   }
 
-  /** Whether the writes so far show that the disk of the WAL hangs, or that of the database, which may be another. */
-  get isDiskHung(): boolean {
-    const { committer, driver } = this;
-    return (
-      this.isOverrun || committer.pendingMs >= DATABASE_HUNG_MS || driver.appends.pendingMs >= WAL_HUNG_MS
-    );
-  }
-
-  /** Writes to the WAL, and resolves to false if a disk hangs. */
+  /** Writes to the WAL, and resolves to false if its disk hangs, or that of the database, which may be another. */
   async probeDisk(): Promise<boolean> {
-    return !this.isDiskHung && this.driver.appends.probe(WAL_HUNG_MS);
+    if (this.isOverrun || this.committer.pendingMs >= DATABASE_HUNG_MS) return false;
+    return this.driver.appends.probe(WAL_HUNG_MS);
   }
 
   get isLeader(): boolean {

@@ -38,7 +38,6 @@ export function createPeerHost(
       ...tasks.archive,
       leaderPriority: config.leaderPriority ?? 0,
       isDiskFull: tasks.fullDisk.problem !== undefined,
-      isDiskHung: replica.isDiskHung,
       isStuck: replica.isStuck,
       disconnectedFrom: disconnected.map((other) => hexId(other.id)),
     };

@@ -1,7 +1,6 @@
 // Decides whether the cluster can keep writing without this member while its disk is full. It can if the
-// other voters that respond and have a working disk with free space form a quorum. Then no alarm is needed
-// (no-space.ts): this member keeps working on the space that its WAL has preallocated, and exits if that runs
-// out, as etcd does.
+// other voters that respond and have free space form a quorum. Then no alarm is needed (no-space.ts): this
+// member keeps working on the space that its WAL has preallocated, and exits if that runs out, as etcd does.
 //
 // A member reports its full disk before it asks the others, so of two members that fill up together at least
 // one learns of the other. Go members report nothing and count as having space, and so does a voter that this
@@ -93,7 +92,7 @@ export class FullDisk implements BackgroundTask {
     const ofLeader = reports[others.indexOf(replica.leader)];
     // The fault is then probably on this side, for example a pause, and says nothing about the others.
     if (ofLeader === undefined && others.includes(replica.leader)) return;
-    const healthy = others.filter((id, i) => canWrite(id, reports[i], ofLeader));
+    const healthy = others.filter((id, i) => hasSpace(id, reports[i], ofLeader));
     const isSpared = replica.isLearner || (isQuorum(healthy, voters) && isQuorum(healthy, votersOutgoing));
     if (isSpared && this.verdict !== "spared")
       this.environment.logger.error(
@@ -115,9 +114,9 @@ export class FullDisk implements BackgroundTask {
   }
 }
 
-/** Whether a voter is up, and its disk is not known to be full or hung. */
-function canWrite(id: MemberId, report: Report, ofLeader: Report): boolean {
-  if (report !== undefined) return report === "unsupported" || !(report.isDiskFull || report.isDiskHung);
+/** Whether a voter is up and is not known to lack space. */
+function hasSpace(id: MemberId, report: Report, ofLeader: Report): boolean {
+  if (report !== undefined) return report === "unsupported" || report.isDiskFull !== true;
   return typeof ofLeader === "object" && ofLeader.disconnectedFrom?.includes(hexId(id)) === false;
 }
 

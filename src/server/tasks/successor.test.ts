@@ -41,7 +41,8 @@ class Member {
   ) {
     const environment = environmentOf(cluster.clock, { electionTimeoutMs: 1000, leaderPriority });
     const replica = this as unknown as Replica;
-    const ask = async (id: MemberId) => (this.links.reaches(id) ? cluster.member(id).report() : undefined);
+    const ask = async (id: MemberId, probes?: boolean) =>
+      this.links.reaches(id) ? cluster.member(id).report(probes) : undefined;
     const members = { list: () => cluster.ids.map((id) => ({ id })) as never };
     const problem = () => (this.disk === "full WAL" ? ENOSPC : undefined);
     const wal = Object.defineProperty({ spaceProblem: undefined }, "spaceProblem", { get: problem });
@@ -97,12 +98,12 @@ class Member {
     return this.disk !== "hangs";
   }
 
-  report() {
+  report(probes = false) {
     const others = this.cluster.ids.filter((id) => id !== this.localId);
     return {
       leaderPriority: this.leaderPriority,
       isDiskFull: this.fullDisk.problem !== undefined,
-      isDiskHung: this.disk === "hangs",
+      isDiskHung: probes && this.disk === "hangs",
       disconnectedFrom: others.filter((id) => !this.links.reaches(id)).map(hexId),
     } as unknown as PeerStatus;
   }
@@ -238,10 +239,11 @@ function expectVerdicts(cluster: Cluster, where: string) {
   const { members } = cluster;
   const reached = cluster.around(cluster.member(cluster.leader));
   for (const full of reached.filter(({ fullDisk }) => fullDisk.problem !== undefined)) {
-    const working = members.filter(({ disk }) => disk === "works");
+    const withSpace = members.filter(({ fullDisk }) => fullDisk.problem === undefined);
     const verdict = expect(full.fullDisk.verdict, `member ${full.localId}, ${where}`);
-    if (cluster.isQuorum(working.filter((member) => reached.includes(member)))) verdict.toBe("spared");
-    if (!cluster.isQuorum(working) && cluster.around(full).length === members.length) verdict.toBe("needed");
+    if (cluster.isQuorum(withSpace.filter((member) => reached.includes(member)))) verdict.toBe("spared");
+    if (!cluster.isQuorum(withSpace) && cluster.around(full).length === members.length)
+      verdict.toBe("needed");
   }
 }
 
