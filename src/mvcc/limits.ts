@@ -9,6 +9,13 @@ import { assert } from "#base";
  * to 50 ms of work.
  */
 export const WRITE_KEYS_MAX = 1_000_000;
+/**
+ * Returns how many keys a write may pass over, because they are deleted or newer than the revision that it
+ * reads. Clients cannot see those keys, so the limit is generous, and each branch may scan the whole index.
+ */
+export function skippedKeysMax({ keys }: WriteLimits, indexKeys: number): number {
+  return 10 * keys + 2 * indexKeys;
+}
 /** A delete of this many keys can pause a member that has to send their previous values to watchers. */
 export const LARGE_DELETE_KEYS = 32;
 /** How many visits a key counts as when its record is read too, and when the results are sorted by value. */

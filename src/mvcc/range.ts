@@ -29,7 +29,7 @@ import {
 } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
 import type { KeyRevision } from "./keys/history.js";
-import { LARGE_RECORD_BYTES, STEP_BYTES_PER_KEY } from "./limits.js";
+import { LARGE_RECORD_BYTES, RECORD_COST, STEP_BYTES_PER_KEY } from "./limits.js";
 import { RangeSort } from "./range-sort.js";
 import { readRecord, valueOfRecord } from "./record.js";
 import { RecordLengths } from "./record-lengths.js";
@@ -124,18 +124,25 @@ export class RangeReader implements Pin, RangeSource {
     return undefined;
   }
 
+  /** The keys that the last step passed over, because they do not exist at the revision. */
+  get skipped(): number {
+    return this.cursor.skipped;
+  }
+
   /**
    * Continues until about `keysMax` keys have been visited or `bytesMax` bytes written, and then pauses.
+   * @param skippedMax it also pauses once it has passed over about this many keys
    * @returns true when the response body is complete or `error` is set
    */
-  step(keysMax: number, bytesMax: number): boolean {
+  step(keysMax: number, bytesMax: number, skippedMax = keysMax * RECORD_COST): boolean {
     if (this.paused) this.wake();
     const bytesEnd = bytesMax + (this.out?.length ?? 0);
     this.visited = 0;
     this.examinedBytes = 0;
+    this.cursor.skipped = 0;
     while (this.phase !== Phase.Done) {
       const keys = this.visited + this.examinedBytes / STEP_BYTES_PER_KEY;
-      if (keys >= keysMax || (this.out?.length ?? 0) >= bytesEnd) {
+      if (keys >= keysMax || this.skipped >= skippedMax || (this.out?.length ?? 0) >= bytesEnd) {
         this.pause();
         return false;
       }
@@ -209,7 +216,12 @@ export class RangeReader implements Pin, RangeSource {
   private advance(): number {
     if (this.phase === Phase.Count) return this.countNext();
     if (this.phase === Phase.Merge) this.writeNextSorted();
-    else this.walk();
+    else {
+      const isFound = this.cursor.nextInLeaf();
+      if (isFound === undefined) return 0;
+      if (isFound) this.walk();
+      else this.walked();
+    }
     return 1;
   }
 
@@ -227,7 +239,6 @@ export class RangeReader implements Pin, RangeSource {
 
   private walk(): void {
     const { cursor, req } = this;
-    if (!cursor.next()) return this.walked();
     this.count++;
     if (this.filtered && !passes(req, cursor.revision)) return;
     this.passed++;

@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 import { utf8, WireWriter } from "#base";
-import { Compare, CompareTarget, PutRequest, RangeRequest, TxnRequest } from "#proto";
+import { Compare, CompareTarget, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from "#proto";
 import { RECORD_COST, WRITE_LIMITS } from "./limits.js";
 import { Store } from "./store.js";
 import { TestBackend } from "./testing/memory-backend.js";
@@ -99,6 +99,45 @@ test("a response is rejected while there is no room for it", () => {
   store.limitCopiesBy(() => 150_000);
   expect(store.writeRefusal(request)).toBeUndefined();
 });
+
+const OLD_LIST = Object.assign(new RangeRequest(), LIST, { revision: 1 });
+const COMPARE_ALL = Object.assign(new Compare(), { key: LIST.key, rangeEnd: LIST.rangeEnd });
+
+test.each([
+  ["ranges at a revision before the keys", "success", OLD_LIST],
+  ["ranges over deleted keys", "success", LIST],
+  ["comparisons over deleted keys", "compare", COMPARE_ALL],
+])("%s are charged for the keys that they pass over, and have a limit", (_title, field, op) => {
+  const store = sparseStore(20_000);
+  const times = (count: number) => Object.assign(new TxnRequest(), { [field]: Array(count).fill(op) });
+  expect(store.writeRefusal(times(2))).toBeUndefined();
+  expect(store.writeCost).toBeGreaterThan(39_000);
+  expect(store.writeRefusal(times(20))?.name).toBe("TooManyOps");
+});
+
+test.each([LIST, OLD_LIST])("a range that passes over many keys runs in steps (%#)", (request) => {
+  const store = sparseStore(20_000);
+  const [whole, stepped] = [new WireWriter(1024), new WireWriter(1024)];
+  store.range(request, whole);
+  const reader = store.openRange(request, stepped);
+  let steps = 1;
+  while (!reader.step(200, Number.POSITIVE_INFINITY)) steps++;
+  expect(steps).toBeGreaterThan(5);
+  expect(stepped.view()).toEqual(whole.view());
+});
+
+/** Returns a store in which all but each 100th key are deleted. */
+function sparseStore(count: number) {
+  const limits = { ...WRITE_LIMITS, keys: 25_000 };
+  const store = new Store(new TestBackend(), { leases: new TestLeases(), limits });
+  const keyOf = (i: number) => `k${String(i).padStart(6, "0")}`;
+  for (let i = 0; i < count; i++) store.applyPut(putOf(keyOf(i)), undefined);
+  for (let i = 0; i < count; i += 100) {
+    const range = { key: utf8(keyOf(i + 1)), rangeEnd: utf8(keyOf(i + 100)) };
+    store.applyDeleteRange(Object.assign(new DeleteRangeRequest(), range), undefined);
+  }
+  return store;
+}
 
 function storeWithLargeValue(copyBytes?: number) {
   const limits = { ...WRITE_LIMITS, copyBytes };

@@ -27,6 +27,7 @@ import {
   LARGE_RECORD_BYTES,
   PUT_COST,
   RECORD_COST,
+  skippedKeysMax,
   UNMEASURED_OPS,
   VALUE_SORT_COST,
   type WriteLimits,
@@ -47,6 +48,8 @@ export class WriteSize {
   private readonly out = new WireWriter(1024);
   /** The keys visited so far, weighted by their cost. */
   private keys = 0;
+  /** The keys passed over so far, which do not exist at the revision that is read. */
+  private skipped = 0;
   private puts = 0;
   /** The stored bytes that the last measured write copies: into its response, and by `ignore_value`. */
   private responseBytes = 0;
@@ -72,7 +75,7 @@ export class WriteSize {
    * small to be measured.
    */
   get cost(): number {
-    return this.keys + this.puts * PUT_COST;
+    return this.keys + this.skipped + this.puts * PUT_COST;
   }
 
   get readBytes(): number {
@@ -83,16 +86,21 @@ export class WriteSize {
     return this.responseBytes + this.keptBytes;
   }
 
+  private get hasTooManyKeys(): boolean {
+    const { limits, state } = this;
+    return this.keys > limits.keys || this.skipped > skippedKeysMax(limits, state.index.keys);
+  }
+
   /** Returns an error if the write exceeds a limit and must not be proposed. */
   rejection(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
     this.reset();
     if (isSmallWrite(req)) return undefined;
-    const { keys, responseBytes, copyBytes = Number.POSITIVE_INFINITY } = this.limits;
+    const { responseBytes, copyBytes = Number.POSITIVE_INFINITY } = this.limits;
     const isReadOnly = req instanceof TxnRequest && isTxnReadOnly(req);
     this.estimableBytes = isReadOnly ? ESTIMATED_PART * Math.min(responseBytes, copyBytes) : 0;
     this.responseBytes = req instanceof TxnRequest ? this.txnBytes(req) : this.opBytes(req);
     this.out.resetWithin(SLICE_BYTES);
-    if (this.keys > keys) return ErrTooManyOps;
+    if (this.hasTooManyKeys) return ErrTooManyOps;
     if (this.responseBytes > responseBytes) return messageTooLarge(this.responseBytes, responseBytes);
     const { copiedBytes } = this;
     const roomBytes = copiedBytes > copyBytes ? copyBytes : this.copyRoom(copiedBytes);
@@ -127,6 +135,7 @@ export class WriteSize {
 
   private reset(): void {
     this.keys = 0;
+    this.skipped = 0;
     this.puts = 0;
     this.responseBytes = 0;
     this.keptBytes = 0;
@@ -135,7 +144,7 @@ export class WriteSize {
 
   private txnBytes(req: TxnRequest): number {
     for (const compare of req.compare) {
-      if (this.keys > this.limits.keys) return 0;
+      if (this.hasTooManyKeys) return 0;
       this.countCompared(compare);
     }
     return Math.max(this.branchBytes(req.success), this.branchBytes(req.failure));
@@ -144,7 +153,7 @@ export class WriteSize {
   private branchBytes(ops: readonly RequestOp[]): number {
     let bytes = 0;
     for (const op of ops) {
-      if (this.keys > this.limits.keys || bytes > this.limits.responseBytes) break;
+      if (this.hasTooManyKeys || bytes > this.limits.responseBytes) break;
       if (this.keptBytes > (this.limits.copyBytes ?? Number.POSITIVE_INFINITY)) break;
       bytes += this.opBytes(op);
     }
@@ -176,8 +185,7 @@ export class WriteSize {
     if (!isPlain || this.estimableBytes <= 0 || req.rangeEnd.length === 0) return false;
     out.reset();
     if (reader.open(req, out, state.currentRevision) !== undefined) return false;
-    const isComplete = reader.step(SAMPLE_KEYS, SLICE_BYTES);
-    reader.close();
+    const isComplete = this.sample();
     if (isComplete) return false;
     const count = this.countKeys(req, RECORD_COST);
     this.estimableBytes -= (count * out.length) / reader.visited;
@@ -194,9 +202,10 @@ export class WriteSize {
     if (reader.open(req, out, this.state.currentRevision) !== undefined) return 0;
     const cost = costOfKey(req);
     let bytes = 0;
-    for (let isDone = false; !isDone && this.keys <= limits.keys && bytes <= limits.responseBytes; ) {
+    for (let isDone = false; !isDone && !this.hasTooManyKeys && bytes <= limits.responseBytes; ) {
       isDone = reader.step(Math.ceil((limits.keys - this.keys + 1) / cost), SLICE_BYTES);
       this.keys += reader.visited * cost;
+      this.skipped += reader.skipped;
       this.examinedBytes += reader.examinedBytes;
       bytes += out.length;
       out.reset();
@@ -210,7 +219,7 @@ export class WriteSize {
     this.keys += cost;
     const keys = compare.rangeEnd.length > 0 ? this.countKeys(compare, cost) : 0;
     this.keys += keys * cost;
-    if (compare.target === CompareTarget.Value && this.keys <= this.limits.keys) this.examine(compare, keys);
+    if (compare.target === CompareTarget.Value && !this.hasTooManyKeys) this.examine(compare, keys);
   }
 
   /** Adds the size of the values that a comparison reads. For a range, it is estimated from the first ones. */
@@ -218,9 +227,15 @@ export class WriteSize {
     const { out, reader, state } = this;
     out.reset();
     reader.open(rangeOf(compare.key, compare.rangeEnd, true), out, state.currentRevision);
-    const isComplete = reader.step(SAMPLE_KEYS, SLICE_BYTES);
-    reader.close();
+    const isComplete = this.sample();
     this.examinedBytes += isComplete ? out.length : (keys * out.length) / Math.max(reader.visited, 1);
+  }
+
+  /** Reads the first keys of the open range, and returns whether those were all. */
+  private sample(): boolean {
+    const isComplete = this.reader.step(SAMPLE_KEYS, SLICE_BYTES, Number.POSITIVE_INFINITY);
+    this.reader.close();
+    return isComplete;
   }
 
   /** Stops counting when the keys exceed the limit at this cost for each. */
@@ -229,8 +244,14 @@ export class WriteSize {
     cursor.index = state.index;
     cursor.seek(key, exclusiveEndOf(key, rangeEnd), state.currentRevision, false);
     let count = 0;
-    for (let keys = 0; keys >= 0 && this.keys + count * cost <= this.limits.keys; keys = cursor.countLeaf())
+    cursor.skipped = 0;
+    while (this.keys + count * cost <= this.limits.keys) {
+      const keys = cursor.countLeaf();
+      if (keys < 0) break;
       count += keys;
+      this.skipped += cursor.covered - keys;
+    }
+    this.skipped += cursor.skipped;
     return count;
   }
 }

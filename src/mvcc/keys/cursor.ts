@@ -18,6 +18,10 @@ export class KeyCursor {
   readonly revision = new KeyRevision();
   /** The number of keys that the last `countLeaf` call had to examine. */
   lookedAt = 0;
+  /** The keys that the last `countLeaf` call covered, including those that do not exist at the revision. */
+  covered = 0;
+  /** Counts the keys that `next` has passed over, and the leaves of deleted keys. The caller may reset it. */
+  skipped = 0;
   private start: Uint8Array = EMPTY_BYTES;
   private end: Uint8Array | undefined = undefined;
   private atRevision = 0;
@@ -52,19 +56,27 @@ export class KeyCursor {
 
   /** Advances to the next key that existed at the revision. Returns false at the end of the range. */
   next(): boolean {
-    const index = this.index;
     for (;;) {
-      while (this.low < this.high) {
-        // Word 0 of a leaf is its key count, so slot i is at word i + 1.
-        const ref = this.words[this.base + (this.descending ? this.high-- : ++this.low)];
-        this.visited = ref;
-        if (index.resolve(ref, this.atRevision, this.revision, this.isBrief)) {
-          this.ref = ref;
-          return true;
-        }
-      }
-      if (!this.nextLeaf()) return false;
+      const isFound = this.nextInLeaf();
+      if (isFound !== undefined) return isFound;
     }
+  }
+
+  /** Like `next`, but returns undefined once it has passed over the rest of one leaf. */
+  nextInLeaf(): boolean | undefined {
+    const index = this.index;
+    while (this.low >= this.high) if (!this.nextLeaf()) return false;
+    while (this.low < this.high) {
+      // Word 0 of a leaf is its key count, so slot i is at word i + 1.
+      const ref = this.words[this.base + (this.descending ? this.high-- : ++this.low)];
+      this.visited = ref;
+      if (index.resolve(ref, this.atRevision, this.revision, this.isBrief)) {
+        this.ref = ref;
+        return true;
+      }
+      this.skipped++;
+    }
+    return undefined;
   }
 
   /**
@@ -74,6 +86,7 @@ export class KeyCursor {
   countLeaf(): number {
     this.lookedAt = 1;
     while (this.low === this.high) if (!this.nextLeaf()) return -1;
+    this.covered = this.high - this.low;
     const order = this.index.order;
     const whole = this.low === 0 && this.high === this.words[this.base];
     this.visited = this.words[this.base + this.high];
@@ -82,7 +95,7 @@ export class KeyCursor {
       return order.liveCount(this.leaf);
     }
     let count = 0;
-    this.lookedAt = this.high - this.low;
+    this.lookedAt = this.covered;
     while (this.low < this.high) {
       if (this.index.resolve(this.words[this.base + ++this.low], this.atRevision, this.revision, true))
         count++;
@@ -110,9 +123,11 @@ export class KeyCursor {
       this.leaf += this.descending ? -1 : 1;
       // Workloads such as queues leave whole leaves of deleted keys until the next compaction. Skip those.
       const isDead = order.liveCount(this.leaf) === 0 && this.atRevision >= order.changedAt(this.leaf);
-      if (isDead) continue;
-      this.enterLeaf();
-      return true;
+      if (!isDead) {
+        this.enterLeaf();
+        return true;
+      }
+      this.skipped++;
     }
     return false;
   }
