@@ -348,6 +348,14 @@ describe("two faults at once", () => {
     ]);
   });
 
+  test("the alarm of a member that is down is not blamed on a quota that the others are far from", () => {
+    const alarm = { ...noSpace(3), ...missing(3) };
+    expect(names(cluster(member(1, alarm), member(2, alarm), silent(3)))).toEqual([
+      "EtcdAlarmLeft",
+      "EtcdMemberDown",
+    ]);
+  });
+
   test("a member that is down and another member's full disk are both reported", () => {
     const alarm = { ...noSpace(2), ...missing(3) };
     const facts = cluster(member(1, alarm), member(2, { ...alarm, etcd_disk_full: 1 }), silent(3));

@@ -23,9 +23,9 @@ const UNCOMPACTED_REVISIONS_MAX = 1_000_000;
 const UNKNOWN_MEMBER = "0";
 
 export const STORAGE_RULES = {
-  EtcdCorrupt: ({ alarms }) =>
+  EtcdCorrupt: ({ alarms, members }) =>
     alarms
-      .filter((alarm) => reasonFor(alarm) === "corruption")
+      .filter((alarm) => reasonFor(alarm, members) === "corruption")
       .map(({ member }) => ({ params: { id: member?.id ?? "ID" }, member })),
 
   EtcdDiskHung: perMember((member, { facts }) => {
@@ -55,16 +55,13 @@ export const STORAGE_RULES = {
 
   EtcdNoSpace: ({ alarms, revision, members }) =>
     alarms
-      .filter((alarm) => reasonFor(alarm) === "quota")
+      .filter((alarm) => reasonFor(alarm, members) === "quota")
       .map(({ member }) => ({ params: { revision: String(revision) }, member, others: members })),
 
-  EtcdAlarmLeft: ({ alarms }) =>
+  EtcdAlarmLeft: ({ alarms, members }) =>
     alarms
-      .filter((alarm) => reasonFor(alarm) === "none")
-      .map(({ type, member }) => {
-        const why = member === undefined ? "the member was replaced" : "there is enough free space";
-        return { params: { alarm: type, why }, member };
-      }),
+      .filter((alarm) => reasonFor(alarm, members) === "none")
+      .map(({ type, member }) => ({ params: { alarm: type, why: whyLeft(member) }, member })),
 
   EtcdQuotaNearlyUsed: perMember((member, { revision }) => {
     const share = quotaShare(member);
@@ -102,12 +99,24 @@ export const STORAGE_RULES = {
 } satisfies Rules;
 
 /** Why an alarm is active. "none" means that its cause is gone, and only the alarm remains. */
-function reasonFor({ id, type, member }: Alarm): "corruption" | "disk" | "quota" | "none" {
+function reasonFor(
+  { id, type, member }: Alarm,
+  members: readonly MemberFacts[],
+): "corruption" | "disk" | "quota" | "none" {
   if (type === "CORRUPT") return member !== undefined || id === UNKNOWN_MEMBER ? "corruption" : "none";
   if (member === undefined) return "none";
   if (figureOf(member, "etcd_disk_full") === 1) return "disk";
-  const share = quotaShare(member);
-  return share !== undefined && share < QUOTA_WARNING ? "none" : "quota";
+  // All members have the same data, so the others stand in for one that reports nothing.
+  const shares = (quotaShare(member) === undefined ? members : [member]).flatMap(
+    (one) => quotaShare(one) ?? [],
+  );
+  return shares.length > 0 && Math.max(...shares) < QUOTA_WARNING ? "none" : "quota";
+}
+
+function whyLeft(member: MemberFacts | undefined): string {
+  if (member === undefined) return "the member was replaced";
+  if (quotaShare(member) !== undefined) return "there is enough free space";
+  return "the other members are far below their quota (check the disk of this one, which reports nothing)";
 }
 
 /** The fraction of its quota that a member's database uses; undefined if it has no quota. */
