@@ -6,7 +6,7 @@
 // Unlike a Range, a stream does not pin its revision, because a slow client would then block compaction. If a
 // compaction passes its revision, the stream fails with ErrCompacted, as in etcd.
 
-import { EMPTY_BYTES, type WireWriter } from "#base";
+import { copyBytes, type WireWriter } from "#base";
 import {
   ErrCompacted,
   ErrFutureRev,
@@ -17,6 +17,7 @@ import {
   SortTarget,
 } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
+import { RECORD_COST } from "./limits.js";
 import {
   exclusiveEndOf,
   hasRevisionFilters,
@@ -55,7 +56,8 @@ export class RangeStream implements RangeSource {
   private chunkKeys: number;
   private start: Uint8Array;
   private sent = 0;
-  private more = false;
+  /** The keys that were only counted. */
+  private unsent = 0;
 
   /**
    * @param req a validated request in key order that `rangeStreamRejection` accepts. It is copied.
@@ -79,42 +81,52 @@ export class RangeStream implements RangeSource {
 
   /**
    * Writes the body of the next RangeResponse, without its header. Returns true if it is the last one, or if
-   * `error` is set.
+   * `error` is set. A step that is not the last may write nothing.
+   * @param budget bounds the keys that the step counts or passes over, as in `RangeReader.step`
    */
-  step(): boolean {
-    const { req, state } = this;
-    const atRevision = req.revision;
-    if (atRevision > state.currentRevision) this.error = ErrFutureRev;
-    else if (atRevision < state.compactedRevision) this.error = ErrCompacted;
+  step(budget = Number.POSITIVE_INFINITY): boolean {
+    const { cursor, req, state } = this;
+    if (req.revision > state.currentRevision) this.error = ErrFutureRev;
+    else if (req.revision < state.compactedRevision) this.error = ErrCompacted;
     if (this.error !== undefined) return true;
-    this.cursor.index = state.index;
-    if (!req.countOnly) this.writeChunk(atRevision);
-    const isLast = req.countOnly || !this.more || this.sent === this.keysMax;
-    if (isLast) this.writeTotals(atRevision);
-    return isLast;
+    cursor.index = state.index;
+    cursor.skipped = 0;
+    const isAtEnd = this.sendsKeys && this.writeChunk(budget);
+    if (!isAtEnd && (this.sendsKeys || !this.countRest(budget))) return false;
+    writeTotals(this.out, !req.countOnly && this.unsent > 0, this.sent + this.unsent);
+    return true;
   }
 
-  private writeChunk(atRevision: number): void {
+  private get sendsKeys(): boolean {
+    return !this.req.countOnly && this.sent !== this.keysMax;
+  }
+
+  /** Returns whether it has reached the end of the range. */
+  private writeChunk(budget: number): boolean {
     const { cursor, out } = this;
     const before = out.length;
     const keysMax = this.chunkKeys > 0 ? this.chunkKeys : Number.POSITIVE_INFINITY;
-    let keys = 0;
-    cursor.seek(this.start, this.end, atRevision, false);
-    this.more = false;
-    let last: Uint8Array = EMPTY_BYTES;
-    while (cursor.next()) {
-      if (keys === keysMax || out.length - before > this.chunkBytes) {
-        this.more = true;
+    cursor.seek(this.start, this.end, this.req.revision, false);
+    for (let keys = 0; ; ) {
+      const isFound = cursor.nextInLeaf();
+      if (isFound === false) return true;
+      if (isFound && (keys === keysMax || out.length - before > this.chunkBytes)) {
+        this.start = copyBytes(cursor.visitedKey);
+        if (out.length - before < this.chunkBytes / 2) this.chunkKeys *= 2;
         break;
       }
-      last = this.state.index.entries.keyView(cursor.ref);
-      this.write(last);
-      keys++;
+      if (isFound) {
+        this.write(cursor.visitedKey);
+        keys++;
+        this.sent++;
+      }
+      if (cursor.skipped >= budget * RECORD_COST) {
+        this.start = successorOf(cursor.visitedKey);
+        break;
+      }
     }
-    if (this.more) this.start = successorOf(last);
-    this.sent += keys;
-    if (out.length - before < this.chunkBytes / 2) this.chunkKeys *= 2;
     this.chunkKeys = Math.min(this.chunkKeys, this.keysMax - this.sent);
+    return false;
   }
 
   private write(key: Uint8Array): void {
@@ -124,12 +136,18 @@ export class RangeStream implements RangeSource {
     out.bytesField(TAG_KVS, readStored(this.state, main, sub));
   }
 
-  private writeTotals(atRevision: number): void {
-    let count = this.sent;
-    if (this.req.countOnly || this.more) {
-      this.cursor.seek(this.start, this.end, atRevision, false);
-      for (let leaf = this.cursor.countLeaf(); leaf >= 0; leaf = this.cursor.countLeaf()) count += leaf;
-    }
-    writeTotals(this.out, this.more, count);
+  /** Counts the keys after those that were sent, and returns whether it has reached the end of the range. */
+  private countRest(budget: number): boolean {
+    const { cursor } = this;
+    cursor.seek(this.start, this.end, this.req.revision, false);
+    let lookedAt = 0;
+    do {
+      const keys = cursor.countLeaf();
+      if (keys < 0) return true;
+      this.unsent += keys;
+      lookedAt += cursor.lookedAt;
+    } while (lookedAt + cursor.skipped / RECORD_COST < budget);
+    this.start = successorOf(cursor.visitedKey);
+    return false;
   }
 }

@@ -1,8 +1,17 @@
 // Tests which transactions are measured by reading all their records.
 
+import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test, vi } from "vitest";
 import { utf8, WireWriter } from "#base";
-import { Compare, CompareTarget, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from "#proto";
+import {
+  Compare,
+  CompareTarget,
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  rpcpb,
+  TxnRequest,
+} from "#proto";
 import { RECORD_COST, WRITE_LIMITS } from "./limits.js";
 import { Store } from "./store.js";
 import { TestBackend } from "./testing/memory-backend.js";
@@ -124,6 +133,30 @@ test.each([LIST, OLD_LIST])("a range that passes over many keys runs in steps (%
   while (!reader.step(200, Number.POSITIVE_INFINITY)) steps++;
   expect(steps).toBeGreaterThan(5);
   expect(stepped.view()).toEqual(whole.view());
+});
+
+test.each([
+  { revision: 1 },
+  { revision: 1, limit: 500 },
+  { revision: 1, countOnly: true },
+  { revision: 50, limit: 10 },
+  { revision: 50, limit: 49 },
+  { revision: 15_000, countOnly: true },
+  { revision: 0 },
+  { limit: 150 },
+  { limit: 200 },
+  { limit: -1 },
+])("a RangeStream with %j passes over many keys in steps, and equals a Range", (fields) => {
+  const store = sparseStore(20_000);
+  const request = Object.assign(new RangeRequest(), LIST, fields);
+  const [whole, stepped] = [new WireWriter(1024), new WireWriter(1024)];
+  store.range(request, whole);
+  const stream = store.openRangeStream(request, 1 << 20, stepped);
+  let steps = 1;
+  while (!stream.step(50)) steps++;
+  expect(steps).toBeGreaterThan(20);
+  const [actual, expected] = [stepped, whole].map((out) => fromBinary(rpcpb.RangeResponseSchema, out.view()));
+  expect(actual).toEqual(expected);
 });
 
 /** Returns a store in which all but each 100th key are deleted. */

@@ -103,11 +103,16 @@ export class KeyCursor {
     return count;
   }
 
+  /** The last key that was found, passed over or counted. The view is valid until the index changes. */
+  get visitedKey(): Uint8Array {
+    return this.index.entries.keyView(this.visited);
+  }
+
   /** Saves the position as a key. Call this before the index may change. */
   suspend(): void {
     if (this.visited === 0) return;
     this.started = true;
-    const key = copyBytes(this.index.entries.keyView(this.visited));
+    const key = copyBytes(this.visitedKey);
     if (this.descending) this.end = key;
     else this.start = key;
   }

@@ -145,7 +145,7 @@ export class KvService {
   private openRangeStream(call: Unauthorized<StreamCall>, request: RangeRequest): CallObserver {
     const reply = new StreamReply(this.ranges, call, request, this.streamMessageBytes);
     if (request.serializable) reply.begin();
-    else this.responder.read(call, reply, beginStream, RANGE_COST);
+    else this.responder.read(call, reply, beginStream, RANGE_COST + this.store.largeValueBytes(request));
     return reply;
   }
 

@@ -54,7 +54,7 @@ export class StreamReply extends RangeReply {
   }
 
   protected write(isLast: boolean): boolean {
-    // A sorted range visits all of its keys before the first one is written.
+    // The step may only have sorted, counted or passed over keys.
     if (slice.length === 0 && !isLast) return true;
     header.reset();
     if (isLast) this.ranges.responder.begin(this.revision, header);
