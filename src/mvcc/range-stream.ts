@@ -91,14 +91,16 @@ export class RangeStream implements RangeSource {
     if (this.error !== undefined) return true;
     cursor.index = state.index;
     cursor.skipped = 0;
-    const isAtEnd = this.sendsKeys && this.writeChunk(budget);
-    if (!isAtEnd && (this.sendsKeys || !this.countRest(budget))) return false;
-    writeTotals(this.out, !req.countOnly && this.unsent > 0, this.sent + this.unsent);
-    return true;
+    const isLast = this.advance(budget);
+    if (isLast) writeTotals(this.out, !req.countOnly && this.unsent > 0, this.sent + this.unsent);
+    return isLast;
   }
 
-  private get sendsKeys(): boolean {
-    return !this.req.countOnly && this.sent !== this.keysMax;
+  /** Writes keys up to the limit, and counts the rest. Returns whether it has reached the end of the range. */
+  private advance(budget: number): boolean {
+    if (this.req.countOnly || this.sent === this.keysMax) return this.countRest(budget);
+    if (this.writeChunk(budget)) return true;
+    return this.sent === this.keysMax && this.countRest(budget);
   }
 
   /** Returns whether it has reached the end of the range. */

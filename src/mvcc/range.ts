@@ -215,13 +215,8 @@ export class RangeReader implements Pin, RangeSource {
   /** Does one small unit of work, and returns the number of keys that it visited. */
   private advance(): number {
     if (this.phase === Phase.Count) return this.countNext();
-    if (this.phase === Phase.Merge) this.writeNextSorted();
-    else {
-      const isFound = this.cursor.nextInLeaf();
-      if (isFound === undefined) return 0;
-      if (isFound) this.walk();
-      else this.walked();
-    }
+    if (this.phase !== Phase.Merge) return this.walk();
+    this.writeNextSorted();
     return 1;
   }
 
@@ -237,7 +232,15 @@ export class RangeReader implements Pin, RangeSource {
     this.finish();
   }
 
-  private walk(): void {
+  private walk(): number {
+    const isFound = this.cursor.nextInLeaf();
+    if (isFound === undefined) return 0;
+    if (isFound) this.onFound();
+    else this.walked();
+    return 1;
+  }
+
+  private onFound(): void {
     const { cursor, req } = this;
     this.count++;
     if (this.filtered && !passes(req, cursor.revision)) return;

@@ -185,8 +185,7 @@ export class WriteSize {
     if (!isPlain || this.estimableBytes <= 0 || req.rangeEnd.length === 0) return false;
     out.reset();
     if (reader.open(req, out, state.currentRevision) !== undefined) return false;
-    const isComplete = this.sample();
-    if (isComplete) return false;
+    if (this.sample()) return false;
     const count = this.countKeys(req, RECORD_COST);
     this.estimableBytes -= (count * out.length) / reader.visited;
     if (this.estimableBytes < 0) return false;
