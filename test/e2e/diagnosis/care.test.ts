@@ -12,7 +12,10 @@ import { eventually, have } from "../../support/index.js";
 import { type DiagnosedCluster, USER } from "./diagnosed-cluster.js";
 import { type Fault, plantInTurn, removeAsAdvised, type } from "./plant-in-turn.js";
 
-/** A member needs half of them, and leaves the others to its clients. */
+/**
+ * A member of three needs half of them, and leaves the others to its clients. They do not suffice for a start
+ * beside a fourth member, so this fault must not be next to one that adds a member.
+ */
 const DESCRIPTORS = 90;
 const OCCUPIED_MS_MAX = 300_000;
 /** Closes the connections of `occupy`. */
@@ -152,18 +155,6 @@ const FAULTS: readonly Fault[] = [
     mend: removeLast,
   },
   {
-    how: "a member runs out of file descriptors",
-    cause: "EtcdFileDescriptors",
-    plant: async (cluster) => {
-      await cluster.run(2, { wrapper: ["prlimit", `--nofile=${DESCRIPTORS}:${DESCRIPTORS}`] });
-      occupy(cluster, 2);
-    },
-    mend: async (cluster) => {
-      await vacate();
-      await cluster.run(2);
-    },
-  },
-  {
     how: "a downgrade was enabled and not finished",
     cause: "EtcdDowngradeUnfinished",
     plant: (cluster) =>
@@ -188,6 +179,18 @@ const FAULTS: readonly Fault[] = [
     cause: "EtcdWatcherLeak",
     plant: leakWatchers,
     mend: () => leaking?.close(),
+  },
+  {
+    how: "a member runs out of file descriptors",
+    cause: "EtcdFileDescriptors",
+    plant: async (cluster) => {
+      await cluster.run(2, { wrapper: ["prlimit", `--nofile=${DESCRIPTORS}:${DESCRIPTORS}`] });
+      occupy(cluster, 2);
+    },
+    mend: async (cluster) => {
+      await vacate();
+      await cluster.run(2);
+    },
   },
   {
     how: "a client grants leases and never uses them",
