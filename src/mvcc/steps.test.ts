@@ -1,14 +1,19 @@
-// Tests that work in steps reads a bounded amount in each step, however large the values are.
+// Tests that work in steps reads a bounded amount in each step, however large the values are and however
+// many keys it passes over.
 
+import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test, vi } from "vitest";
 import { utf8, WireWriter } from "#base";
-import { PutRequest, RangeRequest, SortOrder, SortTarget } from "#proto";
+import { PutRequest, RangeRequest, rpcpb, SortOrder, SortTarget } from "#proto";
 import { Store } from "./store.js";
 import { TestBackend } from "./testing/memory-backend.js";
 import { TestLeases } from "./testing/session.js";
+import { sparseStore } from "./testing/sparse-store.js";
 
 const KEYS = 100;
 const STEP_KEYS = 500;
+const LIST = Object.assign(new RangeRequest(), { key: utf8("k"), rangeEnd: utf8("l") });
+const OLD_LIST = Object.assign(new RangeRequest(), LIST, { revision: 1 });
 
 function storeWithLargeValues() {
   const backend = new TestBackend();
@@ -41,4 +46,39 @@ test("a hash reads few large values in each step, and does not depend on its ste
   expect(steps).toBeGreaterThan(KEYS / 4);
   expect(atOnce.step(Number.POSITIVE_INFINITY)).toBe(true);
   expect(inSteps.result).toEqual(atOnce.result);
+});
+
+test.each([LIST, OLD_LIST])("a range that passes over many keys runs in steps (%#)", (request) => {
+  const store = sparseStore(20_000);
+  const [whole, stepped] = [new WireWriter(1024), new WireWriter(1024)];
+  store.range(request, whole);
+  const reader = store.openRange(request, stepped);
+  let steps = 1;
+  while (!reader.step(200, Number.POSITIVE_INFINITY)) steps++;
+  expect(steps).toBeGreaterThan(5);
+  expect(stepped.view()).toEqual(whole.view());
+});
+
+test.each([
+  { revision: 1 },
+  { revision: 1, limit: 500 },
+  { revision: 1, countOnly: true },
+  { revision: 50, limit: 10 },
+  { revision: 50, limit: 49 },
+  { revision: 15_000, countOnly: true },
+  { revision: 0 },
+  { limit: 150 },
+  { limit: 200 },
+  { limit: -1 },
+])("a RangeStream with %j passes over many keys in steps, and equals a Range", (fields) => {
+  const store = sparseStore(20_000);
+  const request = Object.assign(new RangeRequest(), LIST, fields);
+  const [whole, stepped] = [new WireWriter(1024), new WireWriter(1024)];
+  store.range(request, whole);
+  const stream = store.openRangeStream(request, 1 << 20, stepped);
+  let steps = 1;
+  while (!stream.step(50)) steps++;
+  expect(steps).toBeGreaterThan(20);
+  const [actual, expected] = [stepped, whole].map((out) => fromBinary(rpcpb.RangeResponseSchema, out.view()));
+  expect(actual).toEqual(expected);
 });

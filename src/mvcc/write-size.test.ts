@@ -1,21 +1,13 @@
 // Tests which transactions are measured by reading all their records.
 
-import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test, vi } from "vitest";
 import { utf8, WireWriter } from "#base";
-import {
-  Compare,
-  CompareTarget,
-  DeleteRangeRequest,
-  PutRequest,
-  RangeRequest,
-  rpcpb,
-  TxnRequest,
-} from "#proto";
+import { Compare, CompareTarget, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from "#proto";
 import { RECORD_COST, WRITE_LIMITS } from "./limits.js";
 import { Store } from "./store.js";
 import { TestBackend } from "./testing/memory-backend.js";
 import { TestLeases } from "./testing/session.js";
+import { sparseStore } from "./testing/sparse-store.js";
 
 const KEYS = 2000;
 const LIST = Object.assign(new RangeRequest(), { key: utf8("k"), rangeEnd: utf8("l") });
@@ -124,53 +116,15 @@ test.each([
   expect(store.writeRefusal(times(20))?.name).toBe("TooManyOps");
 });
 
-test.each([LIST, OLD_LIST])("a range that passes over many keys runs in steps (%#)", (request) => {
+test("a delete is charged for the live and the deleted keys of its range, but has no limit", () => {
+  const request = Object.assign(new DeleteRangeRequest(), { key: LIST.key, rangeEnd: LIST.rangeEnd });
   const store = sparseStore(20_000);
-  const [whole, stepped] = [new WireWriter(1024), new WireWriter(1024)];
-  store.range(request, whole);
-  const reader = store.openRange(request, stepped);
-  let steps = 1;
-  while (!reader.step(200, Number.POSITIVE_INFINITY)) steps++;
-  expect(steps).toBeGreaterThan(5);
-  expect(stepped.view()).toEqual(whole.view());
+  expect(store.writeRefusal(request)).toBeUndefined();
+  expect(store.writeCost).toBeGreaterThan(19_000);
+  for (let i = 0; i < 30_000; i++) store.applyPut(putOf(`kk${i}`), undefined);
+  expect(store.writeRefusal(request)).toBeUndefined();
+  expect(store.writeCost).toBeGreaterThan(25_000);
 });
-
-test.each([
-  { revision: 1 },
-  { revision: 1, limit: 500 },
-  { revision: 1, countOnly: true },
-  { revision: 50, limit: 10 },
-  { revision: 50, limit: 49 },
-  { revision: 15_000, countOnly: true },
-  { revision: 0 },
-  { limit: 150 },
-  { limit: 200 },
-  { limit: -1 },
-])("a RangeStream with %j passes over many keys in steps, and equals a Range", (fields) => {
-  const store = sparseStore(20_000);
-  const request = Object.assign(new RangeRequest(), LIST, fields);
-  const [whole, stepped] = [new WireWriter(1024), new WireWriter(1024)];
-  store.range(request, whole);
-  const stream = store.openRangeStream(request, 1 << 20, stepped);
-  let steps = 1;
-  while (!stream.step(50)) steps++;
-  expect(steps).toBeGreaterThan(20);
-  const [actual, expected] = [stepped, whole].map((out) => fromBinary(rpcpb.RangeResponseSchema, out.view()));
-  expect(actual).toEqual(expected);
-});
-
-/** Returns a store in which all but each 100th key are deleted. */
-function sparseStore(count: number) {
-  const limits = { ...WRITE_LIMITS, keys: 25_000 };
-  const store = new Store(new TestBackend(), { leases: new TestLeases(), limits });
-  const keyOf = (i: number) => `k${String(i).padStart(6, "0")}`;
-  for (let i = 0; i < count; i++) store.applyPut(putOf(keyOf(i)), undefined);
-  for (let i = 0; i < count; i += 100) {
-    const range = { key: utf8(keyOf(i + 1)), rangeEnd: utf8(keyOf(i + 100)) };
-    store.applyDeleteRange(Object.assign(new DeleteRangeRequest(), range), undefined);
-  }
-  return store;
-}
 
 function storeWithLargeValue(copyBytes?: number) {
   const limits = { ...WRITE_LIMITS, copyBytes };

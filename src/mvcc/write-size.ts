@@ -94,7 +94,11 @@ export class WriteSize {
   /** Returns an error if the write exceeds a limit and must not be proposed. */
   rejection(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
     this.reset();
-    if (isSmallWrite(req)) return undefined;
+    if (isSmallWrite(req)) {
+      // A delete without previous values has no limit, but is charged for its range.
+      if (req instanceof DeleteRangeRequest && req.rangeEnd.length > 0) this.keys = this.countKeys(req, 1);
+      return undefined;
+    }
     const { responseBytes, copyBytes = Number.POSITIVE_INFINITY } = this.limits;
     const isReadOnly = req instanceof TxnRequest && isTxnReadOnly(req);
     this.estimableBytes = isReadOnly ? ESTIMATED_PART * Math.min(responseBytes, copyBytes) : 0;
@@ -238,7 +242,7 @@ export class WriteSize {
   }
 
   /** Stops counting when the keys exceed the limit at this cost for each. */
-  private countKeys({ key, rangeEnd }: Compare | RangeRequest, cost: number): number {
+  private countKeys({ key, rangeEnd }: Pick<RangeRequest, "key" | "rangeEnd">, cost: number): number {
     const { cursor, state } = this;
     cursor.index = state.index;
     cursor.seek(key, exclusiveEndOf(key, rangeEnd), state.currentRevision, false);
