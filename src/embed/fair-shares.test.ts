@@ -2,8 +2,9 @@
 // time.
 
 import { fromBinary } from "@bufbuild/protobuf";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { op } from "#client";
+import { Store } from "#mvcc";
 import { ZapShapedLogger } from "#observability";
 import { clientspb, lockpb, messageBytes, rpcpb } from "#proto";
 import { dial } from "#rpc";
@@ -63,6 +64,19 @@ test("a lock overtakes the large transactions of another client", async () => {
   expect(last - locked).toBeGreaterThan(flood.length / 4);
 });
 
+/** Returns in how many event-loop iterations the responses arrive. Those of one iteration leave together. */
+async function iterationsOf(responses: readonly Promise<unknown>[]): Promise<number> {
+  let iteration = 0;
+  let counting = setImmediate(function count() {
+    iteration++;
+    counting = setImmediate(count);
+  });
+  const arrivals = await Promise.all(responses.map((response) => response.then(() => iteration))).finally(
+    () => clearImmediate(counting),
+  );
+  return new Set(arrivals).size;
+}
+
 test.each(["a throttle", "the NOSPACE alarm"])(
   "long transactions that %s has delayed take turns",
   async (cause) => {
@@ -83,18 +97,25 @@ test.each(["a throttle", "the NOSPACE alarm"])(
     const sorted = op.get("big/", { prefix: true, limit: 1, sort: { by: "value" }, serializable: true });
     const success = Array.from({ length: 20 }, () => sorted);
     const flood = Array.from({ length: 60 }, () => kv.txn({ success }, { timeoutMs: 100_000 }));
-    // The responses of one event-loop iteration leave together, and so arrive in one iteration.
-    let iteration = 0;
-    let counting = setImmediate(function count() {
-      iteration++;
-      counting = setImmediate(count);
-    });
-    const arrivals = await Promise.all(flood.map((response) => response.then(() => iteration))).finally(() =>
-      clearImmediate(counting),
-    );
-    expect(new Set(arrivals).size).toBeGreaterThan(flood.length / 10);
+    expect(await iterationsOf(flood)).toBeGreaterThan(flood.length / 10);
   },
 );
+
+test("linearizable reads that take far longer than was estimated take turns", async () => {
+  const cluster = await Etcd.cluster(3, { memory: true, settings: { electionTimeoutMs: 5000 } });
+  open.push(cluster);
+  const { kv } = cluster.client({ endpoints: [cluster.endpoints[await cluster.leader()]] });
+  await kv.put("k", "v");
+  const { range } = Store.prototype;
+  const slow = vi.spyOn(Store.prototype, "range").mockImplementation(function (this: Store, ...args) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+    return range.apply(this, args);
+  });
+  onTestFinished(() => slow.mockRestore());
+  const flood = Array.from({ length: 100 }, () => kv.get("k", { timeoutMs: 100_000 }));
+  expect(await iterationsOf(flood)).toBeGreaterThan(flood.length / 5);
+  for (const { kvs } of await Promise.all(flood)) expect(kvs).toHaveLength(1);
+});
 
 test("a throttle for an address also delays the locks that it takes", async () => {
   const etcd = await Etcd.start(

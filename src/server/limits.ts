@@ -18,6 +18,8 @@ export const LATE_MESSAGES_MAX = 1000;
  */
 export const READ_COST = REQUEST_COST / 2;
 export const RANGE_COST = 32 * REQUEST_COST;
+/** How long the reads that one ReadIndex confirms are served back to back. The rest wait for their client's turn. */
+export const READ_BATCH_MS = 20;
 /**
  * What a write costs in addition if it goes through the generated codecs. A lease grant takes two to three
  * times the CPU time of a small put.

@@ -39,7 +39,6 @@ import {
   type EntryOutcome,
   ErrCompacted,
   ErrNotSupportedForLearner,
-  ErrStopped,
   ErrTooManyOps,
   encodedTxn,
   type LogOperation,
@@ -60,14 +59,7 @@ import { auditOf } from "../audit/audited-call.js";
 import { noteHealthCheck } from "../clients/session.js";
 import { KEY_COST, RANGE_COST, READ_COST, STREAM_MESSAGES_PER_REPLY, WHOLE_REPLY_BYTES } from "../limits.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
-import {
-  decodeMessage,
-  failWith,
-  resume,
-  type StreamCall,
-  type UnaryCall,
-  type Unauthorized,
-} from "./call.js";
+import { decodeMessage, failWith, type StreamCall, type UnaryCall, type Unauthorized } from "./call.js";
 import { costOfLeases, leasesOf } from "./lease-cost.js";
 import { replyToRange } from "./range/message-reply.js";
 import { Ranges } from "./range/ranges.js";
@@ -303,14 +295,10 @@ export class KvService {
   }
 
   private readonly deleteRangeAgain = (call: Unauthorized<UnaryCall>, message: Uint8Array): void =>
-    this.again(call, () => this.deleteRange(call, message, true));
+    this.responder.resume(call, () => this.deleteRange(call, message, true));
 
   private readonly txnAgain = (call: Unauthorized<UnaryCall>, message: Uint8Array): void =>
-    this.again(call, () => this.txn(call, message, true));
-
-  private again(call: Unauthorized<UnaryCall>, handle: () => void): void {
-    resume(call, () => (this.responder.replica.isStopped ? failWith(call, ErrStopped) : handle()));
-  }
+    this.responder.resume(call, () => this.txn(call, message, true));
 }
 
 /** Responds to a transaction that was proposed with range guards, which its client must not see. */

@@ -5,12 +5,12 @@
 import { type DescMessage, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { WireWriter } from "#base";
 import type { Store } from "#mvcc";
-import type { EntryOutcome, LogOperation, RpcError } from "#proto";
+import { type EntryOutcome, ErrStopped, type LogOperation, type RpcError } from "#proto";
 import { ReadWaiter, type Replica, Waiter } from "#replica";
 import type { Scheduler } from "../clients/scheduler.js";
-import { GENERATED_CODEC_COST, READ_COST } from "../limits.js";
+import { GENERATED_CODEC_COST, READ_BATCH_MS, READ_COST } from "../limits.js";
 import type { Authorizer } from "./authorizer.js";
-import { failWith, type UnaryCall, type Unauthorized } from "./call.js";
+import { failWith, resume, type UnaryCall, type Unauthorized } from "./call.js";
 import { metadataOf } from "./client-metadata.js";
 
 /** The scratch buffer is replaced once a response has made it grow beyond this size. */
@@ -89,7 +89,16 @@ export class Responder {
     serve: (call: Call, request: Request) => void,
     cost = READ_COST,
   ): void {
-    this.scheduler.read(call, new PendingRead(call, request, serve), cost);
+    this.scheduler.read(call, new PendingRead(this, call, request, serve), cost);
+  }
+
+  /** Continues a call that has waited, in its client's next turn, unless this member has stopped by then. */
+  resume(call: Unauthorized<unknown>, work: () => void): void {
+    resume(call, () => {
+      if (this.replica.isStopped) return failWith(call, ErrStopped);
+      work();
+      this.scheduler.afterResponse();
+    });
   }
 
   /**
@@ -113,6 +122,7 @@ export class Responder {
 class PendingRead<Call extends Unauthorized<unknown>, Request> extends ReadWaiter {
   /** @param serve responds to the call; one function per method, so that no call allocates a closure */
   constructor(
+    private readonly responder: Responder,
     private readonly call: Call,
     private readonly request: Request,
     private readonly serve: (call: Call, request: Request) => void,
@@ -124,7 +134,13 @@ class PendingRead<Call extends Unauthorized<unknown>, Request> extends ReadWaite
   onReady(now: number): void {
     if (this.call.cancelled) return;
     this.call.agreedMs = now;
-    this.serve(this.call, this.request);
+    if (this.responder.scheduler.readEndedMs - now < READ_BATCH_MS) this.serve(this.call, this.request);
+    else this.serveLater();
+  }
+
+  /** The gate admits reads by an estimate of their cost. If that was too low, they must not add up to one pause. */
+  private serveLater(): void {
+    this.responder.resume(this.call, () => this.serve(this.call, this.request));
   }
 
   onFailed(error: RpcError): void {
