@@ -3,7 +3,7 @@
 import { expect, test, vi } from "vitest";
 import { SeededRandom, utf8 } from "#base";
 import { WatchHub } from "./hub.js";
-import { CATCH_UP_RECORDS, CATCH_UP_REVISIONS, CATCH_UP_VISITS } from "./limits.js";
+import { CATCH_UP_BYTES, CATCH_UP_RECORDS, CATCH_UP_REVISIONS, CATCH_UP_VISITS } from "./limits.js";
 import { WatchStream } from "./stream.js";
 import { ModelStore, pullResponse } from "./testkit.js";
 import { Watcher } from "./watcher.js";
@@ -11,9 +11,9 @@ import { Watcher } from "./watcher.js";
 const FLAGS = { noPut: false, noDelete: false, prevKv: false, progressNotify: false, fragment: false };
 
 /** Returns how many records the first slice reads, after `key` was written CATCH_UP_RECORDS times. */
-function recordsInSlice(key: string, ranges: (readonly [string, string])[]): number {
+function recordsInSlice(key: string, ranges: (readonly [string, string])[], value = ""): number {
   const store = new ModelStore();
-  for (let i = 0; i < CATCH_UP_RECORDS; i++) store.apply([{ key, value: "" }]);
+  for (let i = 0; i < CATCH_UP_RECORDS; i++) store.apply([{ key, value }]);
   const options = { random: new SeededRandom(1), fragmentBytes: 1 << 20, progressIntervalMs: 1000 };
   const hub = new WatchHub(store, options);
   const stream = new WatchStream(hub, () => {}, 0);
@@ -33,6 +33,11 @@ test("a slice reads no more records than it can route to overlapping ranges", ()
   const records = recordsInSlice("rz", ranges);
   expect(records).toBeGreaterThan(0);
   expect(records * ranges.length).toBeLessThan(3 * CATCH_UP_VISITS);
+});
+
+test("a slice reads few large values, even if nobody watches their keys", () => {
+  const value = "x".repeat(CATCH_UP_BYTES / 128);
+  expect(recordsInSlice("other", [["r", "s"]], value)).toBe(128);
 });
 
 test.each([

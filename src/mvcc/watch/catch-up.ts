@@ -72,7 +72,7 @@ export class CatchUp {
     private readonly history: History,
     /** All lagging watchers, indexed by the keys that they watch. */
     private readonly index: WatcherIndex,
-    /** The bytes of events that one slice copies from history. */
+    /** The bytes that one slice reads from history. */
     private readonly sliceBytes: number,
     private readonly revisionBytesMax: number,
     private readonly onTooLarge: (revision: number) => void = () => {},
@@ -192,6 +192,7 @@ export class CatchUp {
       return false;
     }
     this.recordsLeft--;
+    this.bytesLeft -= kv.length;
     const groups = this.groups;
     groups.length = 0;
     this.index.collect(keyOfRecord(kv), groups);
@@ -206,7 +207,6 @@ export class CatchUp {
       return true;
     }
     const owned = new Uint8Array(kv);
-    this.bytesLeft -= owned.length;
     this.events.push(new SharedEvent(main, tombstone, keyOfRecord(owned), owned));
     return true;
   }

@@ -34,7 +34,7 @@ export const CATCH_UP_RECORDS = 1024;
 export const CATCH_UP_IDLE_PART = 0.5;
 /** The maximum number of revisions with events in one catch-up slice, and therefore in one response. */
 export const CATCH_UP_REVISIONS = 1000;
-/** The maximum bytes of events that one catch-up slice copies from history. */
+/** The maximum bytes that one catch-up slice reads from history, whether or not their keys are watched. */
 export const CATCH_UP_BYTES = 4 * 1024 * 1024;
 /** The maximum number of (event, watcher) pairs that one catch-up slice examines. */
 export const CATCH_UP_VISITS = 40_000;
