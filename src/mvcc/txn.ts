@@ -283,15 +283,6 @@ function orderOf(a: bigint, b: bigint): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** Returns true if some put of the transaction, in either branch, has `ignore_value`. */
-export function keepsValues({ success, failure }: TxnRequest): boolean {
-  return success.some(keepsValue) || failure.some(keepsValue);
-}
-
-function keepsValue(op: RequestOp): boolean {
-  return op instanceof PutRequest ? op.ignoreValue : isTxn(op) && keepsValues(op);
-}
-
 /** Returns true if both branches contain only ranges. A nested transaction counts as a write. */
 export function isTxnReadOnly(req: TxnRequest): boolean {
   return req.success.every(isRange) && req.failure.every(isRange);

@@ -116,14 +116,32 @@ test.each([
   expect(store.writeRefusal(times(20))?.name).toBe("TooManyOps");
 });
 
-test("a delete is charged for the live and the deleted keys of its range, but has no limit", () => {
+test("a delete is charged for the leaves of its range, whether or not their keys are deleted already", () => {
   const request = Object.assign(new DeleteRangeRequest(), { key: LIST.key, rangeEnd: LIST.rangeEnd });
   const store = sparseStore(20_000);
   expect(store.writeRefusal(request)).toBeUndefined();
-  expect(store.writeCost).toBeGreaterThan(19_000);
-  for (let i = 0; i < 30_000; i++) store.applyPut(putOf(`kk${i}`), undefined);
+  const cost = store.writeCost;
+  expect(cost).toBeGreaterThan(20);
+  expect(cost).toBeLessThan(2000);
+  store.applyDeleteRange(request, undefined);
   expect(store.writeRefusal(request)).toBeUndefined();
-  expect(store.writeCost).toBeGreaterThan(25_000);
+  expect(store.writeCost).toBe(cost);
+});
+
+test("a range at a revision that does not exist yet is measured at the current one", () => {
+  const store = sparseStore(20_000);
+  const future = Object.assign(new RangeRequest(), LIST, { revision: store.currentRevision + 1 });
+  const request = Object.assign(new TxnRequest(), { success: Array(20).fill(future) });
+  expect(store.writeRefusal(request)?.name).toBe("TooManyOps");
+});
+
+test("under a memory limit, small values do not hide the large ones that follow them", () => {
+  const store = storeWithLargeValue(150_000);
+  store.applyPut(Object.assign(putOf("kz"), { value: new Uint8Array(200_000) }), undefined);
+  for (let i = 0; i < 300; i++) store.applyPut(putOf(`k${i}`), undefined);
+  const list = Object.assign(new RangeRequest(), LIST, { key: utf8("k0") });
+  const request = Object.assign(new TxnRequest(), { success: [list] });
+  expect(store.writeRefusal(request)?.name).toBe("TooLargeForMemory");
 });
 
 function storeWithLargeValue(copyBytes?: number) {

@@ -5,7 +5,8 @@
 // Both branches of each transaction are measured at this member's latest revision, so the result holds
 // whichever branch runs. Only keys that are written between the measurement and the apply can make the
 // response larger. In that case `WriteTxn` stops building the response. That does no harm to a transaction
-// that only reads, so its ranges are not read twice if a sample shows that they are far below the limit.
+// that only reads, so its ranges are not read twice if a sample shows that they are far below the limit. A sample
+// can mislead, so a member with a memory limit takes none.
 
 import { EMPTY_BYTES, WireWriter } from "#base";
 import {
@@ -28,13 +29,13 @@ import {
   PUT_COST,
   RECORD_COST,
   skippedKeysMax,
-  UNMEASURED_OPS,
   VALUE_SORT_COST,
   type WriteLimits,
 } from "./limits.js";
 import { exclusiveEndOf, RangeReader, readStored } from "./range.js";
 import type { StoreState } from "./state.js";
 import { isTxnReadOnly } from "./txn.js";
+import { isSmallWrite, readsValue } from "./write-shape.js";
 
 /** The response is measured in chunks of this size, which reuse one buffer. */
 const SLICE_BYTES = 256 * 1024;
@@ -95,13 +96,12 @@ export class WriteSize {
   rejection(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
     this.reset();
     if (isSmallWrite(req)) {
-      // A delete without previous values has no limit, but is charged for its range.
-      if (req instanceof DeleteRangeRequest && req.rangeEnd.length > 0) this.keys = this.countKeys(req, 1);
+      if (req instanceof DeleteRangeRequest && req.rangeEnd.length > 0) this.skipped = this.leavesOf(req);
       return undefined;
     }
     const { responseBytes, copyBytes = Number.POSITIVE_INFINITY } = this.limits;
-    const isReadOnly = req instanceof TxnRequest && isTxnReadOnly(req);
-    this.estimableBytes = isReadOnly ? ESTIMATED_PART * Math.min(responseBytes, copyBytes) : 0;
+    const isSampled = req instanceof TxnRequest && isTxnReadOnly(req) && this.limits.copyBytes === undefined;
+    this.estimableBytes = isSampled ? ESTIMATED_PART * responseBytes : 0;
     this.responseBytes = req instanceof TxnRequest ? this.txnBytes(req) : this.opBytes(req);
     this.out.resetWithin(SLICE_BYTES);
     if (this.hasTooManyKeys) return ErrTooManyOps;
@@ -201,8 +201,11 @@ export class WriteSize {
   private rangeBytes(req: RangeRequest): number {
     const { limits, out, reader } = this;
     out.reset();
-    // An invalid revision is rejected later, when the write is applied.
-    if (reader.open(req, out, this.state.currentRevision) !== undefined) return 0;
+    const { currentRevision } = this.state;
+    // A future revision may exist by the time of the apply. A compacted one is rejected then.
+    const known =
+      req.revision > currentRevision ? Object.assign(new RangeRequest(), req, { revision: 0 }) : req;
+    if (reader.open(known, out, currentRevision) !== undefined) return 0;
     const cost = costOfKey(req);
     let bytes = 0;
     for (let isDone = false; !isDone && !this.hasTooManyKeys && bytes <= limits.responseBytes; ) {
@@ -241,8 +244,19 @@ export class WriteSize {
     return isComplete;
   }
 
+  /**
+   * A delete without previous values has no limit. It removes each key only once, but passes over the leaves of
+   * its range every time, until they are compacted. So it is charged for those.
+   */
+  private leavesOf({ key, rangeEnd }: DeleteRangeRequest): number {
+    const { cursor, state } = this;
+    cursor.index = state.index;
+    cursor.seek(key, exclusiveEndOf(key, rangeEnd), state.currentRevision, false);
+    return cursor.leavesLeft;
+  }
+
   /** Stops counting when the keys exceed the limit at this cost for each. */
-  private countKeys({ key, rangeEnd }: Pick<RangeRequest, "key" | "rangeEnd">, cost: number): number {
+  private countKeys({ key, rangeEnd }: Compare | RangeRequest, cost: number): number {
     const { cursor, state } = this;
     cursor.index = state.index;
     cursor.seek(key, exclusiveEndOf(key, rangeEnd), state.currentRevision, false);
@@ -270,37 +284,4 @@ function rangeOf(key: Uint8Array, rangeEnd: Uint8Array, withRecords: boolean): R
   range.rangeEnd = rangeEnd;
   range.countOnly = !withRecords;
   return range;
-}
-
-/**
- * A fast path that reads nothing: true for a few single-key operations, or a delete, if at most one value is
- * read. A put with `ignore_value` is never small, because it writes the stored value again.
- */
-export function isSmallWrite(req: TxnRequest | DeleteRangeRequest): boolean {
-  if (req instanceof DeleteRangeRequest) return !req.prevKv || req.rangeEnd.length === 0;
-  const ops = req.compare.length + req.success.length + req.failure.length;
-  return (
-    ops <= UNMEASURED_OPS &&
-    req.compare.every(isSmallOp) &&
-    req.success.every(isSmallOp) &&
-    req.failure.every(isSmallOp) &&
-    valuesReadBy(req.compare) + Math.max(valuesReadBy(req.success), valuesReadBy(req.failure)) <= 1
-  );
-}
-
-function valuesReadBy(ops: readonly (Compare | RequestOp)[]): number {
-  let count = 0;
-  for (const op of ops) if (readsValue(op)) count++;
-  return count;
-}
-
-function readsValue(op: Compare | RequestOp): boolean {
-  if (op instanceof PutRequest || op instanceof DeleteRangeRequest) return op.prevKv;
-  if (op instanceof RangeRequest) return !op.countOnly;
-  return !(op instanceof TxnRequest) && op?.target === CompareTarget.Value;
-}
-
-function isSmallOp(op: Compare | RequestOp): boolean {
-  if (op instanceof PutRequest) return !op.ignoreValue;
-  return !(op instanceof TxnRequest) && op?.rangeEnd.length === 0;
 }

@@ -103,6 +103,11 @@ export class KeyCursor {
     return count;
   }
 
+  /** The leaves of the range that follow the current one. */
+  get leavesLeft(): number {
+    return Math.abs(this.lastLeaf - this.leaf);
+  }
+
   /** The last key that was found, passed over or counted. The view is valid until the index changes. */
   get visitedKey(): Uint8Array {
     return this.index.entries.keyView(this.visited);

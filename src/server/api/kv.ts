@@ -14,6 +14,7 @@ import {
   checkPut,
   checkRange,
   checkTxn,
+  copiesValues,
   isSmallWrite,
   isTxnReadOnly,
   isTxnSerializable,
@@ -21,6 +22,7 @@ import {
   putCost,
   rangeStreamRejection,
   type Store,
+  scansRanges,
   txnCost,
   txnPartsMax,
 } from "#mvcc";
@@ -41,7 +43,6 @@ import {
   ErrNotSupportedForLearner,
   ErrTooManyOps,
   encodedTxn,
-  type LogOperation,
   NO_LEASE,
   needsRangeGuards,
   Operation,
@@ -156,8 +157,13 @@ export class KvService {
     const request = decodeDeleteRangeRequest(message, 0, message.length);
     const rejection = checkDelete(request);
     if (rejection !== undefined) return failWith(call, rejection);
-    if (!this.measure(call, message, request, isCurrent)) return;
-    this.propose(call, Operation.DeleteRange, canonicalDeleteRange(message, request));
+    if (!this.mayMeasure(call, message, request, isCurrent)) return;
+    const reply = new WriteReply(call, this.responder);
+    if (!isSmallWrite(request)) reply.measure = this.measureDelete;
+    const cost = reply.measure === undefined ? this.measure(request) : 0;
+    if (typeof cost !== "number") return failWith(call, cost);
+    const body = canonicalDeleteRange(message, request);
+    this.responder.authorizer.propose(call, Operation.DeleteRange, body, reply, cost);
   }
 
   /** @param isCurrent whether this member has caught up since the call arrived */
@@ -175,43 +181,66 @@ export class KvService {
     const isReadOnly = isTxnReadOnly(request);
     if (isReadOnly) call.context = READONLY_TXN;
     const isLocal = isReadOnly && (isTxnSerializable(request) || this.responder.replica.readableNow);
-    if (!this.measure(call, message, request, isCurrent || isLocal)) return;
+    if (!this.mayMeasure(call, message, request, isCurrent || isLocal)) return;
     if (!isReadOnly) return this.proposeTxn(call, message, request);
+    const cost = this.measure(request);
+    if (typeof cost !== "number") return failWith(call, cost);
     if (isLocal) return this.serveTxn(call, request);
     const kept = decodeTxnRequest(copyBytes(message));
-    const cost = READ_COST + this.measuredCost + this.store.largeValueBytes(request);
-    if (kept !== undefined) this.responder.read(call, kept, this.serveTxn, cost);
+    if (kept === undefined) return;
+    const serve = isSmallWrite(request) ? this.serveTxn : this.serverIfFits(this.store.currentRevision);
+    this.responder.read(call, kept, serve, READ_COST + cost + this.store.largeValueBytes(request));
+  }
+
+  /** Returns a function that serves a read-only transaction, and measures it again if the store has changed. */
+  private serverIfFits(measuredRevision: number): typeof this.serveTxn {
+    return (call, request) => {
+      const { store } = this;
+      const rejection = store.currentRevision === measuredRevision ? undefined : store.writeRefusal(request);
+      if (rejection === undefined) this.serveTxn(call, request);
+      else failWith(call, rejection);
+    };
   }
 
   private proposeTxn(call: Unauthorized<UnaryCall>, message: Uint8Array, request: TxnRequest): void {
     const { responder } = this;
+    const isLimited = this.environment.bounds?.memory !== undefined;
+    // On a member that lags, such a transaction could seem small, and then pause or exhaust the others too.
+    const catchesUp = scansRanges(request) || (isLimited && copiesValues(request));
+    let cost = catchesUp ? 0 : this.measure(request);
+    if (typeof cost !== "number") return failWith(call, cost);
     const { enabled } = responder.authorizer.auth;
     const isChanged = enabled && closeReversedRanges(request);
     // An update returns the stored value only instead of writing its own, for which it is charged already.
-    let cost = Math.max(0, this.store.largeValueBytes(request) - message.length);
+    cost += Math.max(0, this.store.largeValueBytes(request) - message.length);
     if (this.checksLeases(call)) cost += costOfLeases(this.leases, leasesOf(request));
     const isGuarded = needsRangeGuards(request, enabled) && this.members.mayBeBefore37;
     const reply = isGuarded ? new GuardedTxnReply(call, responder) : new WriteReply(call, responder);
-    if (this.needsCurrentSize(request)) reply.recheck = this.measurerOf(copyBytes(message));
-    if (isGuarded) this.propose(call, Operation.Txn, withRangeGuards(request), cost, reply);
-    else if (isChanged) this.propose(call, Operation.Txn, encodedTxn(request, message.length), cost, reply);
-    else this.propose(call, Operation.Txn, canonicalTxn(message, request), cost, reply);
+    if (catchesUp) {
+      // The guards in the body do not count.
+      reply.measure = isGuarded ? this.measureTxn.bind(this, copyBytes(message)) : this.measureTxn;
+      // Every member copies the values that are kept, and does so again at each start if that has killed it.
+      reply.isMeasuredTwice = isLimited && keepsValues(request);
+    }
+    let body: Uint8Array;
+    if (isGuarded) body = withRangeGuards(request);
+    else body = isChanged ? encodedTxn(request, message.length) : canonicalTxn(message, request);
+    responder.authorizer.propose(call, Operation.Txn, body, reply, cost);
   }
 
-  /**
-   * Every member copies the values that a transaction keeps, and does so again at each start if that has killed
-   * it. So they are measured again when this member has caught up and the write has its turn.
-   */
-  private needsCurrentSize(request: TxnRequest): boolean {
-    return this.environment.bounds?.memory !== undefined && keepsValues(request);
+  /** Returns the cost of executing a request now, or the limit that it exceeds. */
+  private measure(request: TxnRequest | DeleteRangeRequest): number | RpcError {
+    const { store } = this;
+    return store.writeRefusal(request) ?? Math.max(store.writeCost * KEY_COST, store.writeReadBytes);
   }
 
-  private measurerOf(message: Uint8Array): () => RpcError | undefined {
-    return () => {
-      const request = decodeTxnRequest(message);
-      return request === undefined ? ErrTooManyOps : this.store.writeRefusal(request);
-    };
-  }
+  private readonly measureTxn = (message: Uint8Array): number | RpcError => {
+    const request = decodeTxnRequest(message);
+    return request === undefined ? ErrTooManyOps : this.measure(request);
+  };
+
+  private readonly measureDelete = (message: Uint8Array): number | RpcError =>
+    this.measure(decodeDeleteRangeRequest(message, 0, message.length));
 
   /** Whether every member checks the caller's permissions for all keys of a lease that it attaches a key to. */
   private checksLeases(call: Unauthorized<UnaryCall>): boolean {
@@ -219,22 +248,6 @@ export class KvService {
     if (!authorizer.auth.enabled) return false;
     const identity = authorizer.identify(call);
     return identity !== undefined && authorizer.auth.checkRoot(identity) !== undefined;
-  }
-
-  /** Proposes a write that has just been measured. */
-  private propose(
-    call: Unauthorized<UnaryCall>,
-    operation: LogOperation,
-    message: Uint8Array,
-    moreCost = 0,
-    reply = new WriteReply(call, this.responder),
-  ): void {
-    this.responder.authorizer.propose(call, operation, message, reply, this.measuredCost + moreCost);
-  }
-
-  /** The cost of executing the request that the store has measured last. */
-  private get measuredCost(): number {
-    return Math.max(this.store.writeCost * KEY_COST, this.store.writeReadBytes);
   }
 
   /** A transaction that only reads needs no log entry. */
@@ -270,12 +283,12 @@ export class KvService {
   }
 
   /**
-   * Measures a request, and returns whether it may go on. Otherwise the call has failed, or will be handled
-   * again. Measuring can take as long as executing, so it needs the same permissions. This member may not have
+   * Returns whether a request may be measured. Otherwise the call has failed, or will be handled again.
+   * Measuring can take as long as executing, so it needs the same permissions. This member may not have
    * applied their grant yet, so it catches up before it denies the request.
    * @param isCurrent whether a denial is final
    */
-  private measure(
+  private mayMeasure(
     call: Unauthorized<UnaryCall>,
     message: Uint8Array,
     request: TxnRequest | DeleteRangeRequest,
@@ -289,9 +302,8 @@ export class KvService {
       this.responder.read(call, copyBytes(message), again);
       return false;
     }
-    const rejection = denial ?? this.store.writeRefusal(request);
-    if (rejection !== undefined) failWith(call, rejection);
-    return rejection === undefined;
+    if (denial !== undefined) failWith(call, denial);
+    return denial === undefined;
   }
 
   private readonly deleteRangeAgain = (call: Unauthorized<UnaryCall>, message: Uint8Array): void =>

@@ -12,13 +12,14 @@ import {
   type EntryOutcome,
   ErrCanceled,
   ErrRequestTooManyRequests,
+  ErrStopped,
   type LogOperation,
   Operation,
   type RpcError,
   rpcpb,
 } from "#proto";
 import { createGate, ReadCallbacks, ReadWaiter, type Replica, Waiter } from "#replica";
-import type { Unauthorized } from "../api/call.js";
+import { resume, type Unauthorized } from "../api/call.js";
 import { bindToCall } from "../api/client-metadata.js";
 import { type AuditedCall, auditOf } from "../audit/audited-call.js";
 import { READ_COST } from "../limits.js";
@@ -54,7 +55,10 @@ export class Scheduler {
   private readonly held = new Map<Account, Write[]>();
 
   constructor(
-    readonly replica: Pick<Replica, "hasLeader" | "propose" | "read" | "readableNow" | "writeGate">,
+    readonly replica: Pick<
+      Replica,
+      "hasLeader" | "isStopped" | "propose" | "read" | "readableNow" | "writeGate"
+    >,
     private readonly leases: Pick<Lessor, "lookup">,
     environment: Pick<Environment, "bounds" | "clock" | "config">,
   ) {
@@ -78,14 +82,17 @@ export class Scheduler {
     bindToCall(waiter, call);
     this.reads.lightClients.noteDependentClient();
     const write = new Write(this, call, operation, body, waiter, caller, costOf(body.length) + workCost);
-    if (waiter.recheck !== undefined || (this.held.size > 0 && this.held.has(write.account)))
-      return this.hold(write, waiter.recheck !== undefined);
+    if (waiter.measure !== undefined || (this.held.size > 0 && this.held.has(write.account)))
+      return this.hold(write, waiter.measure !== undefined);
     if (this.writes.tryEnter(write.account, write.cost)) return write.propose();
     write.keepBody();
     this.writes.enqueue(write);
   }
 
-  /** Keeps a write behind the held ones of its connection and, if it `catchesUp`, behind a linearizable read. */
+  /**
+   * Keeps a write behind the held ones of its connection. If it `catchesUp`, it also waits for a linearizable
+   * read, and is then measured in its client's turn.
+   */
   private hold(write: Write, catchesUp: boolean): void {
     const { account, call, requiresLeader } = write;
     const held = this.held.get(account) ?? [];
@@ -97,10 +104,17 @@ export class Scheduler {
     const end = (error?: RpcError): void => {
       write.isCatchingUp = false;
       write.rejection = error;
-      while (held.length > 0 && !held[0].isCatchingUp) held.shift()!.release();
-      if (held.length === 0) this.held.delete(account);
+      this.releaseHeld(account);
     };
-    this.read(call, new ReadCallbacks(() => end(), end, true, requiresLeader), READ_COST);
+    const measure = (): void =>
+      resume(call, () => end(this.replica.isStopped ? ErrStopped : write.measureWork()));
+    this.read(call, new ReadCallbacks(measure, end, true, requiresLeader), READ_COST);
+  }
+
+  private releaseHeld(account: Account): void {
+    const held = this.held.get(account) ?? [];
+    while (held.length > 0 && (!held[0].isCatchingUp || held[0].call.cancelled)) held.shift()!.release();
+    if (held.length === 0) this.held.delete(account);
   }
 
   /** Calls `Replica.read` when it is the client's turn. */
@@ -112,6 +126,8 @@ export class Scheduler {
 
   onTick(nowMs: number): void {
     this.reads.tick(nowMs);
+    // A cancelled call gets no further turn.
+    for (const account of this.held.keys()) this.releaseHeld(account);
     if (this.replica.hasLeader) return;
     // The replica knows which requests wait for a leader, and for how long.
     this.writes.open();
@@ -138,7 +154,7 @@ export class Scheduler {
 class Write extends Waiter implements Work {
   readonly account: Account;
   readonly bytes: number;
-  /** Set only for a held write: whether its read is pending, and why that has failed. */
+  /** Set only for a held write: whether it has yet to be measured, and why it has failed. */
   declare isCatchingUp?: boolean;
   declare rejection?: RpcError | undefined;
   private enteredMs = 0;
@@ -150,7 +166,7 @@ class Write extends Waiter implements Work {
     private body: Uint8Array,
     private readonly waiter: Waiter,
     private readonly caller: Uint8Array,
-    readonly cost: number,
+    public cost: number,
   ) {
     super();
     this.account = accountOf(call);
@@ -174,6 +190,14 @@ class Write extends Waiter implements Work {
     this.body = pages.cut(at, at + body.length);
   }
 
+  /** Adds the cost of its work, or returns why it is rejected. */
+  measureWork(): RpcError | undefined {
+    const measured = this.waiter.measure?.(this.body) ?? 0;
+    if (typeof measured !== "number") return measured;
+    this.cost += measured;
+    return undefined;
+  }
+
   /** Passes a held write on to the gate. */
   release(): void {
     const rejection = this.call.cancelled ? ErrCanceled : this.rejection;
@@ -182,9 +206,9 @@ class Write extends Waiter implements Work {
   }
 
   start(): void {
-    const rejection = this.waiter.recheck?.();
-    if (rejection === undefined) this.propose();
-    else this.onFailed(rejection);
+    const measured = this.waiter.isMeasuredTwice ? this.waiter.measure?.(this.body) : undefined;
+    if (typeof measured === "object") this.onFailed(measured);
+    else this.propose();
   }
 
   propose(): void {
