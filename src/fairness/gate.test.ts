@@ -285,7 +285,7 @@ describe("with a full window", () => {
 
   test.each([
     ["a long transaction is followed by a rest", WINDOW_MAX / 4, 10, false, 30],
-    ["the rest after a very long transaction is limited", WINDOW_MAX / 4, 5000, false, 150],
+    ["the rest after a very long transaction is limited", WINDOW_MAX / 4, 5000, false, 200],
     ["a small request that met a pause is followed by no rest", 2 * WINDOW_MIN, 10, false, 0],
     ["a client alone never rests", WINDOW_MAX / 4, 10, true, 0],
   ])("%s", (_title, cost, workedMs, isAlone, restMs) => {

@@ -46,15 +46,16 @@ function idleMsBeside(hasOtherClient: boolean, durations: readonly number[], hea
 }
 
 test.each([
-  ["rests after each long handler from the second on", true, [20, 20, 30, 20], 50],
+  ["rests after each long handler from the second on", true, [20, 20, 30, 20], 100],
   ["does not rest while it is alone", false, [20, 20, 30, 20], 0],
-  ["does not rest after single pauses", true, [20, 1, 20, 1, 20, 1], 0],
-  ["rests for a bounded time", true, [20, 900, 1], 150],
+  ["does not rest after single pauses", true, [20, 1, 1, 1, 1, 20, 1, 1, 1, 1, 20, 1], 0],
+  ["rests if its long handlers alternate with short ones", true, [20, 1, 20, 1, 20, 1, 20, 1], 80],
+  ["rests for a bounded time", true, [20, 900, 1], 200],
 ])("a client %s", (_title, hasOtherClient, durations, idleMs) => {
   expect(idleMsBeside(hasOtherClient, durations)).toBe(idleMs);
 });
 
 test("two clients with long handlers do not fill each other's rests", () => {
   // Each client's first two handlers show that it is slow, and no rest follows the very last one.
-  expect(idleMsBeside(true, [20, 20, 20, 20, 20], 2)).toBe(6 * 20);
+  expect(idleMsBeside(true, [20, 20, 20, 20, 20], 2)).toBe(6 * 40);
 });

@@ -9,7 +9,7 @@
 // runs, and a light client waits for a few milliseconds instead of for all the work of the others.
 //
 // A light call needs several iterations, and would wait for one long handler in each. So while there are other
-// clients, those whose handlers are long all rest after each, for as long as it took.
+// clients, those whose handlers are long all rest after each, for twice as long as it took.
 
 import type { Clock } from "#base";
 import {
@@ -31,8 +31,12 @@ interface Waiting {
   awaitTurn(): void;
 }
 
-/** How many long quanta in a row make a client slow. A single one may have met a pause of the process. */
+/** How many long quanta make a client slow. A single one may have met a pause of the process. */
 const SLOW_QUANTA = 2;
+/** What a short quantum takes off that count. One call can have both, because it may wait between two turns. */
+const SHORT_QUANTUM_RELIEF = 0.25;
+/** The writes that long handlers have proposed are applied during the rest, and must leave a part of it free. */
+const REST_FACTOR = 2;
 
 export class Dispatcher {
   private readonly queue = new FairQueue<Waiting>();
@@ -103,12 +107,16 @@ export class Dispatcher {
     this.lastClient = client;
     this.servedMs = beginMs;
     const row = this.clients.rowOf(client);
-    row.longQuanta = tookMs >= BUDGETS.dispatchLongMs ? row.longQuanta + 1 : 0;
+    if (tookMs < BUDGETS.dispatchLongMs) {
+      row.longQuanta = Math.max(0, row.longQuanta - SHORT_QUANTUM_RELIEF);
+      return;
+    }
+    row.longQuanta = Math.min(row.longQuanta + 1, SLOW_QUANTA + 1);
     const isAlone = beginMs - this.otherServedMs >= LIGHT_CLIENT_EPOCH_MS;
     if (row.longQuanta < SLOW_QUANTA || isAlone || this.resting !== undefined) return;
     const resting: Waiting[] = [];
     this.resting = resting;
-    this.clock.setTimer(Math.min(tookMs, REST_MS_MAX), () => {
+    this.clock.setTimer(Math.min(REST_FACTOR * tookMs, REST_MS_MAX), () => {
       this.resting = undefined;
       for (const connection of resting) this.add(connection);
     });

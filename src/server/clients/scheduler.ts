@@ -29,10 +29,11 @@ type Call = Unauthorized<unknown>;
 
 /**
  * The rest after a long transaction, as a multiple of its duration, which leaves the event loop free for half
- * of the time. A write also takes as long to be measured as to be applied.
+ * of the time. A write also takes as long to be measured as to be applied, and light calls wait for both, so
+ * its rest leaves somewhat more.
  */
 const READ_REST = 1;
-const WRITE_REST = 3;
+const WRITE_REST = 4;
 
 /** Holds the bodies of queued requests. */
 const pages = new BytePages();
