@@ -7,7 +7,14 @@ import { seeds } from "#testing";
 import type { Account } from "./account.js";
 import { Backlog, type Work } from "./backlog.js";
 import { FairQueue } from "./fair-queue.js";
-import { CLIENT_CREDIT, CONNECTION_RESERVE, costOf, IDLE_CLIENTS_KEPT, QUANTUM } from "./limits.js";
+import {
+  CHARGE_MAX,
+  CLIENT_CREDIT,
+  CONNECTION_RESERVE,
+  costOf,
+  IDLE_CLIENTS_KEPT,
+  QUANTUM,
+} from "./limits.js";
 
 class Connection implements Account {
   /** The model's copy of the queue. */
@@ -180,4 +187,20 @@ test.each(["connection", "client"])("a new %s for each request does not starve o
     return next;
   });
   expect(served).toContain(old);
+});
+
+test("after very long work, a client waits only until the busy ones have been served CHARGE_MAX each", () => {
+  const queue = new FairQueue<Account>();
+  const [paused, ...busy] = Array.from({ length: 5 }, (_, i) => ({ client: `client ${i}` }));
+  for (const account of busy) queue.push(account, account);
+  queue.charge(paused, 100 * CHARGE_MAX);
+  queue.push(paused, paused);
+  let served = 0;
+  for (let next = queue.shift(); next !== paused; next = queue.shift()) {
+    queue.charge(next, QUANTUM);
+    queue.push(next, next);
+    served += QUANTUM;
+  }
+  expect(served / busy.length).toBeGreaterThan(0.9 * CHARGE_MAX);
+  expect(served / busy.length).toBeLessThan(1.1 * CHARGE_MAX);
 });

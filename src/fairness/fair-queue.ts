@@ -4,7 +4,7 @@
 
 import { Ring } from "#base";
 import { type Account, ClientTable } from "./account.js";
-import { CLIENT_CREDIT, CONNECTION_CREDIT, CONNECTION_RESERVE, QUANTUM } from "./limits.js";
+import { CHARGE_MAX, CLIENT_CREDIT, CONNECTION_CREDIT, CONNECTION_RESERVE, QUANTUM } from "./limits.js";
 import { Share, Shares } from "./shares.js";
 
 /** A client's place in one queue. */
@@ -54,7 +54,8 @@ export class FairQueue<T> {
     flow.party.flows.forgive(flow);
   }
 
-  charge(account: Account, cost: number): void {
+  charge(account: Account, fullCost: number): void {
+    const cost = Math.min(fullCost, CHARGE_MAX);
     const flow = this.flowOf(account);
     this.parties.charge(flow.party, cost);
     flow.party.flows.charge(flow, cost);
