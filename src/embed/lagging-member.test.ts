@@ -55,6 +55,24 @@ test("a transaction that is cancelled while it waits to be measured does not hol
   expect((await kv.get("done")).kvs).toEqual([]);
 });
 
+test("cancelled writes do not pile up behind a transaction that waits to be measured", async () => {
+  await using cluster = await Etcd.cluster(1, { memory: true });
+  const { kv } = cluster.client();
+  await kv.put("warm", "up");
+  using read = vi.spyOn(Scheduler.prototype, "read").mockImplementationOnce(() => {});
+  using propose = vi.spyOn(Scheduler.prototype, "propose");
+  const waiting = kv.txn({ compare: COMPARES, failure: [op.put("done", "x")] }, LONG);
+  const cancel = new AbortController();
+  const cancelled = kv.put("cancelled", "x", { signal: cancel.signal }).catch(String);
+  await expect.poll(() => propose.mock.calls.length).toBe(2);
+  const failed = vi.spyOn(propose.mock.calls[1][3], "onFailed");
+  cancel.abort();
+  await expect.poll(() => failed.mock.calls.length, { timeout: 20_000 }).toBe(1);
+  (read.mock.contexts[0] as Scheduler).read(...read.mock.calls[0]);
+  await Promise.all([waiting, cancelled]);
+  expect((await kv.get("done")).kvs).toHaveLength(1);
+});
+
 test("the request for a lock needs no extra round trip", async () => {
   await using cluster = await Etcd.cluster(1, { memory: true });
   using propose = vi.spyOn(Scheduler.prototype, "propose");

@@ -34,7 +34,7 @@ export abstract class Waiter {
    * For a request whose work depends on the stored keys. Returns the cost of that work, or why the request is
    * rejected. It is called once this member has caught up, and if `isMeasuredTwice` also just before the proposal.
    */
-  declare measure?: (body: Uint8Array) => number | RpcError;
+  declare measure?: ((body: Uint8Array) => number | RpcError) | undefined;
   declare isMeasuredTwice?: boolean;
   /**
    * The client's call, if there is one. An entry that has had to wait is not proposed once its call is

@@ -114,8 +114,19 @@ export class Scheduler {
 
   private releaseHeld(account: Account): void {
     const held = this.held.get(account) ?? [];
-    while (held.length > 0 && (!held[0].isCatchingUp || held[0].call.cancelled)) held.shift()!.release();
+    while (held.length > 0 && !held[0].isCatchingUp) held.shift()!.release();
     if (held.length === 0) this.held.delete(account);
+  }
+
+  /** A cancelled call gets no further turn, and its request no longer counts as request memory. */
+  private dropCancelled(account: Account, held: readonly Write[]): void {
+    const kept: Write[] = [];
+    for (const write of held) {
+      if (write.call.cancelled) write.release();
+      else kept.push(write);
+    }
+    this.held.set(account, kept);
+    this.releaseHeld(account);
   }
 
   /** Calls `Replica.read` when it is the client's turn. */
@@ -127,8 +138,7 @@ export class Scheduler {
 
   onTick(nowMs: number): void {
     this.reads.tick(nowMs);
-    // A cancelled call gets no further turn.
-    for (const account of this.held.keys()) this.releaseHeld(account);
+    for (const [account, held] of this.held) this.dropCancelled(account, held);
     if (this.replica.hasLeader) return;
     // The replica knows which requests wait for a leader, and for how long.
     this.writes.open();
@@ -202,8 +212,11 @@ class Write extends Waiter implements Work {
   /** Passes a held write on to the gate. */
   release(): void {
     const rejection = this.call.cancelled ? ErrCanceled : this.rejection;
-    if (rejection === undefined) this.scheduler.writes.admit(this);
-    else this.waiter.onFailed(rejection);
+    if (rejection === undefined) return this.scheduler.writes.admit(this);
+    // Its read may still be pending, and refer to it.
+    this.body = EMPTY_BYTES;
+    this.waiter.measure = undefined;
+    this.waiter.onFailed(rejection);
   }
 
   start(): void {
