@@ -248,18 +248,13 @@ export class WriteSize {
    * A delete without previous values has no limit. It removes each key only once, but passes over the leaves of
    * its range every time, until they are compacted. So it is charged for those.
    */
-  private leavesOf({ key, rangeEnd }: DeleteRangeRequest): number {
-    const { cursor, state } = this;
-    cursor.index = state.index;
-    cursor.seek(key, exclusiveEndOf(key, rangeEnd), state.currentRevision, false);
-    return cursor.leavesLeft;
+  private leavesOf(req: DeleteRangeRequest): number {
+    return this.seek(req).leavesLeft;
   }
 
   /** Stops counting when the keys exceed the limit at this cost for each. */
-  private countKeys({ key, rangeEnd }: Compare | RangeRequest, cost: number): number {
-    const { cursor, state } = this;
-    cursor.index = state.index;
-    cursor.seek(key, exclusiveEndOf(key, rangeEnd), state.currentRevision, false);
+  private countKeys(range: Compare | RangeRequest, cost: number): number {
+    const cursor = this.seek(range);
     let count = 0;
     cursor.skipped = 0;
     while (this.keys + count * cost <= this.limits.keys) {
@@ -270,6 +265,14 @@ export class WriteSize {
     }
     this.skipped += cursor.skipped;
     return count;
+  }
+
+  /** Positions the cursor at the start of a range, at the current revision. */
+  private seek({ key, rangeEnd }: Pick<RangeRequest, "key" | "rangeEnd">): KeyCursor {
+    const { cursor, state } = this;
+    cursor.index = state.index;
+    cursor.seek(key, exclusiveEndOf(key, rangeEnd), state.currentRevision, false);
+    return cursor;
   }
 }
 

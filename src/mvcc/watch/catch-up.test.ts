@@ -35,7 +35,7 @@ test("a slice reads no more records than it can route to overlapping ranges", ()
   expect(records * ranges.length).toBeLessThan(3 * CATCH_UP_VISITS);
 });
 
-test("a slice reads few large values, even if nobody watches their keys", () => {
+test("a slice reads few large values, even if their keys have no watcher", () => {
   const value = "x".repeat(CATCH_UP_BYTES / 128);
   expect(recordsInSlice("other", [["r", "s"]], value)).toBe(128);
 });

@@ -224,7 +224,8 @@ export class KvService {
     }
     let body: Uint8Array;
     if (isGuarded) body = withRangeGuards(request);
-    else body = isChanged ? encodedTxn(request, message.length) : canonicalTxn(message, request);
+    else if (isChanged) body = encodedTxn(request, message.length);
+    else body = canonicalTxn(message, request);
     responder.authorizer.propose(call, Operation.Txn, body, reply, cost);
   }
 
