@@ -15,8 +15,8 @@ export const REQUEST_COST = KIB;
 /** A millisecond of CPU time costs as much as 200 small requests. */
 export const COST_PER_CPU_MS = 200 * REQUEST_COST;
 /**
- * The most that one piece of work is charged. Its client then waits until each busy one has been served as much,
- * and its lease renewals may wait too. Longer work may have met a pause of the process, and is followed by a rest.
+ * The most that one piece of work is charged. Its client then waits until each busy one has been served as much.
+ * Longer work may have met a pause of the process, and is followed by a rest.
  */
 export const CHARGE_MAX = 20 * COST_PER_CPU_MS;
 /** How much a connection is served in one go. Responses that leave together share a system call. */

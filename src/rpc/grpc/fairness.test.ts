@@ -393,3 +393,26 @@ test("a handler that has waited goes on before the later calls of its connection
   expect(await answered(client, 7)).toBe(true);
   expect(costlyBefore).toBe(1);
 });
+
+test("the messages of a client's streams do not wait for what its calls were charged", async () => {
+  let served = 0;
+  server.register("t.S", "Short", "unary", (rpc, bytes) => {
+    served++;
+    clock.work(BUDGETS.dispatchQuantumMs);
+    rpc.reply(bytes);
+  });
+  const servedAtMessage: number[] = [];
+  server.register("t.S", "Renew", "bidi", () => ({ onMessage: () => void servedAtMessage.push(served) }));
+  const holder = await openAs("holder");
+  const busy: RawClient[] = [];
+  for (let i = 0; i < 10; i++) busy.push(await openAs(`busy ${i}`));
+  const renewals = all(20, () => data(3, message("lease")));
+  onCostly = () => holder.send(renewals);
+  for (const client of busy) client.send(all(200, (stream) => call(stream + 2, "x", "/t.S/Short")));
+  holder.send(headers(3, requestFields("/t.S/Renew")), call(5, "x", "/t.S/Costly"));
+  for (const client of busy) expect(await answered(client, 401)).toBe(true);
+  expect(servedAtMessage).toHaveLength(20);
+  // The costly call was charged as much as 80 calls of each busy client.
+  expect(servedAtMessage[0]).toBeLessThan(400);
+  expect(servedAtMessage[19] - servedAtMessage[0]).toBeLessThan(20);
+});

@@ -76,7 +76,7 @@ export class ServerConnection extends Http2Connection {
   private opening: ServerCall[] = [];
   /** Calls that have their message are dispatched from here at the end of the chunk, for the same reason. */
   readonly queue: CallQueue;
-  readonly inbox = new StreamInbox();
+  readonly inbox: StreamInbox = new StreamInbox(this);
   /** True while the connection waits for a turn of the dispatcher. */
   private awaitsTurn = false;
   /** True from a rejection until the connection's next turn. */
@@ -310,6 +310,7 @@ export class ServerConnection extends Http2Connection {
     // After a large chunk there is more to read, and resets of these calls may be in it.
     if (this.chunkBytes >= BUDGETS.largeChunkBytes) this.awaitTurn();
     else if (!this.awaitsTurn) this.group.dispatcher.serveOnArrival(this);
+    if (inbox.length > 0) inbox.awaitTurn();
     queue.ownMessages();
   }
 
