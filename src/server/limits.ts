@@ -20,6 +20,8 @@ export const READ_COST = REQUEST_COST / 2;
 export const RANGE_COST = 32 * REQUEST_COST;
 /** How long the reads that one ReadIndex confirms are served back to back. The rest wait for their client's turn. */
 export const READ_BATCH_MS = 20;
+/** Cancelled writes that wait behind a measurement are dropped whenever writes of this cost have been added. */
+export const HELD_SWEEP_COST = 1024 * REQUEST_COST;
 /**
  * What a write costs in addition if it goes through the generated codecs. A lease grant takes two to three
  * times the CPU time of a small put.

@@ -188,12 +188,14 @@ export class KvService {
     if (isLocal) return this.serveTxn(call, request);
     const kept = decodeTxnRequest(copyBytes(message));
     if (kept === undefined) return;
-    const serve = isSmallWrite(request) ? this.serveTxn : this.serverIfFits(this.store.currentRevision);
+    const serve = isSmallWrite(request)
+      ? this.serveTxn
+      : this.servingWithinLimits(this.store.currentRevision);
     this.responder.read(call, kept, serve, READ_COST + cost + this.store.largeValueBytes(request));
   }
 
   /** Returns a function that serves a read-only transaction, and measures it again if the store has changed. */
-  private serverIfFits(measuredRevision: number): typeof this.serveTxn {
+  private servingWithinLimits(measuredRevision: number): typeof this.serveTxn {
     return (call, request) => {
       const { store } = this;
       const rejection = store.currentRevision === measuredRevision ? undefined : store.writeRefusal(request);
@@ -308,10 +310,10 @@ export class KvService {
   }
 
   private readonly deleteRangeAgain = (call: Unauthorized<UnaryCall>, message: Uint8Array): void =>
-    this.responder.resume(call, () => this.deleteRange(call, message, true));
+    this.responder.scheduler.resume(call, () => this.deleteRange(call, message, true));
 
   private readonly txnAgain = (call: Unauthorized<UnaryCall>, message: Uint8Array): void =>
-    this.responder.resume(call, () => this.txn(call, message, true));
+    this.responder.scheduler.resume(call, () => this.txn(call, message, true));
 }
 
 /** Responds to a transaction that was proposed with range guards, which its client must not see. */

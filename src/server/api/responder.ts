@@ -5,12 +5,12 @@
 import { type DescMessage, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { WireWriter } from "#base";
 import type { Store } from "#mvcc";
-import { type EntryOutcome, ErrStopped, type LogOperation, type RpcError } from "#proto";
+import type { EntryOutcome, LogOperation, RpcError } from "#proto";
 import { ReadWaiter, type Replica, Waiter } from "#replica";
 import type { Scheduler } from "../clients/scheduler.js";
 import { GENERATED_CODEC_COST, READ_BATCH_MS, READ_COST } from "../limits.js";
 import type { Authorizer } from "./authorizer.js";
-import { failWith, resume, type UnaryCall, type Unauthorized } from "./call.js";
+import { failWith, type UnaryCall, type Unauthorized } from "./call.js";
 import { metadataOf } from "./client-metadata.js";
 
 /** The scratch buffer is replaced once a response has made it grow beyond this size. */
@@ -92,15 +92,6 @@ export class Responder {
     this.scheduler.read(call, new PendingRead(this, call, request, serve), cost);
   }
 
-  /** Continues a call that has waited, in its client's next turn, unless this member has stopped by then. */
-  resume(call: Unauthorized<unknown>, work: () => void): void {
-    resume(call, () => {
-      if (this.replica.isStopped) return failWith(call, ErrStopped);
-      work();
-      this.scheduler.afterResponse();
-    });
-  }
-
   /**
    * Proposes a request, and responds with the result of applying it. The request is encoded again instead of
    * using the client's bytes, and without its unknown fields, so that every member decodes it in the same way.
@@ -140,7 +131,7 @@ class PendingRead<Call extends Unauthorized<unknown>, Request> extends ReadWaite
 
   /** The gate admits reads by an estimate of their cost. If that was too low, they must not add up to one pause. */
   private serveLater(): void {
-    this.responder.resume(this.call, () => this.serve(this.call, this.request));
+    this.responder.scheduler.resume(this.call, () => this.serve(this.call, this.request));
   }
 
   onFailed(error: RpcError): void {

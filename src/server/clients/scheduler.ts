@@ -19,10 +19,11 @@ import {
   rpcpb,
 } from "#proto";
 import { createGate, ReadCallbacks, ReadWaiter, type Replica, Waiter } from "#replica";
-import { resume, type Unauthorized } from "../api/call.js";
+import { failWith, resume, type Unauthorized } from "../api/call.js";
 import { bindToCall } from "../api/client-metadata.js";
 import { type AuditedCall, auditOf } from "../audit/audited-call.js";
 import { READ_COST } from "../limits.js";
+import { type HeldWrite, HeldWrites } from "./held-writes.js";
 import { accountOf, sessionOf } from "./session.js";
 
 type Call = Unauthorized<unknown>;
@@ -52,8 +53,7 @@ export class Scheduler {
    * event-loop iteration, too fast for a timer to notice their memory. It may close connections.
    */
   afterResponse = (): void => {};
-  /** The writes that wait for this member to catch up, and the later ones of their connections, in order. */
-  private readonly held = new Map<Account, Write[]>();
+  private readonly held = new HeldWrites();
 
   constructor(
     readonly replica: Pick<
@@ -83,50 +83,34 @@ export class Scheduler {
     bindToCall(waiter, call);
     this.reads.lightClients.noteDependentClient();
     const write = new Write(this, call, operation, body, waiter, caller, costOf(body.length) + workCost);
-    if (waiter.measure !== undefined || (this.held.size > 0 && this.held.has(write.account)))
-      return this.hold(write, waiter.measure !== undefined);
+    if (waiter.measure !== undefined) return this.catchUp(write);
+    if (this.held.has(write.account)) return this.held.add(write);
     if (this.writes.tryEnter(write.account, write.cost)) return write.propose();
     write.keepBody();
     this.writes.enqueue(write);
   }
 
-  /**
-   * Keeps a write behind the held ones of its connection. If it `catchesUp`, it also waits for a linearizable
-   * read, and is then measured in its client's turn.
-   */
-  private hold(write: Write, catchesUp: boolean): void {
+  /** Holds a write until a linearizable read has succeeded, and then measures it in its client's turn. */
+  private catchUp(write: Write): void {
     const { account, call, requiresLeader } = write;
-    const held = this.held.get(account) ?? [];
-    this.held.set(account, held);
-    held.push(write);
-    write.keepBody();
-    if (!catchesUp) return;
     write.isCatchingUp = true;
+    this.held.add(write);
     const end = (error?: RpcError): void => {
       write.isCatchingUp = false;
       write.rejection = error;
-      this.releaseHeld(account);
+      this.held.release(account);
     };
-    const measure = (): void =>
-      resume(call, () => end(this.replica.isStopped ? ErrStopped : write.measureWork()));
+    const measure = (): void => this.resume(call, () => end(write.measureWork()), end);
     this.read(call, new ReadCallbacks(measure, end, true, requiresLeader), READ_COST);
   }
 
-  private releaseHeld(account: Account): void {
-    const held = this.held.get(account) ?? [];
-    while (held.length > 0 && !held[0].isCatchingUp) held.shift()!.release();
-    if (held.length === 0) this.held.delete(account);
-  }
-
-  /** A cancelled call gets no further turn, and its request no longer counts as request memory. */
-  private dropCancelled(account: Account, held: readonly Write[]): void {
-    const kept: Write[] = [];
-    for (const write of held) {
-      if (write.call.cancelled) write.release();
-      else kept.push(write);
-    }
-    this.held.set(account, kept);
-    this.releaseHeld(account);
+  /** Continues a call that has waited, in its client's next turn. It fails if this member has stopped by then. */
+  resume(call: Call, work: () => void, fail = (error: RpcError): void => failWith(call, error)): void {
+    resume(call, () => {
+      if (this.replica.isStopped) return fail(ErrStopped);
+      work();
+      this.afterResponse();
+    });
   }
 
   /** Calls `Replica.read` when it is the client's turn. */
@@ -138,7 +122,7 @@ export class Scheduler {
 
   onTick(nowMs: number): void {
     this.reads.tick(nowMs);
-    for (const [account, held] of this.held) this.dropCancelled(account, held);
+    this.held.dropCancelled();
     if (this.replica.hasLeader) return;
     // The replica knows which requests wait for a leader, and for how long.
     this.writes.open();
@@ -162,7 +146,7 @@ export class Scheduler {
   }
 }
 
-class Write extends Waiter implements Work {
+class Write extends Waiter implements Work, HeldWrite {
   readonly account: Account;
   readonly bytes: number;
   /** Set only for a held write: whether it has yet to be measured, and why it has failed. */
@@ -209,7 +193,6 @@ class Write extends Waiter implements Work {
     return undefined;
   }
 
-  /** Passes a held write on to the gate. */
   release(): void {
     const rejection = this.call.cancelled ? ErrCanceled : this.rejection;
     if (rejection === undefined) return this.scheduler.writes.admit(this);
