@@ -1,9 +1,10 @@
 import { expect, test } from "vitest";
-import { ErrNoLeader, type MemberId, NO_MEMBER, type Outcome } from "#proto";
+import { ErrLeaseNotFound, ErrNoLeader, ErrTimeout, type MemberId, NO_MEMBER, type Outcome } from "#proto";
 import { Metadata } from "#rpc";
 import { ManualClock } from "#testing";
 import { ClientMetadata } from "./api/client-metadata.js";
 import { Leader } from "./leader.js";
+import { FORWARDS_MAX } from "./limits.js";
 
 const unused = undefined as never;
 
@@ -37,6 +38,18 @@ function asking(requiresLeader = false) {
   const outcome = leader.ask(() => expect.fail("this member does not lead"), there, call);
   return {
     ...{ responses, asked, outcome, replica },
+    askMany: (count: number, kind: Parameters<Leader["ask"]>[3]) =>
+      Promise.all(Array.from({ length: count }, () => leader.ask(unused, there, call, kind))),
+    /** Lets the time pass, and then responds to all requests in flight. */
+    respondAfter: async (ms: number, response: Outcome<string>) => {
+      await new Promise(setImmediate);
+      clock.advance(ms);
+      for (const respond of responses.splice(0)) respond(response);
+      for (let i = 0; i < 50; i++) {
+        await new Promise(setImmediate);
+        clock.advance(2);
+      }
+    },
     lead: async (id: MemberId, ms = 250) => {
       replica.leader = id;
       leader.onLeadership();
@@ -77,4 +90,36 @@ test("fails as soon as this member is partitioned if the client requires a leade
   replica.isCutOff = true;
   await lead(NO_MEMBER);
   expect(await outcome).toEqual({ ok: false, error: ErrNoLeader });
+});
+
+test("a new leader gets a bounded number of the waiting requests at a time, and the old one no more", async () => {
+  const { asked, askMany, lead, respondAfter } = asking();
+  const sentTo = (url: string) => asked.filter((one) => one === url).length - 1;
+  const outcomes = askMany(500, "time to live");
+  await new Promise(setImmediate);
+  await lead(3n);
+  expect(sentTo("m3")).toBeGreaterThanOrEqual(FORWARDS_MAX);
+  expect(sentTo("m3")).toBeLessThanOrEqual(2 * FORWARDS_MAX);
+  // Together they take longer than a request's timeout.
+  const missing = { ok: false, error: ErrLeaseNotFound } as const;
+  for (let i = 0; i < 500 / FORWARDS_MAX; i++) await respondAfter(1000, missing);
+  expect(await outcomes).toEqual(Array(500).fill(missing));
+  expect(sentTo("m2")).toBeLessThanOrEqual(2 * FORWARDS_MAX);
+});
+
+test("the timeouts of waiting requests do not add up", async () => {
+  const { askMany, respondAfter } = asking();
+  const outcomes = askMany(200, "time to live");
+  await respondAfter(7000, { ok: false, error: ErrTimeout });
+  expect(await outcomes).toEqual(Array(200).fill({ ok: false, error: ErrTimeout }));
+});
+
+test("renewals do not wait behind other requests", async () => {
+  const { asked, askMany } = asking();
+  void askMany(500, "time to live");
+  await new Promise(setImmediate);
+  const before = asked.length;
+  void askMany(1, "renewal batch");
+  await new Promise(setImmediate);
+  expect(asked).toHaveLength(before + 1);
 });

@@ -2,6 +2,10 @@
 // leases. A request is abandoned when the leadership changes, because a frozen or partitioned leader never
 // responds, and is sent to the next leader. Without a leader it waits until the request timeout, as in etcd.
 // Only a client that requires a leader is told at once that this member is partitioned from the quorum.
+//
+// Each request in flight takes a connection. Thousands of TLS handshakes at once would depose a new leader, so
+// the requests that clients send in such numbers wait in a gate. Single renewals are merged instead
+// (peer/renewal-forwarder.ts).
 
 import { type Clock, sleep } from "#base";
 import type { Membership } from "#cluster";
@@ -18,6 +22,8 @@ import {
 import type { Replica } from "#replica";
 import type { Unauthorized } from "./api/call.js";
 import { metadataOf } from "./api/client-metadata.js";
+import { LeaseGate } from "./clients/lease-gate.js";
+import { FORWARD_COST, FORWARDS_MAX } from "./limits.js";
 import type { Questions } from "./peers.js";
 import type { BackgroundTask } from "./tasks/background-task.js";
 
@@ -33,9 +39,14 @@ const RETRYABLE: ReadonlySet<RpcError> = new Set([
   ErrTimeoutDueToLeaderFail,
 ]);
 
+/** Each kind has its own gate, so that a client's renewals do not wait for its other requests. */
+type GatedKind = "time to live" | "renewal batch";
+
 export class Leader implements BackgroundTask {
   /** Callbacks that abandon the requests to the current leader. */
   private readonly endings = new Set<() => void>();
+  /** The gates to the current leader. Requests to an earlier one must not delay those to its successor. */
+  private readonly gates = new Map<GatedKind, LeaseGate>();
 
   constructor(
     private readonly replica: Pick<Replica, "isStopped" | "isLeader" | "isCutOff" | "leader" | "hasLeader">,
@@ -46,6 +57,7 @@ export class Leader implements BackgroundTask {
   ) {}
 
   onLeadership(): void {
+    this.gates.clear();
     for (const end of this.endings) end();
   }
 
@@ -54,11 +66,13 @@ export class Leader implements BackgroundTask {
    * @param here serves the request if this member is the leader
    * @param there forwards it to the leader, which is at one of these URLs
    * @param call the call of the client that waits for the result
+   * @param kind the gate that a forwarded request passes, if any
    */
   async ask<T>(
     here: () => Promise<Outcome<T>>,
     there: (ask: Questions, urls: readonly string[]) => Promise<Outcome<T>>,
     call: Unauthorized<unknown>,
+    kind?: GatedKind,
   ): Promise<Outcome<T>> {
     const { replica, clock } = this;
     const deadline = clock.now() + this.timeoutMs;
@@ -69,11 +83,25 @@ export class Leader implements BackgroundTask {
       const leader = this.members.member(replica.leader);
       const outcome = await (replica.isLeader
         ? here()
-        : leader && this.whileItLeads(there(this.questions, leader.peerUrls)));
+        : leader && this.whileItLeads(this.inTurn(call, kind, () => there(this.questions, leader.peerUrls))));
       if (outcome !== undefined && (outcome.ok || !RETRYABLE.has(outcome.error))) return outcome;
       await this.whileItLeads(sleep(clock, replica.hasLeader ? RETRY_MS : LEADERLESS_RETRY_MS));
     } while (clock.now() < deadline);
     return { ok: false, error: replica.hasLeader ? ErrTimeout : ErrNoLeader };
+  }
+
+  private inTurn<T>(
+    call: Unauthorized<unknown>,
+    kind: GatedKind | undefined,
+    send: () => Promise<Outcome<T>>,
+  ): Promise<Outcome<T>> {
+    if (kind === undefined) return send();
+    const gate = this.gates.get(kind) ?? new LeaseGate(FORWARDS_MAX * FORWARD_COST, this.clock);
+    this.gates.set(kind, gate);
+    return gate.run(call, FORWARD_COST, async () => {
+      const isAbandoned = this.gates.get(kind) !== gate || this.replica.isStopped;
+      return isAbandoned ? { ok: false, error: ErrNotLeader } : send();
+    });
   }
 
   /** Resolves to the response, or to undefined as soon as the leadership changes. */

@@ -51,7 +51,7 @@ test.each([
   [true, 1],
   [false, 20],
 ])(
-  "of 20 calls for the TTL of a large lease (keys: %s), a follower forwards %i at once",
+  "of 20 calls for the TTL of a large lease (keys: %s), %i pass the limit on listed keys at once",
   async (keys, count) => {
     const { ask, service } = followerWithLargeLease();
     const request = messageBytes(rpcpb.LeaseTimeToLiveRequestSchema, { ID: 7n, keys });

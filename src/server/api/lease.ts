@@ -2,27 +2,24 @@
 // only the leader tracks when leases expire, so other members forward these requests to it.
 
 import type { Clock } from "#base";
-import { COST_PER_CPU_MS, costOf, Gate, LONG_WORK_MS, REST_MS_MAX } from "#fairness";
+import { costOf } from "#fairness";
 import { type Lessor, TTL_SECONDS_MAX } from "#lease";
 import { LEASE_GRANT_COST } from "#mvcc";
 import type { BatchTtls, LeaseTimeToLive } from "#peer";
 import {
-  ErrCanceled,
   ErrLeaseNotFound,
   ErrLeaseTTLTooLarge,
   ErrNotLeader,
   ErrStopped,
-  ErrTimeout,
   type LeaseId,
   NO_LEASE,
   Operation,
   type Outcome,
   rpcpb,
 } from "#proto";
-import { REQUEST_TIMEOUT_MS } from "#replica";
 import type { CallObserver } from "#rpc";
 import { auditOf } from "../audit/audited-call.js";
-import { accountOf } from "../clients/session.js";
+import { LeaseGate } from "../clients/lease-gate.js";
 import { LEASE_KEY_COST, LISTED_LEASE_KEYS_MAX } from "../limits.js";
 import { confirmed } from "../own-requests.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
@@ -42,14 +39,10 @@ import { costOfLeases } from "./lease-cost.js";
 import { Renewals } from "./renewals.js";
 import { type Responder, WriteReply } from "./responder.js";
 
-const LISTING_COST_MAX = LISTED_LEASE_KEYS_MAX * LEASE_KEY_COST;
-
 export class LeaseService {
   private readonly streams = new Set<KeepAliveStream>();
-  /** The calls that list the keys of a lease. The leader serves forwarded ones on arrival, so they wait here. */
-  private readonly listings = new Gate(LISTING_COST_MAX, LISTING_COST_MAX);
-  /** When a listing last succeeded. */
-  private listedMs = Number.NEGATIVE_INFINITY;
+  /** The calls that list the keys of a lease. */
+  private readonly listings: LeaseGate;
   /** Serves the keep-alive streams, and the renewals that other members forward. */
   readonly renewals: Renewals;
   /** The number of streams that were ended with an error. */
@@ -60,9 +53,10 @@ export class LeaseService {
     private readonly responder: Responder,
     private readonly tasks: Pick<BackgroundTasks, "leader" | "noSpace" | "revokeLeases">,
     private readonly leaderGuard: LeaderGuard,
-    private readonly clock: Clock,
+    clock: Clock,
   ) {
     const { replica } = responder;
+    this.listings = new LeaseGate(LISTED_LEASE_KEYS_MAX * LEASE_KEY_COST, clock);
     this.renewals = new Renewals(leases, replica, tasks.revokeLeases, clock);
   }
 
@@ -108,9 +102,10 @@ export class LeaseService {
         () => this.timeToLiveHere(ID, keys),
         (ask, urls) => ask.leaseTimeToLive(urls, ID, keys),
         asked,
+        "time to live",
       );
     const asLeader = keys
-      ? this.inTurn(asked, costOf(costOfLeases(this.leases, [ID])), askLeader)
+      ? this.listings.run(asked, costOf(costOfLeases(this.leases, [ID])), askLeader)
       : askLeader();
     const found = asLeader.then((outcome): typeof outcome =>
       outcome.ok || outcome.error !== ErrLeaseNotFound ? outcome : { ok: true, value: undefined },
@@ -127,39 +122,6 @@ export class LeaseService {
       for (const key of attached) out.bytesField(0x2a, key);
       this.responder.reply(call);
     });
-  }
-
-  /** Runs a listing when it is the client's turn. It times out if none has succeeded for a request's timeout. */
-  private async inTurn<T>(
-    call: Unauthorized<UnaryCall>,
-    cost: number,
-    list: () => Promise<Outcome<T>>,
-  ): Promise<Outcome<T>> {
-    const { clock, listings } = this;
-    const arrivedMs = clock.now();
-    const hasEntered = await new Promise<boolean>((resolve) => {
-      const [start, drop] = [() => resolve(true), () => resolve(false)];
-      listings.admit({ account: accountOf(call), cost, bytes: 0, call, start, drop });
-    });
-    if (!hasEntered) return { ok: false, error: ErrCanceled };
-    const beganMs = clock.now();
-    try {
-      if (beganMs - Math.max(arrivedMs, this.listedMs) >= REQUEST_TIMEOUT_MS)
-        return { ok: false, error: ErrTimeout };
-      const outcome = await list();
-      if (outcome.ok) this.listedMs = clock.now();
-      return outcome;
-    } finally {
-      // The response has been encoded by the next iteration.
-      clock.setNext(() => this.leaveAfterRest(cost, clock.now() - beganMs));
-    }
-  }
-
-  /** A light call needs several event-loop iterations, and would wait for one long listing in each. */
-  private leaveAfterRest(cost: number, tookMs: number): void {
-    const restMs = Math.min(tookMs, cost / COST_PER_CPU_MS, REST_MS_MAX);
-    if (restMs < LONG_WORK_MS) this.listings.leave(cost);
-    else this.clock.setTimer(restMs, () => this.listings.leave(cost));
   }
 
   /** Returns the remaining TTL as the leader knows it, or ErrNotLeader if this member is not the leader. */
@@ -210,6 +172,7 @@ export class LeaseService {
         () => renewals.renewBatch(ids),
         (ask, urls) => ask.renewLeases(urls, ids),
         call,
+        "renewal batch",
       );
     const forget = (failed: boolean): void => {
       this.leaderGuard.remove(stream);
