@@ -19,7 +19,7 @@ import {
   type ReportResponse,
 } from "./ports.js";
 import { errorFrom } from "./rejections.js";
-import { RenewalForwarder } from "./renewal-forwarder.js";
+import { type InTurn, RenewalForwarder } from "./renewal-forwarder.js";
 import { decoded } from "./request-handlers.js";
 
 export interface MembersResponse {
@@ -120,7 +120,7 @@ export class Ask {
   }
 
   /** Asks the leader to renew a lease, and returns its TTL in seconds. */
-  renewLease(urls: readonly string[], id: bigint): Promise<Outcome<number>> {
+  renewLease(urls: readonly string[], id: bigint, inTurn?: InTurn): Promise<Outcome<number>> {
     const to = urls.join();
     if (this.renewals?.to !== to) {
       const forwarder = new RenewalForwarder({
@@ -129,7 +129,7 @@ export class Ask {
       });
       this.renewals = { to, forwarder };
     }
-    return this.renewals.forwarder.renew(id);
+    return this.renewals.forwarder.renew(id, inTurn);
   }
 
   private renewSingle(urls: readonly string[], id: bigint): Promise<Outcome<number>> {

@@ -49,3 +49,17 @@ test.each([
   expect(await outcomes).toEqual(IDS.map(() => ({ ok: false, error })));
   expect(requests).toBe(total);
 });
+
+test("renewals wait for their turn if the leader takes no batches", async () => {
+  let [sent, waiting] = [0, 0];
+  const forwarder = new RenewalForwarder({
+    renewLease: () => new Promise(() => sent++),
+    renewLeases: async () => ({ ok: true, value: [] }),
+  });
+  // The second round knows from the start that there are no batches.
+  for (let round = 0; round < 2; round++) {
+    for (const id of IDS) void forwarder.renew(BigInt(id), () => new Promise(() => waiting++));
+    await new Promise(setImmediate);
+  }
+  expect([sent, waiting]).toEqual([RENEWAL_REQUESTS_MAX, 2 * IDS.length - RENEWAL_REQUESTS_MAX]);
+});

@@ -9,13 +9,19 @@ import { ErrTimeout, type Outcome } from "#proto";
 import { RENEWAL_BATCH_MAX, RENEWAL_REQUESTS_MAX, UNSETTLED_RENEWALS_MAX } from "./limits.js";
 import type { BatchTtls, PeerHost } from "./ports.js";
 
+/** Delays a renewal that needs its own request because the leader takes no batches, so as to bound those in flight. */
+export type InTurn = (send: () => Promise<Outcome<number>>) => Promise<Outcome<number>>;
+
+const AT_ONCE: InTurn = (send) => send();
+
 export class RenewalForwarder {
   /** The requests in flight, of each kind. */
   private singles = 0;
   private batches = 0;
   /** The leader is asked again after an idle moment, because it may have been upgraded. */
   private takesBatches = true;
-  private readonly waiting: { id: bigint; resolve(own: Promise<Outcome<number>>): void }[] = [];
+  private readonly waiting: { id: bigint; inTurn: InTurn; resolve(own: Promise<Outcome<number>>): void }[] =
+    [];
   private readonly unsettled = new WorkQueue(UNSETTLED_RENEWALS_MAX);
   /** How many requests from that queue have timed out. */
   private timeouts = 0;
@@ -23,17 +29,18 @@ export class RenewalForwarder {
   constructor(private readonly leader: Pick<PeerHost, "renewLease" | "renewLeases">) {}
 
   /** Resolves to the TTL in seconds. */
-  renew(id: bigint): Promise<Outcome<number>> {
-    if (this.singles < RENEWAL_REQUESTS_MAX || !this.takesBatches) return this.sendSingle(id);
+  renew(id: bigint, inTurn = AT_ONCE): Promise<Outcome<number>> {
+    if (this.singles < RENEWAL_REQUESTS_MAX) return this.sendSingle(id, AT_ONCE);
+    if (!this.takesBatches) return this.sendSingle(id, inTurn);
     return new Promise((resolve) => {
-      this.waiting.push({ id, resolve });
+      this.waiting.push({ id, inTurn, resolve });
       this.sendBatch();
     });
   }
 
-  private sendSingle(id: bigint): Promise<Outcome<number>> {
+  private sendSingle(id: bigint, inTurn: InTurn): Promise<Outcome<number>> {
     this.singles++;
-    return this.leader.renewLease(id).finally(() => {
+    return inTurn(() => this.leader.renewLease(id)).finally(() => {
       if (--this.singles === 0) this.takesBatches = true;
     });
   }
@@ -46,15 +53,15 @@ export class RenewalForwarder {
       this.batches--;
       this.sendBatch();
     });
-    for (const [i, { id, resolve }] of batch.entries())
-      resolve(sent.then((outcome) => (outcome.ok ? this.settle(id, outcome.value, i) : outcome)));
+    for (const [i, { id, inTurn, resolve }] of batch.entries())
+      resolve(sent.then((outcome) => (outcome.ok ? this.settle(id, inTurn, outcome.value, i) : outcome)));
   }
 
-  private async settle(id: bigint, ttls: BatchTtls, i: number): Promise<Outcome<number>> {
+  private async settle(id: bigint, inTurn: InTurn, ttls: BatchTtls, i: number): Promise<Outcome<number>> {
     this.takesBatches = ttls.length > 0;
     const ttl = ttls.at(i);
     if (ttl !== undefined) return { ok: true, value: ttl };
-    return this.takesBatches ? this.sendUnsettled(id) : this.sendSingle(id);
+    return this.takesBatches ? this.sendUnsettled(id) : this.sendSingle(id, inTurn);
   }
 
   /** A request that times out ends the wait of all that are queued, so that their timeouts do not add up. */

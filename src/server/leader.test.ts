@@ -38,8 +38,12 @@ function asking(requiresLeader = false) {
   const outcome = leader.ask(() => expect.fail("this member does not lead"), there, call);
   return {
     ...{ responses, asked, outcome, replica },
-    askMany: (count: number, kind: Parameters<Leader["ask"]>[3]) =>
-      Promise.all(Array.from({ length: count }, () => leader.ask(unused, there, call, kind))),
+    askMany: (count: number, kind: Parameters<Leader["inTurn"]>[1]) =>
+      Promise.all(
+        Array.from({ length: count }, () =>
+          leader.ask(unused, (ask, urls) => leader.inTurn(call, kind, () => there(ask, urls)), call),
+        ),
+      ),
     /** Lets the time pass, and then responds to all requests in flight. */
     respondAfter: async (ms: number, response: Outcome<string>) => {
       await new Promise(setImmediate);
@@ -95,31 +99,31 @@ test("fails as soon as this member is partitioned if the client requires a leade
 test("a new leader gets a bounded number of the waiting requests at a time, and the old one no more", async () => {
   const { asked, askMany, lead, respondAfter } = asking();
   const sentTo = (url: string) => asked.filter((one) => one === url).length - 1;
-  const outcomes = askMany(500, "time to live");
+  const outcomes = askMany(500, "timeToLive");
   await new Promise(setImmediate);
   await lead(3n);
-  expect(sentTo("m3")).toBeGreaterThanOrEqual(FORWARDS_MAX);
-  expect(sentTo("m3")).toBeLessThanOrEqual(2 * FORWARDS_MAX);
+  expect(sentTo("m3")).toBeGreaterThanOrEqual(FORWARDS_MAX.timeToLive);
+  expect(sentTo("m3")).toBeLessThanOrEqual(2 * FORWARDS_MAX.timeToLive);
   // Together they take longer than a request's timeout.
   const missing = { ok: false, error: ErrLeaseNotFound } as const;
-  for (let i = 0; i < 500 / FORWARDS_MAX; i++) await respondAfter(1000, missing);
+  for (let i = 0; i < 500 / FORWARDS_MAX.timeToLive; i++) await respondAfter(1000, missing);
   expect(await outcomes).toEqual(Array(500).fill(missing));
-  expect(sentTo("m2")).toBeLessThanOrEqual(2 * FORWARDS_MAX);
+  expect(sentTo("m2")).toBeLessThanOrEqual(2 * FORWARDS_MAX.timeToLive);
 });
 
 test("the timeouts of waiting requests do not add up", async () => {
   const { askMany, respondAfter } = asking();
-  const outcomes = askMany(200, "time to live");
+  const outcomes = askMany(200, "timeToLive");
   await respondAfter(7000, { ok: false, error: ErrTimeout });
   expect(await outcomes).toEqual(Array(200).fill({ ok: false, error: ErrTimeout }));
 });
 
 test("renewals do not wait behind other requests", async () => {
   const { asked, askMany } = asking();
-  void askMany(500, "time to live");
+  void askMany(500, "timeToLive");
   await new Promise(setImmediate);
   const before = asked.length;
-  void askMany(1, "renewal batch");
+  void askMany(1, "renewalBatch");
   await new Promise(setImmediate);
   expect(asked).toHaveLength(before + 1);
 });

@@ -4,8 +4,7 @@
 // Only a client that requires a leader is told at once that this member is partitioned from the quorum.
 //
 // Each request in flight takes a connection. Thousands of TLS handshakes at once would depose a new leader, so
-// the requests that clients send in such numbers wait in a gate. Single renewals are merged instead
-// (peer/renewal-forwarder.ts).
+// the requests that clients send in such numbers wait in a gate.
 
 import { type Clock, sleep } from "#base";
 import type { Membership } from "#cluster";
@@ -40,7 +39,7 @@ const RETRYABLE: ReadonlySet<RpcError> = new Set([
 ]);
 
 /** Each kind has its own gate, so that a client's renewals do not wait for its other requests. */
-type GatedKind = "time to live" | "renewal batch";
+type GatedKind = keyof typeof FORWARDS_MAX;
 
 export class Leader implements BackgroundTask {
   /** Callbacks that abandon the requests to the current leader. */
@@ -66,13 +65,11 @@ export class Leader implements BackgroundTask {
    * @param here serves the request if this member is the leader
    * @param there forwards it to the leader, which is at one of these URLs
    * @param call the call of the client that waits for the result
-   * @param kind the gate that a forwarded request passes, if any
    */
   async ask<T>(
     here: () => Promise<Outcome<T>>,
     there: (ask: Questions, urls: readonly string[]) => Promise<Outcome<T>>,
     call: Unauthorized<unknown>,
-    kind?: GatedKind,
   ): Promise<Outcome<T>> {
     const { replica, clock } = this;
     const deadline = clock.now() + this.timeoutMs;
@@ -83,20 +80,20 @@ export class Leader implements BackgroundTask {
       const leader = this.members.member(replica.leader);
       const outcome = await (replica.isLeader
         ? here()
-        : leader && this.whileItLeads(this.inTurn(call, kind, () => there(this.questions, leader.peerUrls))));
+        : leader && this.whileItLeads(there(this.questions, leader.peerUrls)));
       if (outcome !== undefined && (outcome.ok || !RETRYABLE.has(outcome.error))) return outcome;
       await this.whileItLeads(sleep(clock, replica.hasLeader ? RETRY_MS : LEADERLESS_RETRY_MS));
     } while (clock.now() < deadline);
     return { ok: false, error: replica.hasLeader ? ErrTimeout : ErrNoLeader };
   }
 
-  private inTurn<T>(
+  /** Sends a request of `ask` to the leader when it is the client's turn. */
+  inTurn<T>(
     call: Unauthorized<unknown>,
-    kind: GatedKind | undefined,
+    kind: GatedKind,
     send: () => Promise<Outcome<T>>,
   ): Promise<Outcome<T>> {
-    if (kind === undefined) return send();
-    const gate = this.gates.get(kind) ?? new LeaseGate(FORWARDS_MAX * FORWARD_COST, this.clock);
+    const gate = this.gates.get(kind) ?? new LeaseGate(FORWARDS_MAX[kind] * FORWARD_COST, this.clock);
     this.gates.set(kind, gate);
     return gate.run(call, FORWARD_COST, async () => {
       const isAbandoned = this.gates.get(kind) !== gate || this.replica.isStopped;

@@ -97,12 +97,12 @@ export class LeaseService {
   timeToLive(asked: Unauthorized<UnaryCall>, message: Uint8Array): void {
     const { ID, keys } = decodeMessage(rpcpb.LeaseTimeToLiveRequestSchema, message);
     if (this.responder.authorizer.authorizeAs(asked, "user") === undefined) return;
+    const { leader } = this.tasks;
     const askLeader = () =>
-      this.tasks.leader.ask<LeaseTimeToLive | undefined>(
+      leader.ask<LeaseTimeToLive | undefined>(
         () => this.timeToLiveHere(ID, keys),
-        (ask, urls) => ask.leaseTimeToLive(urls, ID, keys),
+        (ask, urls) => leader.inTurn(asked, "timeToLive", () => ask.leaseTimeToLive(urls, ID, keys)),
         asked,
-        "time to live",
       );
     const asLeader = keys
       ? this.listings.run(asked, costOf(costOfLeases(this.leases, [ID])), askLeader)
@@ -160,19 +160,19 @@ export class LeaseService {
 
   keepAlive(asked: Unauthorized<StreamCall>): CallObserver {
     const { renewals, responder } = this;
+    const { leader } = this.tasks;
     const call = authorizedEach(asked);
     const renewElsewhere = (id: LeaseId): Promise<Outcome<number>> =>
-      this.tasks.leader.ask(
+      leader.ask(
         () => renewals.renew(id),
-        (ask, urls) => ask.renewLease(urls, id),
+        (ask, urls) => ask.renewLease(urls, id, (send) => leader.inTurn(call, "renewal", send)),
         call,
       );
     const renewBatch = (ids: readonly LeaseId[]): Promise<Outcome<BatchTtls>> =>
-      this.tasks.leader.ask(
+      leader.ask(
         () => renewals.renewBatch(ids),
-        (ask, urls) => ask.renewLeases(urls, ids),
+        (ask, urls) => leader.inTurn(call, "renewalBatch", () => ask.renewLeases(urls, ids)),
         call,
-        "renewal batch",
       );
     const forget = (failed: boolean): void => {
       this.leaderGuard.remove(stream);
