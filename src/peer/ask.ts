@@ -1,6 +1,6 @@
 // Sends the HTTP requests that members make of each other besides Raft messages: fetching the member list, a
 // version or a data hash, and forwarding lease renewals and promotions to the leader. request-handlers.ts is
-// the server side. Each request tries the given URLs in order until one returns a usable response. If none
+// the server side. Each request tries the given URLs in turn until one returns a usable response. If none
 // does, the result is ErrTimeout, and the individual failures are logged.
 
 import { fromBinary } from "@bufbuild/protobuf";
@@ -62,7 +62,7 @@ export class Ask {
     probesDisk = false,
   ): Promise<PeerStatus | "unsupported" | undefined> {
     const path = `/members/standing/${id.toString(16)}${probesDisk ? "?probe" : ""}`;
-    for (const url of urls) {
+    for (const url of this.workingFirst(urls)) {
       const response = await this.client.exchange(
         url,
         { method: "GET", path, silenceMs: probesDisk ? PROBED_PEER_STATUS_MS_MAX : PEER_STATUS_MS_MAX },
@@ -79,7 +79,7 @@ export class Ask {
   async autoJoinReport(urls: readonly string[]): Promise<ReportResponse> {
     const request = { method: "GET", path: AUTO_JOIN_PATH, silenceMs: PEER_STATUS_MS_MAX } as const;
     let reason = "it has no URL";
-    for (const url of urls) {
+    for (const url of this.workingFirst(urls)) {
       const { status, body, text } = await this.client.exchange(url, request, EMPTY_BYTES);
       if (status === 200) return { state: "received", json: utf8Text(body) };
       if (status === 404) return { state: "unsupported" };
@@ -172,6 +172,12 @@ export class Ask {
     });
   }
 
+  /** A URL whose network drops packets would use up the deadline of every request. */
+  private workingFirst(urls: readonly string[]): readonly string[] {
+    const { hasStreamAt } = this.client;
+    return urls.toSorted((a, b) => Number(hasStreamAt(b)) - Number(hasStreamAt(a)));
+  }
+
   /** It names the cluster, because after a stale DNS record another one would respond about its own leases. */
   private leaseRequest(path: string): PeerRequest {
     const headers = {
@@ -189,7 +195,7 @@ export class Ask {
     read: Read<T>,
     ifUnsupported?: T,
   ): Promise<Outcome<T>> {
-    for (const url of urls) {
+    for (const url of this.workingFirst(urls)) {
       const response = await this.client.exchange(url, request, body);
       if (response.status === 404 && ifUnsupported !== undefined) return { ok: true, value: ifUnsupported };
       const error = errorFrom(response.status, response.text);

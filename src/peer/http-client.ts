@@ -57,6 +57,8 @@ export class PeerHttpClient {
   historyClaim = (): string => "";
   /** The ID of this member's cluster, as a header value. It is empty until the peers are served. */
   clusterHeader = "";
+  /** Whether a stream of Raft messages is open at this URL, which shows that it can be reached. */
+  hasStreamAt = (_url: string): boolean => false;
   private readonly plain: HttpAgent;
   private readonly localAddress: string | undefined;
   private secure: TlsAgent | undefined;

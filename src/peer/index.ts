@@ -4,7 +4,7 @@
 export { Ask, type MembersResponse } from "./ask.js";
 export { PeerHttpClient, type PeerTls } from "./http-client.js";
 export type { IdentityOptions } from "./identity.js";
-export { RENEWAL_BATCH_MAX } from "./limits.js";
+export { PROBED_PEER_STATUS_MS_MAX, RENEWAL_BATCH_MAX } from "./limits.js";
 export { Peers, type PeersOptions } from "./peers.js";
 export * from "./ports.js";
 export type { ClockOffset } from "./probing.js";

@@ -86,6 +86,10 @@ export class Peer {
     return this.messages !== undefined && (!this.wasConnected || this.hasPosted);
   }
 
+  hasStreamAt(url: string): boolean {
+    return this.readers.some((reader) => reader.isOpenAt(url));
+  }
+
   setUrls(peerUrls: readonly string[]): void {
     if (!this.urls.replace(peerUrls)) return;
     for (const reader of this.readers) reader.reset();

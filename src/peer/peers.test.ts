@@ -328,6 +328,23 @@ test("queries to a peer return its responses, or the error", async () => {
   client.close();
 });
 
+test("queries go first to the URL at which a stream is open", async () => {
+  using dialled = vi.spyOn(PeerHttpClient.prototype, "getRaw");
+  const members = await start(2);
+  await connected(members);
+  const [one, two] = members;
+  const client = dialled.mock.contexts[
+    dialled.mock.calls.findIndex(([url]) => url === two.url)
+  ] as PeerHttpClient;
+  const dead = new TestMember(3n);
+  await dead.reserve();
+  using exchange = vi.spyOn(client, "exchange");
+  const ask = new Ask(client, SILENT);
+  expect(await ask.renewLease([dead.url, two.url], 7n)).toEqual({ ok: true, value: 300 });
+  await ask.peerStatus([dead.url, two.url], CLUSTER_ID, one.id);
+  expect(exchange.mock.calls.map(([url]) => url)).not.toContain(dead.url);
+});
+
 test("a member of another cluster does not respond about leases", async () => {
   const [one] = await start(1);
   const client = new PeerHttpClient();

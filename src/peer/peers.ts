@@ -62,6 +62,7 @@ export class Peers {
     const { identity } = this;
     const { client, logger, checkClient, readTimeoutMs = 0, writeTimeoutMs = 0 } = this.options;
     client.clusterHeader = identity.clusterHeader;
+    client.hasStreamAt = (url) => [...this.members.values()].some((peer) => peer.hasStreamAt(url));
     const silence = {
       readMs: Math.max(readTimeoutMs, STREAM_SILENCE_MS),
       writeMs: Math.max(writeTimeoutMs, STREAM_SILENCE_MS),

@@ -57,6 +57,10 @@ export class StreamReader {
     this.dial();
   }
 
+  isOpenAt(url: string): boolean {
+    return this.reader !== undefined && this.url === url;
+  }
+
   /** Resets the backoff and redials soon, because there is evidence that the peer is up. */
   resetBackoff(): void {
     this.redials = 0;
