@@ -50,6 +50,23 @@ export function isElectable(report: Report, electors: readonly MemberId[], quoru
   return electors.filter((id) => !report.disconnectedFrom?.includes(hexId(id))).length >= quorum;
 }
 
+/**
+ * Returns the first candidate against which nothing is known, even if it has not responded, provided that a quorum
+ * can vote. Requests can fail while Raft's streams stay open, for example after a certificate has expired.
+ * @param electors the voters whose WAL has the last entry
+ */
+export function lastResort(
+  candidates: readonly MemberId[],
+  reports: ReadonlyMap<MemberId, Report>,
+  electors: readonly MemberId[],
+  quorum: number,
+): MemberId | undefined {
+  const known = (id: MemberId): Report => withLinks(id, reports.get(id) ?? {}, reports);
+  const working = electors.filter((id) => hasWorkingDisk(known(id)));
+  if (working.length < quorum) return undefined;
+  return candidates.find((id) => working.includes(id) && objectionTo(known(id), working) === undefined);
+}
+
 /** What a leader that commits nothing has found out about the voters. */
 export interface Survey {
   /** The reports of the voters that the leader is connected to, and its own. */

@@ -1,6 +1,7 @@
 // Tests how a leader chooses the target of a transfer from what the other voters report.
 
 import { expect, test } from "vitest";
+import { sleep } from "#base";
 import type { PeerStatus } from "#peer";
 import type { MemberId } from "#proto";
 import type { Replica } from "#replica";
@@ -9,7 +10,7 @@ import { environmentOf } from "../../replica/testkit.js";
 import { PlaceLeader } from "./place-leader.js";
 import { TransferLeadership } from "./transfer-leadership.js";
 
-type Other = Partial<PeerStatus> | "go" | "silent" | "unreachable";
+type Other = Partial<PeerStatus> | "go" | "silent" | "unreachable" | "undialable" | "probing";
 
 /** Member 1 leads an idle cluster. The other voters have the IDs from 2 on, and never take over. */
 function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagging: bigint[] }) {
@@ -31,12 +32,18 @@ function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagg
     node,
     isStuck: stuck !== undefined,
     probeDisk: async () => stuck?.ownDisk !== "hangs",
-    links: { activeSince: (id: MemberId) => (others[Number(id) - 2] === "unreachable" ? undefined : 0) },
+    links: {
+      activeSince: (id: MemberId) =>
+        ["unreachable", "undialable"].includes(String(others[Number(id) - 2])) ? undefined : 0,
+      reaches: (id: MemberId) => others[Number(id) - 2] !== "unreachable",
+    },
     driver: { backlog, report: (tell: (to: typeof node) => void) => tell(node) },
   } as unknown as Replica;
   const ask = async (id: MemberId) => {
     const other = others[Number(id) - 2];
     if (other === "silent") return new Promise<never>(() => {});
+    if (other === "undialable") return undefined;
+    if (other === "probing") return sleep(clock, 2000).then(() => HUNG as PeerStatus);
     return other === "go" ? "unsupported" : (other as PeerStatus);
   };
   const members = { list: () => ids.map((id) => ({ id })) as never };
@@ -104,6 +111,20 @@ test.each<[string, Other[], MemberId[]]>([
 });
 
 const HUNG: Other = { isDiskHung: true };
+
+test.each<[string, Other[], MemberId | undefined]>([
+  ["a voter that responds", ["silent", {}], 3n],
+  ["a voter that replicates", ["silent", "silent"], 2n],
+  ["a voter that it cannot dial", ["undialable", "undialable"], 2n],
+  ["no member if they were probing hung disks", ["probing", "probing"], undefined],
+  ["no member if the other elector's disk hangs", ["silent", "probing"], undefined],
+  ["no member if the other elector lacks the link", ["silent", lacking("2")], undefined],
+])("a leader whose disk blocks all writes, and that lacks reports, chooses %s", async (_, others, to) => {
+  const { node, offered, run } = leaderOf(others, { stopsLeader: true, hasStalled: true });
+  node.durableIndex = 0;
+  await run(9000);
+  expect(offered[0]).toBe(to);
+});
 
 test.each<[string, string, Other[], MemberId[], MemberId[]]>([
   ["hangs", "a voter that reaches one which it cannot", ["unreachable", {}], [], [3n]],

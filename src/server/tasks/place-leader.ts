@@ -8,12 +8,14 @@
 
 import { hexId, type Membership, quorumOf } from "#cluster";
 import type { Environment } from "#config";
+import { PROBED_PEER_STATUS_MS_MAX } from "#peer";
 import type { MemberId } from "#proto";
 import type { Replica } from "#replica";
 import type { AskPeerStatus } from "../peers.js";
 import { FORGET_MS } from "../placement/backoff.js";
 import {
   isElectable,
+  lastResort,
   objectionTo,
   omitsLinks,
   type Report,
@@ -30,7 +32,7 @@ type Reason = Move["reason"] | "full disk" | "shutdown" | "no longer listed";
 
 interface Voter {
   /** Identifies the connection during which the voter was asked. */
-  readonly activeSince: number;
+  readonly activeSince: number | undefined;
   /** Undefined until the voter has responded. */
   priority: number | undefined;
   askedAtMs: number;
@@ -152,9 +154,10 @@ export class PlaceLeader implements BackgroundTask {
     const all = this.members.list().map(({ id }) => id);
     const connected = all.filter((id) => links.activeSince(id) !== undefined);
     const followers = this.followers(this.environment.clock.now());
-    const reports = new Map(followers.map(({ id }) => [id, this.reportOf(id)]));
+    const reports = this.survey();
     const electors = this.electors(followers, reason);
     const objections: string[] = [];
+    const silent: MemberId[] = [];
     let fallback: MemberId | undefined;
     for (const id of candidates) {
       const own = await reports.get(id);
@@ -164,13 +167,23 @@ export class PlaceLeader implements BackgroundTask {
       // Members whose disks are all full would pass leadership around.
       const isNoBetter = reason === "full disk" && typeof report === "object" && report.isDiskFull === true;
       if (isUrgent && !isNoBetter && isElectable(report, electors, this.quorum)) fallback ??= id;
+      if (isUrgent && report === undefined) silent.push(id);
       objections.push(`${hexId(id)} cannot lead, because ${objection}`);
       this.placement.onUnfit(id);
     }
     if (fallback !== undefined) return fallback;
     if (reason === "shutdown") return candidates.at(0);
-    this.logDelay(reason, objections.sort().join("; ") || "no voter is connected");
-    return undefined;
+    const to = await this.chooseSilent(silent, reason);
+    if (to === undefined) this.logDelay(reason, objections.sort().join("; ") || "no voter is connected");
+    return to;
+  }
+
+  /** A voter whose disk hangs is silent too while it probes that disk, so this waits until a probe must have ended. */
+  private async chooseSilent(candidates: readonly MemberId[], reason: Reason): Promise<MemberId | undefined> {
+    if (candidates.length === 0) return undefined;
+    const reports = await allOf(this.survey(PROBED_PEER_STATUS_MS_MAX));
+    const electors = this.electors(this.followers(this.environment.clock.now()), reason);
+    return lastResort(candidates, reports, electors, this.quorum);
   }
 
   /**
@@ -190,9 +203,7 @@ export class PlaceLeader implements BackgroundTask {
   /** Asks all voters about their disks and links, and returns a candidate that could commit writes. */
   private async chooseWithQuorum(candidates: readonly MemberId[]): Promise<MemberId | undefined> {
     const { localId, node } = this.replica;
-    const pending = new Map(
-      this.followers(this.environment.clock.now()).map(({ id }) => [id, this.reportOf(id)]),
-    );
+    const pending = this.survey();
     const own = this.replica.probeDisk().then((works) => ({ isDiskHung: !works }));
     const reports = await allOf(pending.set(localId, own));
     const to = successorOfStuck({ reports, leader: localId, voters: node.confState().voters }, candidates);
@@ -202,10 +213,15 @@ export class PlaceLeader implements BackgroundTask {
     return undefined;
   }
 
-  private reportOf(id: MemberId): Promise<Report> {
-    const { clock, config } = this.environment;
+  private survey(timeoutMs = this.environment.config.electionTimeoutMs): Map<MemberId, Promise<Report>> {
+    const followers = this.followers(this.environment.clock.now());
+    return new Map(followers.map(({ id }) => [id, this.reportOf(id, timeoutMs)]));
+  }
+
+  private reportOf(id: MemberId, timeoutMs: number): Promise<Report> {
+    const { clock } = this.environment;
     return new Promise((resolve, reject) => {
-      const timer = clock.setTimer(config.electionTimeoutMs, () => resolve(undefined));
+      const timer = clock.setTimer(timeoutMs, () => resolve(undefined));
       this.askPeerStatus(id, true)
         .then(resolve, reject)
         .finally(() => clock.clearTimer(timer));
@@ -227,10 +243,12 @@ export class PlaceLeader implements BackgroundTask {
   }
 
   private connectedVoter(id: MemberId, nowMs: number): Voter | undefined {
-    const activeSince = this.replica.links.activeSince(id);
-    if (activeSince === undefined) return undefined;
+    const { links } = this.replica;
+    const activeSince = links.activeSince(id);
+    // A voter that this member cannot dial may still replicate through connections of its own.
+    if (activeSince === undefined && !links.reaches(id)) return undefined;
     let voter = this.voters.get(id);
-    if (voter?.activeSince !== activeSince) {
+    if (voter === undefined || voter.activeSince !== activeSince) {
       voter = { activeSince, priority: undefined, askedAtMs: Number.NEGATIVE_INFINITY };
       this.voters.set(id, voter);
     }
