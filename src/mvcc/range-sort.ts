@@ -12,6 +12,8 @@ const RUN_KEYS = 4096;
 /** A run ends early when its whole values take this much, because sorting it may have to read them again. */
 const RUN_BYTES = 1024 * 1024;
 const PREFIX_BYTES = 1024;
+/** An element has three array slots and a place in a run, and the arrays have spare capacity. */
+const ELEMENT_BYTES = 36;
 
 /** Holds one of two whole values while they are compared. */
 const held = new WireWriter(PREFIX_BYTES);
@@ -36,6 +38,11 @@ export class RangeSort {
 
   get length(): number {
     return this.mains.length;
+  }
+
+  /** The approximate memory that it holds. */
+  get bytes(): number {
+    return this.length * ELEMENT_BYTES + this.runBytes;
   }
 
   addNumber(sortBy: number, main: number, sub: number): void {

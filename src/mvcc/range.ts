@@ -46,6 +46,8 @@ const scratch = new KeyValue();
 
 /** A range read that runs in steps. */
 export interface RangeSource {
+  /** The approximate memory that its sort holds, if it has one. */
+  readonly sortBytes?: number;
   /** Set if the read was rejected, or if it failed later. */
   readonly error: RpcError | undefined;
   /** Continues the read. Returns true when it is complete or `error` is set. */
@@ -122,6 +124,10 @@ export class RangeReader implements Pin, RangeSource {
     this.filtered = hasRevisionFilters(req);
     this.begin();
     return undefined;
+  }
+
+  get sortBytes(): number {
+    return this.sort?.bytes ?? 0;
   }
 
   /** The keys that the last step passed over, because they do not exist at the revision. */

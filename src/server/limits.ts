@@ -80,6 +80,8 @@ export const RANGE_SLICE_KEYS = 2000;
 export const RANGE_SLICE_BYTES = 256 * 1024;
 /** How many long ranges are read at the same time. More would only share the CPU, and each needs a buffer. */
 export const RANGES_AT_ONCE = 3;
+/** How long in total a sorted response waits for its client to read before the next one may start beside it. */
+export const SORT_AWAITS_CLIENT_MS = 1000;
 /** How many response buffers, each of up to WHOLE_REPLY_BYTES, may be lent to the transport. */
 export const REPLY_BUFFERS_MAX = 16;
 /** A response up to this size is built in memory; a longer one is sent in chunks. */

@@ -14,6 +14,7 @@ import {
   WHOLE_REPLY_BYTES,
 } from "../../limits.js";
 import type { UnaryCall } from "../call.js";
+import { PacedReply } from "./paced-reply.js";
 import { RangeReply, slice } from "./range-reply.js";
 import type { Ranges } from "./ranges.js";
 
@@ -125,7 +126,7 @@ class MessageReply extends RangeReply implements Work {
     const { call, measured, out, ranges, reader } = this;
     const length = measured + reader!.omittedBytes;
     const again = ranges.store.reopenRange(reader!, slice);
-    ranges.sending.add(new ChunkedReply(ranges, call, again, out.finish(), length));
+    new ChunkedReply(ranges, call, again, out.finish(), length).schedule();
   }
 }
 
@@ -138,7 +139,7 @@ class MessageReply extends RangeReply implements Work {
  * `RANGE_HOLDS_COMPACTION_MS`. A change of permissions does not fail it either: they were checked when it had
  * been measured, which is when etcd has built and checked its response.
  */
-export class ChunkedReply extends RangeReply {
+export class ChunkedReply extends PacedReply {
   private bytesLeft: number;
   private readonly holdTimer: Timer;
 

@@ -8,6 +8,7 @@ import { messageBytes, Operation, rpcpb } from "#proto";
 import type { CallObserver } from "#rpc";
 import { BboltBackend, MemoryDisk } from "#storage";
 import { until } from "#testing";
+import { RANGES_AT_ONCE } from "../../limits.js";
 import { Life } from "../../testkit.js";
 import { Authorizer } from "../authorizer.js";
 import type { StreamCall, UnaryCall } from "../call.js";
@@ -21,6 +22,7 @@ const HOLD_MS = 999_999;
 vi.mock("../../limits.js", async (original) => ({
   ...(await original<typeof import("../../limits.js")>()),
   RANGE_HOLDS_COMPACTION_MS: 999_999,
+  SORT_AWAITS_CLIENT_MS: 888_888,
   RANGE_SLICE_KEYS: 7,
   RANGE_SLICE_BYTES: 16 * 1024,
   WHOLE_REPLY_BYTES: 17 * 1024,
@@ -373,3 +375,32 @@ test("a stream whose client has gone gets no more messages", async () => {
   await life.put("x");
   expect([stream.messages.length, stream.ended]).toEqual([1, ""]);
 });
+
+test.each(["Range", "RangeStream"])(
+  "few sorted responses of %s are sent at a time, and those of slow clients count as output",
+  async (method) => {
+    await fill(60, 3000);
+    using setTimer = vi.spyOn(NODE_CLOCK, "setTimer");
+    const waits = () => setTimer.mock.calls.filter(([ms]) => ms === 888_888);
+    const fields = { sortTarget: rpcpb.RangeRequest_SortTarget.MOD };
+    const calls = Array.from({ length: 20 }, () =>
+      method === "Range"
+        ? ask(new SlowCall(), fields)
+        : askStream(fields, Object.assign(new SlowStream(), { takes: 1 })),
+    );
+    const counted = () => calls.filter(({ observer }) => (observer?.backlogBytes ?? 0) > 0);
+    await until(() => calls.every(({ observer }) => observer !== undefined), "the measurements");
+    for (let i = 0; i < 500; i++) await new Promise(setImmediate);
+    expect(counted()).toEqual([]);
+    expect(waits().length).toBeGreaterThanOrEqual(RANGES_AT_ONCE);
+    expect(waits().length).toBeLessThanOrEqual(2 * RANGES_AT_ONCE);
+    // A client that does not read holds up the others only until its wait times out.
+    for (let i = 0; i < calls.length; i++) {
+      await until(() => waits().length > i, "the next response");
+      waits()[i][1]();
+    }
+    expect(counted()).toHaveLength(calls.length);
+    for (const { observer } of calls) observer?.onCancel?.();
+    expect(counted()).toEqual([]);
+  },
+);

@@ -23,12 +23,12 @@ export const slice = new WireWriter(2 * RANGE_CHUNK_BYTES);
 export abstract class RangeReply implements Task, CallObserver {
   /** The auth revision at which the range was authorized, or 0 if a later one does not matter. */
   protected epoch: number;
-  private source: RangeSource | undefined = undefined;
+  protected source: RangeSource | undefined = undefined;
   private isOver = false;
 
   constructor(
     protected readonly ranges: Ranges,
-    private readonly client: Unauthorized<unknown>,
+    protected readonly client: Unauthorized<unknown>,
     protected request: RangeRequest,
     private readonly sliceBytes: number,
   ) {
@@ -77,10 +77,6 @@ export abstract class RangeReply implements Task, CallObserver {
     this.isOver = true;
     this.giveUp();
     return false;
-  }
-
-  onDrain(): void {
-    this.ranges.sending.add(this);
   }
 
   onCancel(): void {

@@ -16,6 +16,8 @@ export class Ranges {
   readonly building: Lane;
   /** Responses whose clients can accept more. Each connection has at most `callsInFlight` of them. */
   readonly sending: Lane;
+  /** Sorted responses that are being sent: see paced-reply.ts. */
+  readonly sorts = new SlotGate(RANGES_AT_ONCE);
 
   /** @param wholeBytes the size up to which a response is built in memory */
   constructor(

@@ -6,10 +6,11 @@
 
 import { WireWriter } from "#base";
 import type { RangeSource } from "#mvcc";
-import { type RangeRequest, SortTarget } from "#proto";
+import type { RangeRequest } from "#proto";
 import { RANGE_SLICE_KEYS, WHOLE_REPLY_BYTES } from "../../limits.js";
 import type { StreamCall, Unauthorized } from "../call.js";
-import { RangeReply, slice } from "./range-reply.js";
+import { PacedReply } from "./paced-reply.js";
+import { slice } from "./range-reply.js";
 import type { Ranges } from "./ranges.js";
 
 const TAG_RANGE_RESPONSE = 0x0a;
@@ -18,7 +19,7 @@ const TAG_RANGE_RESPONSE = 0x0a;
 const header = new WireWriter(64);
 const message = new WireWriter(4096);
 
-export class StreamReply extends RangeReply {
+export class StreamReply extends PacedReply {
   /** Set once the range is authorized, which happens before the first step. */
   private call: StreamCall | undefined = undefined;
   /** The newest revision when the range was opened. */
@@ -41,16 +42,16 @@ export class StreamReply extends RangeReply {
     this.call = authorizer.authorize(this.asked, this.request);
     if (this.call === undefined) return;
     this.epoch = authorizer.epoch;
-    if (this.step(RANGE_SLICE_KEYS)) this.onDrain();
+    if (this.isSorted || this.step(RANGE_SLICE_KEYS)) this.schedule();
   }
 
   protected open(): RangeSource {
     const { messageBytes, request } = this;
     const { store } = this.ranges;
     this.revision = store.currentRevision;
-    return request.sortTarget === SortTarget.Key
-      ? store.openRangeStream(request, messageBytes, slice)
-      : store.openSlowRange(request, slice);
+    return this.isSorted
+      ? store.openSlowRange(request, slice)
+      : store.openRangeStream(request, messageBytes, slice);
   }
 
   protected write(isLast: boolean): boolean {
