@@ -10,7 +10,7 @@ import { MemoryGuard } from "./memory-guard.js";
 const MIB = 1024 * 1024;
 
 /** Starts a guard over a model of a process. Closing connections frees `output`, but not `fixed`. */
-function guarded(limitMib = 256) {
+function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY) {
   const heap = { fixed: 20 * MIB, resident: 250 * MIB, output: 0, garbage: 0, collections: 0, closed: 0 };
   const store = { keyCount: 0, indexBytes: 0 };
   const warnings: string[] = [];
@@ -20,6 +20,7 @@ function guarded(limitMib = 256) {
     bytes: limitMib * MIB,
     used: () => heap.fixed + heap.output + heap.garbage,
     resident: () => heap.resident,
+    heapFill: () => (heap.fixed + heap.output + heap.garbage) / (heapLimitMib * MIB),
     collect: () => {
       heap.collections++;
       heap.garbage = 0;
@@ -50,6 +51,19 @@ test("collects garbage only above the plan, and closes no connection if that is 
   heap.garbage = plan.collectAtBytes;
   clock.advance(1000);
   expect([heap.collections, heap.output, warnings]).toEqual([1, 10 * MIB, []]);
+});
+
+test.each([
+  [1024, 536],
+  [8192, 2144],
+])("at a limit of %i MiB, closes connections before V8's heap reaches %i MiB", (limitMib, heapLimitMib) => {
+  const { heap, clock } = guarded(limitMib, heapLimitMib);
+  [heap.output, heap.garbage] = [0.75 * heapLimitMib * MIB, 0.15 * heapLimitMib * MIB];
+  clock.advance(1000);
+  expect([heap.collections, heap.closed]).toEqual([1, 0]);
+  heap.output = 0.85 * heapLimitMib * MIB;
+  clock.advance(1000);
+  expect(heap.output).toBeLessThan(0.75 * heapLimitMib * MIB);
 });
 
 test("sheds only as much output as necessary", () => {

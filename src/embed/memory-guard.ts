@@ -21,6 +21,8 @@ const CONNECTION_BYTES = 32 * 1024;
 const RELIEF_BYTES_MIN = MIB;
 /** A transaction's response is in memory about this many times while it is built and sent. */
 const RESPONSE_COPIES = 4;
+/** V8 aborts at a heap limit of its own, which can be below the plan. These parts of it count as the plan's marks. */
+const HEAP_FILL = { shed: 0.8, collect: 0.85 };
 /** The backoff after closing connections in vain. It doubles each time. */
 const IN_VAIN: Backoff = { firstMs: 10_000, maxMs: 3_600_000 };
 
@@ -31,6 +33,8 @@ export interface MemoryLimit {
   used(): number;
   /** Returns the resident memory of the process. Unlike `used`, it leaves out pages that were never touched. */
   resident?(): number;
+  /** Returns the part of V8's heap limit that is in use, including garbage. */
+  heapFill?(): number;
   /** Runs a full garbage collection. */
   collect(): void;
 }
@@ -128,7 +132,15 @@ export class MemoryGuard {
   }
 
   private get usedBytes(): number {
-    return this.limit.used() + this.member.connections.members.size * CONNECTION_BYTES;
+    const bytes = this.limit.used() + this.member.connections.members.size * CONNECTION_BYTES;
+    return Math.max(bytes, this.heapPressureBytes);
+  }
+
+  /** How full V8's heap is, on the scale of the plan. */
+  private get heapPressureBytes(): number {
+    const { collectAtBytes, shedAtBytes } = this.plan;
+    const excess = ((this.limit.heapFill?.() ?? 0) - HEAP_FILL.shed) / (HEAP_FILL.collect - HEAP_FILL.shed);
+    return Math.round(shedAtBytes + excess * (collectAtBytes - shedAtBytes));
   }
 
   private sample(): void {

@@ -29,6 +29,10 @@ export function findMemoryLimit(logger: Logger): EmbedOptions["memoryLimit"] {
       const heap = getHeapStatistics();
       return heap.total_physical_size + heap.external_memory + ScratchMemory.discardedBytes - collectedBytes;
     },
+    heapFill: () => {
+      const heap = getHeapStatistics();
+      return heap.used_heap_size / heap.heap_size_limit;
+    },
     resident: () => process.memoryUsage.rss(),
     collect: () => {
       collectedBytes = ScratchMemory.discardedBytes;
