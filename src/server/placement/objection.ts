@@ -51,8 +51,8 @@ export function isElectable(report: Report, electors: readonly MemberId[], quoru
 }
 
 /**
- * Returns the first candidate against which nothing is known, even if it has not responded, provided that a quorum
- * can vote. Requests can fail while Raft's streams stay open, for example after a certificate has expired.
+ * Returns the first candidate that could be elected for all that is known, even if it has not responded. Requests
+ * can fail while Raft's streams stay open, for example after a certificate has expired.
  * @param electors the voters whose WAL has the last entry
  */
 export function lastResort(
@@ -61,10 +61,12 @@ export function lastResort(
   electors: readonly MemberId[],
   quorum: number,
 ): MemberId | undefined {
-  const known = (id: MemberId): Report => withLinks(id, reports.get(id) ?? {}, reports);
+  const known = (id: MemberId): Report => {
+    const report = reports.get(id);
+    return withLinks(id, typeof report === "object" ? report : {}, reports);
+  };
   const working = electors.filter((id) => hasWorkingDisk(known(id)));
-  if (working.length < quorum) return undefined;
-  return candidates.find((id) => working.includes(id) && objectionTo(known(id), working) === undefined);
+  return candidates.find((id) => working.includes(id) && isElectable(known(id), working, quorum));
 }
 
 /** What a leader that commits nothing has found out about the voters. */

@@ -10,7 +10,7 @@ import { environmentOf } from "../../replica/testkit.js";
 import { PlaceLeader } from "./place-leader.js";
 import { TransferLeadership } from "./transfer-leadership.js";
 
-type Other = Partial<PeerStatus> | "go" | "silent" | "unreachable" | "undialable" | "probing";
+type Other = Partial<PeerStatus> | "go" | "silent" | "unreachable" | "undialable" | "probing" | "late";
 
 /** Member 1 leads an idle cluster. The other voters have the IDs from 2 on, and never take over. */
 function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagging: bigint[] }) {
@@ -42,6 +42,7 @@ function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagg
   const ask = async (id: MemberId) => {
     const other = others[Number(id) - 2];
     if (other === "silent") return new Promise<never>(() => {});
+    if (other === "late") return sleep(clock, 2000).then(() => ({ isDatabaseStalled: true }) as PeerStatus);
     if (other === "undialable") return undefined;
     if (other === "probing") return sleep(clock, 2000).then(() => HUNG as PeerStatus);
     return other === "go" ? "unsupported" : (other as PeerStatus);
@@ -116,6 +117,7 @@ test.each<[string, Other[], MemberId | undefined]>([
   ["a voter that responds", ["silent", {}], 3n],
   ["a voter that replicates", ["silent", "silent"], 2n],
   ["a voter that it cannot dial", ["undialable", "undialable"], 2n],
+  ["a voter that reports a slow database late", ["late", "late"], 2n],
   ["no member if they were probing hung disks", ["probing", "probing"], undefined],
   ["no member if the other elector's disk hangs", ["silent", "probing"], undefined],
   ["no member if the other elector lacks the link", ["silent", lacking("2")], undefined],

@@ -6,6 +6,7 @@
 // priority once per connection, since the flag can change only with a restart. Members of the Go etcd have
 // priority 0.
 
+import { withDeadline } from "#base";
 import { hexId, type Membership, quorumOf } from "#cluster";
 import type { Environment } from "#config";
 import { PROBED_PEER_STATUS_MS_MAX } from "#peer";
@@ -43,8 +44,8 @@ export class PlaceLeader implements BackgroundTask {
   private readonly placement: Placement;
   /** The transfer in progress, including the choice of its target. */
   private moving: Promise<void> | undefined;
-  /** Why leadership stays, as last logged. */
-  private loggedDelay = "";
+  /** When each cause for which leadership stays was last seen. It is logged again only after a break. */
+  private readonly delaySeenMs = new Map<string, number>();
   /** When this member last offered leadership because its disk was full. */
   private fullDiskMoveMs = Number.NEGATIVE_INFINITY;
 
@@ -62,7 +63,7 @@ export class PlaceLeader implements BackgroundTask {
   onLeadership(): void {
     this.placement.onLeadership(this.replica.leader, this.environment.clock.now());
     this.voters.clear();
-    this.loggedDelay = "";
+    this.delaySeenMs.clear();
   }
 
   onTick(nowMs: number): void {
@@ -90,8 +91,9 @@ export class PlaceLeader implements BackgroundTask {
 
   /**
    * If this member leads, transfers leadership to the best voter. The choice and the transfer take at most one
-   * election timeout each. The member may be about to exit, so it does not wait for backoffs or leases, unless
-   * its disk is full yet again. Once that blocks writes, `onTick` makes an urgent move.
+   * election timeout each, after a move that is already under way. The member may be about to exit, so it does
+   * not wait for backoffs or leases, unless its disk is full yet again. Once that blocks writes, `onTick`
+   * makes an urgent move.
    */
   async handOver(reason: "full disk" | "shutdown"): Promise<void> {
     while (this.moving !== undefined) await this.moving;
@@ -153,9 +155,8 @@ export class PlaceLeader implements BackgroundTask {
     const { links } = this.replica;
     const all = this.members.list().map(({ id }) => id);
     const connected = all.filter((id) => links.activeSince(id) !== undefined);
-    const followers = this.followers(this.environment.clock.now());
     const reports = this.survey();
-    const electors = this.electors(followers, reason);
+    const electors = this.electors(reason);
     const objections: string[] = [];
     const silent: MemberId[] = [];
     let fallback: MemberId | undefined;
@@ -164,9 +165,8 @@ export class PlaceLeader implements BackgroundTask {
       const report = omitsLinks(own) ? withLinks(id, own, await allOf(reports)) : own;
       const objection = objectionTo(report, connected);
       if (objection === undefined) return id;
-      // Members whose disks are all full would pass leadership around.
-      const isNoBetter = reason === "full disk" && typeof report === "object" && report.isDiskFull === true;
-      if (isUrgent && !isNoBetter && isElectable(report, electors, this.quorum)) fallback ??= id;
+      if (isUrgent && !isNoBetter(report, reason) && isElectable(report, electors, this.quorum))
+        fallback ??= id;
       if (isUrgent && report === undefined) silent.push(id);
       objections.push(`${hexId(id)} cannot lead, because ${objection}`);
       this.placement.onUnfit(id);
@@ -182,8 +182,8 @@ export class PlaceLeader implements BackgroundTask {
   private async chooseSilent(candidates: readonly MemberId[], reason: Reason): Promise<MemberId | undefined> {
     if (candidates.length === 0) return undefined;
     const reports = await allOf(this.survey(PROBED_PEER_STATUS_MS_MAX));
-    const electors = this.electors(this.followers(this.environment.clock.now()), reason);
-    return lastResort(candidates, reports, electors, this.quorum);
+    const better = candidates.filter((id) => !isNoBetter(reports.get(id), reason));
+    return lastResort(better, reports, this.electors(reason), this.quorum);
   }
 
   /**
@@ -191,8 +191,9 @@ export class PlaceLeader implements BackgroundTask {
    * blocked, every WAL that works has the last entry. Once they are stuck, a voter that this member cannot
    * reach is presumed to work.
    */
-  private electors(followers: readonly Follower[], reason: Reason): MemberId[] {
+  private electors(reason: Reason): MemberId[] {
     const { isStuck, localId, node } = this.replica;
+    const followers = this.followers(this.environment.clock.now());
     const matches = new Map(followers.map(({ id, match }) => [id, match])).set(localId, node.durableIndex);
     return node.confState().voters.filter((id) => {
       const match = matches.get(id);
@@ -214,24 +215,18 @@ export class PlaceLeader implements BackgroundTask {
   }
 
   private survey(timeoutMs = this.environment.config.electionTimeoutMs): Map<MemberId, Promise<Report>> {
-    const followers = this.followers(this.environment.clock.now());
-    return new Map(followers.map(({ id }) => [id, this.reportOf(id, timeoutMs)]));
-  }
-
-  private reportOf(id: MemberId, timeoutMs: number): Promise<Report> {
     const { clock } = this.environment;
-    return new Promise((resolve, reject) => {
-      const timer = clock.setTimer(timeoutMs, () => resolve(undefined));
-      this.askPeerStatus(id, true)
-        .then(resolve, reject)
-        .finally(() => clock.clearTimer(timer));
-    });
+    const followers = this.followers(clock.now());
+    return new Map(
+      followers.map(({ id }) => [id, withDeadline(this.askPeerStatus(id, true), clock, timeoutMs)]),
+    );
   }
 
   private logDelay(reason: Reason, cause: string): void {
-    if (cause === this.loggedDelay) return;
-    this.loggedDelay = cause;
-    this.environment.logger.warn("not moving leadership yet", { reason, cause });
+    const { clock, logger } = this.environment;
+    const isNew = clock.now() - (this.delaySeenMs.get(cause) ?? Number.NEGATIVE_INFINITY) >= FORGET_MS;
+    this.delaySeenMs.set(cause, clock.now());
+    if (isNew) logger.warn("not moving leadership yet", { reason, cause });
   }
 
   private followers(nowMs: number): Follower[] {
@@ -268,6 +263,11 @@ export class PlaceLeader implements BackgroundTask {
       (error: unknown) => this.environment.failure.report(error),
     );
   }
+}
+
+/** Members whose disks are all full would pass leadership around. */
+function isNoBetter(report: Report, reason: Reason): boolean {
+  return reason === "full disk" && typeof report === "object" && report.isDiskFull === true;
 }
 
 async function allOf(reports: ReadonlyMap<MemberId, Promise<Report>>): Promise<Map<MemberId, Report>> {
