@@ -30,8 +30,6 @@ export const LEASE_BODY_BYTES_MAX = 64 * KIB;
 export const RENEWAL_BATCH_MAX = LEASE_BODY_BYTES_MAX / 16;
 /** With this many renewals in flight, further ones are merged into batches, of which as many may be in flight. */
 export const RENEWAL_REQUESTS_MAX = 8;
-/** The maximum number of requests in flight for renewals that a batch has not settled. Each takes a connection. */
-export const UNSETTLED_RENEWALS_MAX = 32;
 
 /**
  * The maximum unsent bytes in a stream's socket. Beyond that, messages are dropped and the peer is reported

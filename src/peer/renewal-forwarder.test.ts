@@ -1,8 +1,7 @@
 // Tests how many requests the renewals of many clients take, and that each gets the TTL of its own lease.
 
 import { expect, test } from "vitest";
-import { ErrLeaseNotFound, ErrTimeout, type Outcome, type RpcError } from "#proto";
-import { RENEWAL_REQUESTS_MAX, UNSETTLED_RENEWALS_MAX } from "./limits.js";
+import { RENEWAL_REQUESTS_MAX } from "./limits.js";
 import { RenewalForwarder } from "./renewal-forwarder.js";
 
 const IDS = Array.from({ length: 1000 }, (_, i) => i + 1);
@@ -26,28 +25,18 @@ test.each([
   expect(requests).toBe(expected);
 });
 
-test.each([
-  ["are revoked", ErrLeaseNotFound, IDS.length],
-  ["time out", ErrTimeout, RENEWAL_REQUESTS_MAX + UNSETTLED_RENEWALS_MAX],
-])("expired leases take few requests until they %s, and delay no live one", async (_title, error, total) => {
+test("expired leases wait for their turn, and delay no live one", async () => {
   const LIVE = 0n;
-  let requests = 0;
-  let end = (_error: RpcError): void => {};
-  const ended = new Promise<Outcome<number>>((resolve) => (end = (error) => resolve({ ok: false, error })));
+  const kinds: string[] = [];
+  const neverInTurn = (kind: string) => new Promise<never>(() => kinds.push(kind));
   const forwarder = new RenewalForwarder({
-    renewLease: () => {
-      requests++;
-      return ended;
-    },
+    renewLease: () => new Promise(() => {}),
     renewLeases: async (ids) => ({ ok: true, value: ids.map((id) => (id === LIVE ? 9 : undefined)) }),
   });
-  const outcomes = Promise.all(IDS.map((id) => forwarder.renew(BigInt(id))));
+  for (const id of IDS) void forwarder.renew(BigInt(id), neverInTurn);
   await new Promise(setImmediate);
-  expect(requests).toBeLessThan(100);
-  expect(await forwarder.renew(LIVE)).toEqual({ ok: true, value: 9 });
-  end(error);
-  expect(await outcomes).toEqual(IDS.map(() => ({ ok: false, error })));
-  expect(requests).toBe(total);
+  expect(kinds).toEqual(Array(IDS.length - RENEWAL_REQUESTS_MAX).fill("unsettledRenewal"));
+  expect(await forwarder.renew(LIVE, neverInTurn)).toEqual({ ok: true, value: 9 });
 });
 
 test("renewals wait for their turn if the leader takes no batches", async () => {

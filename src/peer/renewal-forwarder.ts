@@ -2,17 +2,22 @@
 // leader accepts new connections only slowly. So beyond a few requests, renewals are merged into batches.
 //
 // A batch leaves out the leases that have expired or do not exist. After an outage those can be thousands, so
-// they are renewed a few at a time, in a queue that the other renewals do not pass.
+// they are renewed a few at a time, behind a gate that the other renewals do not pass.
 
-import { WorkQueue } from "#base";
-import { ErrTimeout, type Outcome } from "#proto";
-import { RENEWAL_BATCH_MAX, RENEWAL_REQUESTS_MAX, UNSETTLED_RENEWALS_MAX } from "./limits.js";
+import type { Outcome } from "#proto";
+import { RENEWAL_BATCH_MAX, RENEWAL_REQUESTS_MAX } from "./limits.js";
 import type { BatchTtls, PeerHost } from "./ports.js";
 
-/** Delays a renewal that needs its own request because the leader takes no batches, so as to bound those in flight. */
-export type InTurn = (send: () => Promise<Outcome<number>>) => Promise<Outcome<number>>;
+/**
+ * Delays a renewal that needs its own request, so as to bound those in flight.
+ * @param kind "renewal" if the leader takes no batches, and "unsettledRenewal" if a batch has left the lease out
+ */
+export type InTurn = (
+  kind: "renewal" | "unsettledRenewal",
+  send: () => Promise<Outcome<number>>,
+) => Promise<Outcome<number>>;
 
-const AT_ONCE: InTurn = (send) => send();
+const AT_ONCE: InTurn = (_kind, send) => send();
 
 export class RenewalForwarder {
   /** The requests in flight, of each kind. */
@@ -22,9 +27,6 @@ export class RenewalForwarder {
   private takesBatches = true;
   private readonly waiting: { id: bigint; inTurn: InTurn; resolve(own: Promise<Outcome<number>>): void }[] =
     [];
-  private readonly unsettled = new WorkQueue(UNSETTLED_RENEWALS_MAX);
-  /** How many requests from that queue have timed out. */
-  private timeouts = 0;
 
   constructor(private readonly leader: Pick<PeerHost, "renewLease" | "renewLeases">) {}
 
@@ -40,7 +42,7 @@ export class RenewalForwarder {
 
   private sendSingle(id: bigint, inTurn: InTurn): Promise<Outcome<number>> {
     this.singles++;
-    return inTurn(() => this.leader.renewLease(id)).finally(() => {
+    return inTurn("renewal", () => this.leader.renewLease(id)).finally(() => {
       if (--this.singles === 0) this.takesBatches = true;
     });
   }
@@ -61,17 +63,7 @@ export class RenewalForwarder {
     this.takesBatches = ttls.length > 0;
     const ttl = ttls.at(i);
     if (ttl !== undefined) return { ok: true, value: ttl };
-    return this.takesBatches ? this.sendUnsettled(id) : this.sendSingle(id, inTurn);
-  }
-
-  /** A request that times out ends the wait of all that are queued, so that their timeouts do not add up. */
-  private sendUnsettled(id: bigint): Promise<Outcome<number>> {
-    const { timeouts } = this;
-    return this.unsettled.run(async () => {
-      if (this.timeouts !== timeouts) return { ok: false, error: ErrTimeout };
-      const outcome = await this.leader.renewLease(id);
-      if (!outcome.ok && outcome.error === ErrTimeout) this.timeouts++;
-      return outcome;
-    });
+    if (!this.takesBatches) return this.sendSingle(id, inTurn);
+    return inTurn("unsettledRenewal", () => this.leader.renewLease(id));
   }
 }

@@ -40,7 +40,7 @@ export const LISTED_LEASE_KEYS_MAX = 10_000;
  * How many lease requests of each kind a follower has in flight to the leader, and what each of them costs. Single
  * renewals count only if the leader takes no batches. At a round trip of 100 ms, 1280 of them pass per second.
  */
-export const FORWARDS_MAX = { timeToLive: 32, renewalBatch: 32, renewal: 128 };
+export const FORWARDS_MAX = { timeToLive: 32, renewalBatch: 32, renewal: 128, unsettledRenewal: 32 };
 export const FORWARD_COST = 16 * REQUEST_COST;
 /** Bytes of a key, and of the end of a range, in the log line of a slow request. */
 export const LOGGED_KEY_BYTES_MAX = 127;

@@ -165,7 +165,7 @@ export class LeaseService {
     const renewElsewhere = (id: LeaseId): Promise<Outcome<number>> =>
       leader.ask(
         () => renewals.renew(id),
-        (ask, urls) => ask.renewLease(urls, id, (send) => leader.inTurn(call, "renewal", send)),
+        (ask, urls) => ask.renewLease(urls, id, (kind, send) => leader.inTurn(call, kind, send)),
         call,
       );
     const renewBatch = (ids: readonly LeaseId[]): Promise<Outcome<BatchTtls>> =>
