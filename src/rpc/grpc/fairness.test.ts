@@ -380,6 +380,29 @@ test("a flood of stream messages takes turns with other connections, and stays i
   expect(replies).toEqual(words);
 });
 
+test("a flood of new streams takes turns with other connections", async () => {
+  server.register("t.S", "CostlyOpen", "bidi", (rpc) => {
+    costly++;
+    clock.work(20);
+    rpc.sendHeaders();
+    return { onMessage: (bytes) => void rpc.send(bytes), onHalfClose: () => rpc.end() };
+  });
+  let costlyAtEcho = 0;
+  server.register("t.S", "Mark", "unary", (rpc, bytes) => {
+    costlyAtEcho = costly;
+    rpc.reply(bytes);
+  });
+  const [flooder, bystander] = await Promise.all([open(), open()]);
+  const ids = Array.from({ length: 300 }, (_, i) => 2 * i + 1);
+  flooder.send(...ids.map((id) => call(id, "x", "/t.S/CostlyOpen")));
+  await flooder.until((f) => f.streamId === 1);
+  bystander.send(call(1, "x", "/t.S/Mark"));
+  expect(await answered(bystander, 1)).toBe(true);
+  expect(costlyAtEcho).toBeLessThan(ids.length / 2);
+  await flooder.until((f) => f.streamId === ids.at(-1) && (f.flags & END_STREAM) !== 0);
+  expect(flooder.frames.filter((f) => f.type === DATA)).toHaveLength(ids.length);
+});
+
 test("a handler that has waited goes on before the later calls of its connection", async () => {
   const client = await open();
   let costlyBefore = 0;

@@ -151,8 +151,6 @@ export class ServerCall extends GrpcStream implements InboxCall {
   /** Size of the one message. */
   messageBytes = 0;
   waitingMessages = 0;
-  /** Messages of a stream that came in the chunk in which it began, until its handler is called. */
-  private early: Uint8Array[] | undefined = undefined;
   /** The call is counted against its connection's `callsInFlight`. */
   private isInFlight = false;
   /** For a method that waits for other calls, from the call of its handler on. */
@@ -353,16 +351,12 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   // -- for the transport --------------------------------------------------------------------------------
 
-  /** Calls the handler of a client-streaming method, and delivers the messages that have already arrived. */
+  /** Calls the handler of a client-streaming method. */
   dispatchOpen(): void {
     if (this.ended) return;
     this.dispatched = true;
     this.callHandler(EMPTY_BYTES);
     this.armDeadline();
-    const early = this.early;
-    this.early = undefined;
-    for (const message of early ?? []) this.owner.inbox.receive(this, message);
-    if (this.waitingMessages === 0) this.onCaughtUp();
   }
 
   onCaughtUp(): void {
@@ -475,12 +469,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   protected override onMessage(message: Uint8Array): void {
     this.method.stats.messagesReceived++;
-    if (!this.method.takesOneMessage) {
-      if (this.dispatched) return this.owner.inbox.receive(this, message);
-      this.early ??= [];
-      this.early.push(message);
-      return;
-    }
+    if (!this.method.takesOneMessage) return this.owner.inbox.receive(this, message);
     // Further messages are ignored, as in Go's gRPC.
     if (this.dispatched || this.pending !== undefined) return;
     this.pending = message;
@@ -495,7 +484,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
     if (this.ended) return this.onSent();
     if (this.partial !== undefined) return this.onFault(StatusCode.Unknown, "unexpected EOF");
     if (!this.method.takesOneMessage) {
-      if (this.dispatched && this.waitingMessages === 0) this.notify("onHalfClose");
+      if (this.waitingMessages === 0) this.notify("onHalfClose");
     } else if (this.pending === undefined && !this.dispatched) this.fail(StatusCode.Unknown, "EOF");
   }
 

@@ -69,12 +69,7 @@ export class ServerConnection extends Http2Connection {
   readonly maxReceiveBytes: number;
   readonly maxSendBytes: number;
   readonly onPanic: ((panic: Panic) => void) | undefined;
-  /**
-   * The streaming calls that were opened in the current chunk. Their handlers are called at the end of the
-   * chunk, so that a reset later in the same chunk is seen first.
-   */
-  private opening: ServerCall[] = [];
-  /** Calls that have their message are dispatched from here at the end of the chunk, for the same reason. */
+  /** Calls are dispatched at the end of their chunk at the earliest, so that a reset in it is seen first. */
   readonly queue: CallQueue;
   readonly inbox: StreamInbox = new StreamInbox(this);
   /** True while the connection waits for a turn of the dispatcher. */
@@ -174,7 +169,7 @@ export class ServerConnection extends Http2Connection {
     this.streams.add(call);
     call.remoteClosed = endStream;
     method.stats.started++;
-    if (!method.takesOneMessage) this.opening.push(call);
+    if (!method.takesOneMessage) this.inbox.open(call);
     if (endStream) call.receiveEnd();
   }
 
@@ -303,7 +298,6 @@ export class ServerConnection extends Http2Connection {
   // -- dispatch -----------------------------------------------------------------------------------------
 
   protected override onChunkEnd(): void {
-    if (this.opening.length > 0) this.beginStreams();
     const { inbox, queue } = this;
     inbox.onChunkEnd();
     if (queue.length + inbox.length === 0) return;
@@ -312,12 +306,6 @@ export class ServerConnection extends Http2Connection {
     else if (!this.awaitsTurn) this.group.dispatcher.serveOnArrival(this);
     if (inbox.length > 0) inbox.awaitTurn();
     queue.ownMessages();
-  }
-
-  private beginStreams(): void {
-    const opening = this.opening;
-    this.opening = [];
-    for (const call of opening) call.dispatchOpen();
   }
 
   /** Asks the dispatcher for a turn, because more of the queued calls may be dispatched. */

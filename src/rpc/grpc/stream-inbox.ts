@@ -1,7 +1,7 @@
 // Queues the incoming messages of one connection's streaming gRPC calls. The first few messages of each
 // socket read are delivered as they are parsed. The others wait here until it is this connection's turn
 // again, so a client that sends thousands of watch requests at once delays other clients no more than a flood
-// of calls does.
+// of calls does. A new stream waits here too, as if its opening were its first message.
 //
 // The connection is not read while messages wait, which bounds their number. Lease renewals are among them, and
 // must not wait for what the client's calls were charged. So the inbox also gets turns of its own, in which the
@@ -16,6 +16,7 @@ import type { ConnectionGroup } from "../http2/connection-group.js";
 export interface InboxCall {
   /** How many of its messages wait. Only the inbox changes it. */
   waitingMessages: number;
+  dispatchOpen(): void;
   handleMessage(message: Uint8Array): void;
   /** Its last waiting message has been delivered. */
   onCaughtUp(): void;
@@ -30,7 +31,7 @@ interface InboxOwner {
 }
 
 export class StreamInbox {
-  private readonly waiting = new Ring<{ readonly call: InboxCall; readonly message: Uint8Array }>(4);
+  private readonly waiting = new Ring<{ readonly call: InboxCall; readonly message?: Uint8Array }>(4);
   private deliveredInChunk = 0;
   private awaitsTurn = false;
   private charged: Account | undefined = undefined;
@@ -45,6 +46,12 @@ export class StreamInbox {
 
   get length(): number {
     return this.waiting.length;
+  }
+
+  /** Queues the call of a new stream's handler. */
+  open(call: InboxCall): void {
+    call.waitingMessages++;
+    this.waiting.push({ call });
   }
 
   /** Delivers the message now or queues a copy. The messages of one call stay in order. */
@@ -82,7 +89,8 @@ export class StreamInbox {
   /** Delivers the oldest waiting message, which must exist. */
   deliverNext(): void {
     const { call, message } = this.waiting.shift()!;
-    call.handleMessage(message);
+    if (message === undefined) call.dispatchOpen();
+    else call.handleMessage(message);
     if (--call.waitingMessages === 0) call.onCaughtUp();
   }
 }
