@@ -7,9 +7,9 @@ import { RenewalForwarder } from "./renewal-forwarder.js";
 const IDS = Array.from({ length: 1000 }, (_, i) => i + 1);
 
 test.each([
-  ["renews all", (ids: number[]) => ids, 17],
-  ["leaves one out", (ids: number[]) => ids.map((id) => (id === 500 ? undefined : id)), 18],
-  ["takes no batches", () => [], 1009],
+  ["renews all", (ids: number[]) => ids, 9],
+  ["leaves one out", (ids: number[]) => ids.map((id) => (id === 500 ? undefined : id)), 10],
+  ["takes no batches", () => [], 1001],
 ])("forwards a thousand renewals to a leader that %s", async (_title, ttlsOf, expected) => {
   let requests = 0;
   const respond = async <T>(value: T) => {

@@ -32,11 +32,12 @@ export class RenewalForwarder {
 
   /** Resolves to the TTL in seconds. */
   renew(id: bigint, inTurn = AT_ONCE): Promise<Outcome<number>> {
-    if (this.singles < RENEWAL_REQUESTS_MAX) return this.sendSingle(id, AT_ONCE);
+    const isMerging = this.takesBatches && this.batches + this.waiting.length > 0;
+    if (this.singles < RENEWAL_REQUESTS_MAX && !isMerging) return this.sendSingle(id, AT_ONCE);
     if (!this.takesBatches) return this.sendSingle(id, inTurn);
     return new Promise((resolve) => {
-      this.waiting.push({ id, inTurn, resolve });
-      this.sendBatch();
+      // A request costs far more than a renewal, so those that arrive together share one.
+      if (this.waiting.push({ id, inTurn, resolve }) === 1) queueMicrotask(() => this.sendBatch());
     });
   }
 
@@ -57,6 +58,7 @@ export class RenewalForwarder {
     });
     for (const [i, { id, inTurn, resolve }] of batch.entries())
       resolve(sent.then((outcome) => (outcome.ok ? this.settle(id, inTurn, outcome.value, i) : outcome)));
+    this.sendBatch();
   }
 
   private async settle(id: bigint, inTurn: InTurn, ttls: BatchTtls, i: number): Promise<Outcome<number>> {

@@ -134,8 +134,10 @@ export class KeepAliveStream implements CallObserver {
     // The lease may be revoked while the leader's response is in transit. Our response must then not show the
     // revision of that revocation.
     const { revision } = this.responder;
-    const here = await this.renewals.renew(id);
-    const isElsewhere = !here.ok && (here.error === ErrNotLeader || here.error === ErrNoLeader);
+    // A follower forwards before any `await`, so that the time is charged to the client's turn.
+    const here = this.renewals.isLeader ? await this.renewals.renew(id) : undefined;
+    const isElsewhere =
+      here === undefined || (!here.ok && (here.error === ErrNotLeader || here.error === ErrNoLeader));
     const outcome = isElsewhere ? await this.renewElsewhere(id) : here;
     this.begun--;
     if (this.ended) return;

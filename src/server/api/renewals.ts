@@ -29,6 +29,10 @@ export class Renewals {
     private readonly clock: Clock,
   ) {}
 
+  get isLeader(): boolean {
+    return this.replica.isLeader;
+  }
+
   /**
    * Renews a lease if that needs no waiting. Returns its TTL in seconds, 0 if it does not exist, or undefined
    * if the caller must use `renew`.
