@@ -12,7 +12,7 @@ const MIB = 1024 * 1024;
 /** Starts a guard over a model of a process. Closing connections frees `output`, but not `fixed`. */
 function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY) {
   const heap = { fixed: 20 * MIB, resident: 250 * MIB, output: 0, garbage: 0, collections: 0, closed: 0 };
-  const store = { keyCount: 0, indexBytes: 0 };
+  const store = { keyCount: 0, indexBytes: 0, untouchedIndexBytes: 0 };
   const warnings: string[] = [];
   const clock = new ManualClock();
   const plan = planMemory(limitMib * MIB, 2 * MIB);
@@ -64,6 +64,14 @@ test.each([
   heap.output = 0.85 * heapLimitMib * MIB;
   clock.advance(1000);
   expect(heap.output).toBeLessThan(0.75 * heapLimitMib * MIB);
+});
+
+test("closes no connection for memory that the key index has not touched", () => {
+  const { heap, store, clock } = guarded();
+  [heap.fixed, heap.output, heap.garbage] = [90 * MIB, 10 * MIB, 40 * MIB];
+  store.untouchedIndexBytes = 30 * MIB;
+  clock.advance(1000);
+  expect([heap.collections, heap.closed]).toEqual([1, 0]);
 });
 
 test("sheds only as much output as necessary", () => {

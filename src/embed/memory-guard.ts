@@ -40,7 +40,11 @@ export interface MemoryLimit {
 }
 
 export interface GuardedMember {
-  readonly store: { readonly keyCount: number; readonly indexBytes: number };
+  readonly store: {
+    readonly keyCount: number;
+    readonly indexBytes: number;
+    readonly untouchedIndexBytes: number;
+  };
   readonly connections: {
     readonly members: { readonly size: number };
     readonly counters: { readonly bytesRead: number; readonly messageBytesSent: number };
@@ -132,7 +136,8 @@ export class MemoryGuard {
   }
 
   private get usedBytes(): number {
-    const bytes = this.limit.used() + this.member.connections.members.size * CONNECTION_BYTES;
+    const { connections, store } = this.member;
+    const bytes = this.limit.used() - store.untouchedIndexBytes + connections.members.size * CONNECTION_BYTES;
     return Math.max(bytes, this.heapPressureBytes);
   }
 

@@ -24,7 +24,10 @@ test("blocks never overlap and are reused", () => {
   }
   for (const { ref, units } of blocks) memory.release(ref, units);
   expect(memory.bytesUsed).toBe(0);
-  expect(memory.slabs.reduce((sum, { units }) => sum + units * 8, 0)).toBeLessThan(200 * 1024 * 1024);
+  const allocated = memory.slabs.reduce((sum, { units }) => sum + units * 8, 0);
+  expect(allocated).toBeLessThan(200 * 1024 * 1024);
+  // The first unit is never used.
+  expect(memory.bytesUntouched).toBe(allocated - memory.bytesReserved - 8);
 });
 
 test("every size gets a block that is large enough and wastes at most an eighth", () => {

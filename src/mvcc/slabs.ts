@@ -82,6 +82,11 @@ export class Slabs {
     for (let slot = 0; slot < count; slot++) this.slabs[slot] = new Slab(pieces.memory());
   }
 
+  /** The end of the current slab. V8 counts it as allocated, but it takes no memory yet. */
+  get bytesUntouched(): number {
+    return (this.slabs[this.current].units - this.next) * 8;
+  }
+
   /** The slab that holds a block. */
   slabOf(ref: number): Slab {
     return this.slabs[ref >>> UNIT_BITS];

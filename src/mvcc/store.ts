@@ -140,6 +140,11 @@ export class Store implements History {
     return this.state.index.bytes;
   }
 
+  /** What the key index has allocated for further keys, and not touched yet. */
+  get untouchedIndexBytes(): number {
+    return this.state.index.entries.memory.bytesUntouched;
+  }
+
   /**
    * Returns an error if a write must not be proposed, because it would visit too many keys or copy too
    * many values. If the response becomes too large only because of writes made after this check, the
