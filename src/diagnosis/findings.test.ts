@@ -256,6 +256,12 @@ test("a hung disk counts from when its write began, so a brief stall is only pen
   expect(judge(15)).toMatchObject({ confirmed: [{ alert: "EtcdDiskHung" }], pending: [] });
 });
 
+test("a sound member is not blamed for reads that fail because the others leave no quorum", () => {
+  const hung = member(2, { ...missing(3), etcd_disk_wal_write_pending_seconds: 20 });
+  const facts = cluster({ ...member(1, missing(3)), ...TIMED_OUT }, hung, silent(3));
+  expect(names(facts)).toEqual(["EtcdDiskHung", "EtcdMemberDown"]);
+});
+
 test("a read over an existing connection does not hide that the certificate has since expired", () => {
   const expired = withRead(silent(3, "certificate has expired"), "");
   expect(names(cluster(member(1), member(2), expired))).toEqual(["EtcdCertificateExpired"]);

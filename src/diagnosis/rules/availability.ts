@@ -5,6 +5,7 @@ import { behindOf, figureOf, type MemberFacts } from "../facts.js";
 import { missingSince } from "../situation.js";
 import { memberLabel, namesOf, reasonOf } from "../texts.js";
 import { type Match, perMember, type Rules } from "./rule.js";
+import { STORAGE_RULES } from "./storage.js";
 
 /** A member that has more committed entries than this still to apply is lagging. */
 const LAG_ENTRIES_MAX = 5000;
@@ -66,12 +67,17 @@ export const AVAILABILITY_RULES = {
   }),
 
   // This is how a hung disk shows on a Go member: its Raft loop blocks, and its metrics stop changing.
-  EtcdMemberStalled: perMember((member, { alarms }) => {
+  EtcdMemberStalled: perMember((member, situation) => {
+    const { alarms, lost, quorum, voters } = situation;
     const { readFailure = "" } = member;
     if (readFailure === "") return undefined;
     // A missing leader, a full disk and the CORRUPT alarm make reads fail too, and have their own findings.
     const isCorrupt = alarms.some(({ type }) => type === "CORRUPT");
     if (lacksLeader(member) || figureOf(member, "etcd_disk_full") === 1 || isCorrupt) return undefined;
+    // A new leader serves no reads until a quorum has persisted an entry, however sound this member is.
+    const hung = STORAGE_RULES.EtcdDiskHung(situation).map((match) => match.member);
+    const working = voters.filter((one) => !lost.includes(one) && !hung.includes(one));
+    if (hung.length > 0 && working.length < quorum) return undefined;
     return { params: { symptom: `a linearizable read through it failed (${readFailure})` } };
   }),
 
