@@ -266,12 +266,15 @@ describe("a pause of the leader", () => {
 });
 
 describe("a large delete that does not pause the leader", () => {
-  test("stops the TTLs while a follower is silent, because that may have to send it to watchers", () => {
+  test.each([
+    ["large values", 100_000, 1e9, 10_000],
+    ["many small values", 1_200_000, 5e7, 25_000],
+  ])("stops the TTLs while a silent follower may be sending %s to watchers", (_, keys, logSpace, ms) => {
     const { follower, replica, run, store } = leaderWithLease();
     run(500);
-    store.keysOfLargeDeletes += 100_000;
+    Object.assign(store, { keysOfLargeDeletes: keys, logSpace });
     follower.isSilent = true;
-    run(10_000);
+    run(ms);
     follower.isSilent = false;
     run(1000);
     expect(replica.propose).not.toHaveBeenCalled();
@@ -280,7 +283,7 @@ describe("a large delete that does not pause the leader", () => {
   });
 
   test.each([
-    ["the store is small", 100_000, 1e6, 2200],
+    ["the store is small", 1000, 1e6, 2200],
     ["it has few keys", 32, 1e9, 4700],
   ])("hardly waits for a follower that is down if %s", (_cause, keys, logSpace, ms) => {
     const { follower, replica, run, store } = leaderWithLease();

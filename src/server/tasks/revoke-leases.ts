@@ -27,6 +27,8 @@ const FOLLOWER_PAUSE_FACTOR = 3;
 const FOLLOWER_PAUSE_MS_MAX = 15_000;
 /** About how many bytes of deleted values a member sends to its watchers in a millisecond. */
 const SENT_BYTES_PER_MS = 64 * 1024;
+/** About how many events of deleted keys it builds in a millisecond, with their previous values. */
+const SENT_KEYS_PER_MS = 100;
 
 export class RevokeLeases implements BackgroundTask {
   /** Callbacks that wait for a lease to be gone. */
@@ -96,15 +98,17 @@ export class RevokeLeases implements BackgroundTask {
     const nowMs = this.nowAfterPause();
     this.expectPauseOfDeletes(nowMs);
     if (this.isFollowerPaused(nowMs)) {
-      this.leases.discountSilence(nowMs - TICK_MS, nowMs, FOLLOWER_PAUSE_MS_MAX);
+      this.leases.discountSilence(nowMs - TICK_MS, nowMs, Math.max(FOLLOWER_PAUSE_MS_MAX, this.grace.ms));
       this.awakeAtMs = this.environment.clock.now();
     }
     this.revokeExpired();
     this.proposeCheckpoints();
   }
 
-  private expectFollowerPause(pauseMs: number, nowMs: number): void {
-    const ms = Math.min(FOLLOWER_PAUSE_FACTOR * pauseMs, FOLLOWER_PAUSE_MS_MAX);
+  /** @param keysMs the time for a known number of keys. Only the part that is a guess is limited. */
+  private expectFollowerPause(pauseMs: number, nowMs: number, keysMs = 0): void {
+    const msMax = Math.max(FOLLOWER_PAUSE_MS_MAX, FOLLOWER_PAUSE_FACTOR * keysMs);
+    const ms = Math.min(FOLLOWER_PAUSE_FACTOR * (pauseMs + keysMs), msMax);
     if (nowMs + ms > this.grace.fromMs + this.grace.ms) this.grace = { fromMs: nowMs, ms };
   }
 
@@ -114,7 +118,7 @@ export class RevokeLeases implements BackgroundTask {
     if (keys === 0) return;
     this.seenDeletedKeys += keys;
     const bytes = Math.min(keys * this.environment.config.maxRequestBytes, this.store.logSpace);
-    this.expectFollowerPause(bytes / SENT_BYTES_PER_MS, nowMs);
+    this.expectFollowerPause(bytes / SENT_BYTES_PER_MS, nowMs, keys / SENT_KEYS_PER_MS);
   }
 
   /** A follower that has been silent for longer than the grace period is down for another reason. */
