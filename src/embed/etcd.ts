@@ -226,6 +226,7 @@ export class Etcd {
     this.memoryGuard = new MemoryGuard(limit, plan, member, BACKGROUND_CLOCK, this.logger);
     this.server.services.scheduler.afterResponse = this.memoryGuard.afterTraffic;
     connections.afterRead = this.memoryGuard.afterTraffic;
+    connections.isMemoryShort = this.memoryGuard.isShort;
     member.store.limitCopiesBy(this.memoryGuard.copyRoom);
     this.memoryGuard.start();
     return this.memoryGuard;

@@ -74,6 +74,17 @@ test("closes no connection for memory that the key index has not touched", () =>
   expect([heap.collections, heap.closed]).toEqual([1, 0]);
 });
 
+test("memory is short only while a collection cannot free it", () => {
+  const { heap, clock, guard } = guarded();
+  heap.garbage = 100 * MIB;
+  expect(guard.isShort()).toBe(false);
+  heap.fixed = 100 * MIB;
+  clock.advance(1000);
+  expect(guard.isShort()).toBe(true);
+  heap.fixed = 20 * MIB;
+  expect(guard.isShort()).toBe(false);
+});
+
 test("sheds only as much output as necessary", () => {
   const { heap, warnings, clock, plan } = guarded();
   heap.output = 150 * MIB;

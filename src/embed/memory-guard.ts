@@ -10,6 +10,7 @@
 
 import { type Backoff, backoffMs, type Clock, LimitedLog, type Logger, type Timer } from "#base";
 import { type MemoryPlan, memoryNeeded } from "#config";
+import { CrowdGuard, type GuardedConnections } from "./crowd-guard.js";
 
 const MIB = 1024 * 1024;
 /** How fast a member can allocate. It samples often enough to grow by a tenth of its plan in between. */
@@ -33,6 +34,8 @@ export interface MemoryLimit {
   used(): number;
   /** Returns the resident memory of the process. Unlike `used`, it leaves out pages that were never touched. */
   resident?(): number;
+  /** Returns the resident memory that the kernel cannot reclaim. */
+  anonymous?(): number;
   /** Returns the part of V8's heap limit that is in use, including garbage. */
   heapFill?(): number;
   /** Runs a full garbage collection. */
@@ -45,15 +48,8 @@ export interface GuardedMember {
     readonly indexBytes: number;
     readonly untouchedIndexBytes: number;
   };
-  readonly connections: {
-    readonly members: { readonly size: number };
+  readonly connections: GuardedConnections & {
     readonly counters: { readonly bytesRead: number; readonly messageBytesSent: number };
-    /**
-     * Closes connections that together hold about this many bytes, and returns their number. Idle streams
-     * count only if they take `streamBytesMin` in total. The lightest connections, which together hold at
-     * most `sparedBytes`, stay open.
-     */
-    shed(bytes: number, streamBytesMin: number, sparedBytes: number): number;
   };
 }
 
@@ -72,6 +68,7 @@ export class MemoryGuard {
   private collectedMs = Number.NEGATIVE_INFINITY;
   private liveBytes = 0;
   private readonly log: LimitedLog;
+  private readonly crowd: CrowdGuard;
 
   constructor(
     private readonly limit: MemoryLimit,
@@ -82,6 +79,7 @@ export class MemoryGuard {
   ) {
     this.collectAtBytes = plan.collectAtBytes;
     this.log = new LimitedLog(logger, clock);
+    this.crowd = new CrowdGuard(limit, member.connections);
   }
 
   start(): void {
@@ -105,6 +103,9 @@ export class MemoryGuard {
     this.clock.clearTimer(this.timer);
     this.sample();
   };
+
+  /** Whether more is in use than the plan allows, and the last collection has not changed that. */
+  readonly isShort = (): boolean => Math.min(this.liveBytes, this.usedBytes) > this.plan.shedAtBytes;
 
   /** Returns how many stored bytes a transaction may copy now. Garbage does not count against `neededBytes`. */
   readonly copyRoom = (neededBytes: number): number => {
@@ -154,6 +155,8 @@ export class MemoryGuard {
     this.sampledTrafficBytes = this.trafficBytes;
     this.checkDatabase();
     if (this.usedBytes > this.collectAtBytes || this.shedFromBytes !== undefined) this.relieve();
+    const closed = this.crowd.check();
+    if (closed > 0) this.warn(closed);
   }
 
   private relieve(): void {
@@ -170,7 +173,10 @@ export class MemoryGuard {
     if (closed > 0) this.shedFromBytes = liveBytes;
     // If nothing could be freed, another collection is useless until there is new garbage.
     this.collectAtBytes = isOver && closed === 0 ? liveBytes + garbageBytesMin : collectAtBytes;
-    if (!isOver) return;
+    if (isOver) this.warn(closed);
+  }
+
+  private warn(closed: number): void {
     this.log.warn("memory use is close to the memory limit", () => ({
       "limit-bytes": this.limit.bytes,
       "closed-connections": closed,

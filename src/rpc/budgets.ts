@@ -42,6 +42,8 @@ export const BUDGETS = {
   streamWindowBytes: MIB,
   /** The receive window of a connection. */
   connectionWindowBytes: 2 * MIB,
+  /** How many connections may pause after a rejection even while memory is short. Each buffers up to 200 KiB. */
+  restingConnections: 64,
   /** The number of concurrent streams on one connection, unless the configuration allows fewer. */
   concurrentStreams: 131_072,
   /**

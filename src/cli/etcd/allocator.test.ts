@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { SILENT } from "#base";
 import { loadKoffi } from "#storage";
-import { mapLargeBuffers } from "./allocator.js";
+import { findTrimmer, mapLargeBuffers } from "./allocator.js";
 
 function run(env: Record<string, string>, load = loadKoffi): unknown[] {
   const lines: unknown[] = [];
@@ -26,4 +26,12 @@ test("without koffi the log names the variable, unless the operator has set the 
   ]);
   expect(run({ MALLOC_MMAP_THRESHOLD_: "65536" }, missing)).toEqual([]);
   expect(run({ GLIBC_TUNABLES: "glibc.malloc.mmap_threshold=65536" }, missing)).toEqual([]);
+});
+
+test("free memory is returned with malloc_trim, if koffi is installed", () => {
+  const calls: string[] = [];
+  const func = (name: string) => Object.assign(() => calls.push(name), { async: () => {} });
+  findTrimmer(SILENT, () => ({ load: () => ({ func }), errno: () => 0 }))?.();
+  expect(calls).toEqual([expect.stringContaining("malloc_trim")]);
+  expect(findTrimmer(SILENT, missing)).toBeUndefined();
 });

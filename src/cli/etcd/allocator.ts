@@ -26,3 +26,14 @@ export function mapLargeBuffers(logger: Logger, env = process.env, load = loadKo
     });
   }
 }
+
+/** Returns a function that gives the holes in glibc's heap back to the system, or undefined if there is none. */
+export function findTrimmer(logger: Logger, load = loadKoffi): (() => void) | undefined {
+  try {
+    const trim = load().load(null).func("int malloc_trim(size_t pad)");
+    return () => void trim(0);
+  } catch (error) {
+    logger.debug("cannot return the allocator's free memory to the system", { error: errorText(error) });
+    return undefined;
+  }
+}

@@ -5,8 +5,8 @@ import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { Logger } from "#base";
 import type { EmbedOptions } from "#embed";
-import { cgroupMemoryLimit, ScratchMemory } from "#storage";
-import { mapLargeBuffers } from "./allocator.js";
+import { anonymousMemory, cgroupMemoryLimit, ScratchMemory } from "#storage";
+import { findTrimmer, mapLargeBuffers } from "./allocator.js";
 import { type Collect, findCollector } from "./node-internals.js";
 
 const CHECK_MS = 1000;
@@ -14,6 +14,8 @@ const CHECK_MS = 1000;
 const IDLE_CHECKS = 6;
 /** An idle member uses less than this share of a CPU. */
 const BUSY_SHARE = 0.05;
+/** Memory that was returned costs page faults when it is used again, so that is done only this close to the limit. */
+const TRIMMED_FROM_SHARE = 0.7;
 
 /** Returns the memory limit of the process's cgroup or its ancestors, or undefined if there is none. */
 export function findMemoryLimit(logger: Logger): EmbedOptions["memoryLimit"] {
@@ -22,6 +24,7 @@ export function findMemoryLimit(logger: Logger): EmbedOptions["memoryLimit"] {
   ScratchMemory.limitBytes = bytes;
   mapLargeBuffers(logger);
   const collect = findCollector(logger);
+  const trim = findTrimmer(logger);
   let collectedBytes = 0;
   return {
     bytes,
@@ -34,11 +37,13 @@ export function findMemoryLimit(logger: Logger): EmbedOptions["memoryLimit"] {
       return heap.used_heap_size / heap.heap_size_limit;
     },
     resident: () => process.memoryUsage.rss(),
+    anonymous: anonymousMemory,
     collect: () => {
       collectedBytes = ScratchMemory.discardedBytes;
       collect?.();
       // V8 frees buffers in the background. The next collection waits for that, and a minor one is cheap.
       collect?.({ type: "minor" });
+      if (anonymousMemory() > TRIMMED_FROM_SHARE * bytes) trim?.();
     },
   };
 }

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { SILENT } from "#base";
 import { StatusCode } from "#proto";
 import { until } from "#testing";
+import { BUDGETS } from "../budgets.js";
 import { dial } from "../net/dial.js";
 import { RpcListener } from "../net/listener.js";
 import type { ClientConnection } from "./client-connection.js";
@@ -82,6 +83,40 @@ test("rejects and logs the heaviest connection while memory is short, and serves
   for (const call of held) call.reply(SMALL);
   expect(await Promise.all(outcomes)).toEqual(outcomes.map(() => "served"));
   expect((await heavy.unary("/t.S/Echo", LARGE)).length).toBe(LARGE.length);
+});
+
+test.each([
+  [false, 100],
+  [true, BUDGETS.restingConnections],
+])(
+  "if memory is short (%s), %i rejected connections pause and the others are closed",
+  async (isShort, kept) => {
+    const { group } = server;
+    const outcomes = await hold(await open(), 3);
+    const turns: (() => void)[] = [];
+    group.dispatcher.turnFor = () => new Promise((resolve) => turns.push(resolve));
+    group.isMemoryShort = () => isShort;
+    const flood = await Promise.all(Array.from({ length: 100 }, open));
+    await Promise.allSettled(flood.map((client) => client.unary("/t.S/Echo", new Uint8Array(300_000))));
+    expect([turns.length, group.members.size]).toEqual([kept, kept + 1]);
+    const buffering = () => [...group.members].filter(({ inputBytes }) => inputBytes > 0);
+    await until(() => buffering().length === kept, "the buffered input");
+    const [closed] = buffering();
+    closed.destroy("");
+    expect(closed.inputBytes).toBe(0);
+    for (const turn of turns) turn();
+    for (const call of held) call.reply(SMALL);
+    expect([await Promise.all(outcomes), group.resting]).toEqual([outcomes.map(() => "served"), 0]);
+  },
+);
+
+test("if the sockets' own buffers count, sheds the connection that has buffered the most", async () => {
+  const [small, large] = [await open(), await open()];
+  await until(() => server.group.members.size === 2, "both connections");
+  Object.assign([...server.group.members][1].out, { peakBytes: 500_000 });
+  expect([server.group.shed(1), server.group.shed(1e9, 0, 100_000, 100_000)]).toEqual([0, 1]);
+  expect(await small.unary("/t.S/Echo", SMALL)).toEqual(SMALL);
+  await expect(large.unary("/t.S/Echo", SMALL)).rejects.toThrow();
 });
 
 test("calls that wait for others have a budget of their own, which rejects the heaviest client", async () => {

@@ -279,13 +279,21 @@ export class ServerConnection extends Http2Connection {
 
   /**
    * A call was rejected for lack of memory. Its client may send it again at once, and reading that takes time
-   * too, so the connection is not read before its next turn.
+   * too, so the connection is not read before its next turn. Node and TLS buffer the input of a paused socket,
+   * however. If there is no memory for that either, the connection is closed.
    */
   onRejected(): void {
-    this.group.overloadLog.rejected(this.account, "request memory");
+    const { group } = this;
+    group.overloadLog.rejected(this.account, "request memory");
     if (this.restsAfterRejection) return;
     this.restsAfterRejection = true;
-    void this.group.dispatcher.turnFor(this.account, BUDGETS.dispatchQuantumMs).then(() => {
+    if (group.resting >= BUDGETS.restingConnections && group.isMemoryShort()) {
+      // The caller has yet to send the rejection.
+      return queueMicrotask(() => this.cut("queued-bytes", "the server is close to its memory limit"));
+    }
+    group.resting++;
+    void group.dispatcher.turnFor(this.account, BUDGETS.dispatchQuantumMs).then(() => {
+      group.resting--;
       this.restsAfterRejection = false;
       this.touch();
     });

@@ -32,7 +32,9 @@ export interface GroupedConnection {
   /** Only the connections of a server have one. */
   readonly account?: Account;
   readonly sender: Sender;
+  readonly out: { readonly peakBytes: number };
   readonly unread: boolean;
+  readonly inputBytes: number;
   readonly outputBytes: number;
   readonly openStreams: number;
   flush(): void;
@@ -49,6 +51,8 @@ export class ConnectionGroup {
   /** Totals over all connections: bytes of open streams' headers, and of queued output. */
   headBytes = 0;
   queuedBytes = 0;
+  /** How many connections are paused after a rejection. */
+  resting = 0;
   /** The memory of partial messages, and of the calls in flight. */
   readonly partial = new Stock(BUDGETS.assemblyBytesTotal);
   readonly inFlight = new Stock(BUDGETS.callBytesInFlightTotal);
@@ -71,6 +75,8 @@ export class ConnectionGroup {
   dirty: GroupedConnection[] = [];
   /** Lets the server's owner check its memory. No timer fires while the event loop reads all sockets. */
   afterRead = (): void => {};
+  /** The result of that check. */
+  isMemoryShort = (): boolean => false;
   private flushing: GroupedConnection[] = [];
   private timer: Timer | undefined = undefined;
   private readonly cutLog: LimitedLog;
@@ -127,17 +133,24 @@ export class ConnectionGroup {
    * heaviest one of the heaviest client. A connection that holds less than one stream may queue is never closed.
    * @param streamBytesMin open streams count only if those of all connections together take this much memory
    * @param sparedBytes no more connections are closed once the remaining ones hold at most this together
+   * @param connectionBytes if set, the buffers that each socket keeps count too, as at least this much
    */
-  shed(bytes: number, streamBytesMin = 0, sparedBytes = 0): number {
+  shed(bytes: number, streamBytesMin = 0, sparedBytes = 0, connectionBytes = 0): number {
     const all = [...this.members];
     const streamBytes =
       all.reduce((sum, { openStreams }) => sum + openStreams, 0) * BUDGETS.callOverheadBytes;
     const perStream = streamBytes >= streamBytesMin ? BUDGETS.callOverheadBytes : 0;
+    const bufferBytesOf = ({ out }: GroupedConnection): number =>
+      connectionBytes > 0 ? Math.max(connectionBytes, out.peakBytes) : 0;
     const heldByClient = new Map<string | undefined, number>();
     const heavy = all
       .map((connection) => ({
         connection,
-        held: connection.outputBytes + connection.openStreams * perStream,
+        held:
+          bufferBytesOf(connection) +
+          connection.inputBytes +
+          connection.outputBytes +
+          connection.openStreams * perStream,
       }))
       .filter(({ held }) => held >= BUDGETS.streamQueueHighBytes)
       .sort((a, b) => a.held - b.held)

@@ -159,6 +159,11 @@ export abstract class Http2Connection {
     return this.streams.size;
   }
 
+  /** The input that Node has buffered since the socket was paused. */
+  get inputBytes(): number {
+    return this.socket.readableLength;
+  }
+
   /** The output that the other side has not read yet. */
   get outputBytes(): number {
     return this.sender.queuedBytes + this.socket.writableLength;
@@ -424,6 +429,8 @@ export abstract class Http2Connection {
     // memory forever. An orderly TLS shutdown would also write one more record, which dominated the CPU time
     // when thousands of clients disconnected at once.
     this.socket.destroy();
+    // A connection that waits for its turn stays reachable until then, and so would its buffered input.
+    while (this.socket.read() !== null);
   }
 
   private loseStreams(reason: string): void {

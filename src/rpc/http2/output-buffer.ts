@@ -58,6 +58,8 @@ export class OutputBuffer {
   length = 0;
   /** The total number of bytes passed to the socket. */
   bytesWritten = 0;
+  /** The most that the socket has buffered at a time. TLS keeps a buffer of that size. */
+  peakBytes = 0;
   /** True while the socket buffers `socketBufferBytes` or more. No output is produced until it drains. */
   blocked = false;
   /**
@@ -121,6 +123,7 @@ export class OutputBuffer {
       this.lent.length = 0;
       return;
     }
+    if (unwritten > this.peakBytes) this.peakBytes = unwritten;
     if (this.lent.length === 0) this.inFlight.push(buf);
     else {
       this.lent.push(buf);

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { cgroupMemoryLimit } from "./cgroup-limit.js";
+import { anonymousMemory, cgroupMemoryLimit } from "./cgroup-limit.js";
 
 const V1 = "5:cpu:/x\n4:memory:/task/etcd\n0::/\n";
 const V2 = "0::/a.slice/etcd.service\n";
@@ -18,4 +18,9 @@ test.each<[string, string, Record<string, string>, number]>([
   const read = (path: string): string =>
     path === "/proc/self/cgroup" ? cgroups : (files[path.replace("/sys/fs/cgroup/", "")] ?? "");
   expect(cgroupMemoryLimit(read)).toBe(bytes);
+});
+
+test("the anonymous memory leaves out mapped files, and is 0 if the kernel does not report it", () => {
+  expect(anonymousMemory(() => "VmRSS:\t   30 kB\nRssAnon:\t   20 kB\nRssFile:\t   10 kB\n")).toBe(20_480);
+  expect(anonymousMemory(() => "")).toBe(0);
 });

@@ -28,6 +28,11 @@ export function cgroupMemoryLimit(read: (path: string) => string = textOf): numb
   return Math.min(...[process.constrainedMemory?.(), ...found].map(Number).filter((bytes) => bytes > 0));
 }
 
+/** Returns the bytes of this process that count against the limit and cannot be reclaimed, or 0 if unknown. */
+export function anonymousMemory(read: (path: string) => string = textOf): number {
+  return 1024 * Number(/^RssAnon:\s*(\d+)/m.exec(read("/proc/self/status"))?.[1] ?? 0);
+}
+
 /** Returns a cgroup's path and those of its ancestors. The root is "". */
 function ancestry(path: string | undefined): string[] {
   if (path === undefined) return [];
