@@ -135,7 +135,7 @@ export class KeepAliveStream implements CallObserver {
     // revision of that revocation.
     const { revision } = this.responder;
     // A follower forwards before any `await`, so that the time is charged to the client's turn.
-    const here = this.renewals.isLeader ? await this.renewals.renew(id) : undefined;
+    const here = this.renewals.isLeader ? await this.renewals.renew(id, () => this.ended) : undefined;
     const isElsewhere =
       here === undefined || (!here.ok && (here.error === ErrNotLeader || here.error === ErrNoLeader));
     const outcome = isElsewhere ? await this.renewElsewhere(id) : here;

@@ -164,7 +164,7 @@ export class LeaseService {
     const call = authorizedEach(asked);
     const renewElsewhere = (id: LeaseId): Promise<Outcome<number>> =>
       leader.ask(
-        () => renewals.renew(id),
+        () => renewals.renew(id, () => call.cancelled),
         (ask, urls) => ask.renewLease(urls, id, (kind, send) => leader.inTurn(call, kind, send)),
         call,
       );

@@ -16,7 +16,7 @@ import {
   type Outcome,
   type RpcError,
 } from "#proto";
-import type { Replica } from "#replica";
+import { REQUEST_TIMEOUT_MS, type Replica } from "#replica";
 import { confirmed, type Proposer, proposeOwn } from "../own-requests.js";
 import type { RevokeLeases } from "../tasks/revoke-leases.js";
 
@@ -64,13 +64,15 @@ export class Renewals {
   /**
    * Returns the TTL in seconds. Fails with ErrNotLeader if this member is not the leader, and with
    * ErrNoLeader once it has lost its quorum.
+   * @param isCancelled whether the client has given up. Without it, a revocation is awaited for a request's timeout.
    */
-  async renew(id: LeaseId): Promise<Outcome<number>> {
+  async renew(id: LeaseId, isCancelled?: () => boolean): Promise<Outcome<number>> {
     const { leases, replica, revokeLeases } = this;
     let error: RpcError | undefined;
     /** Whether this member has applied every entry that can affect the lease. */
     let isCurrent = false;
     const askedMs = this.clock.now();
+    const isAbandoned = isCancelled ?? (() => this.clock.now() - askedMs >= REQUEST_TIMEOUT_MS);
     let isConfirmed = false;
     while (error === undefined && replica.isLeader) {
       if (!replica.leadsForCertain && !isConfirmed) {
@@ -83,7 +85,9 @@ export class Renewals {
         const ttl = this.certainTtl(outcome.ttl, askedMs);
         return ttl === undefined ? { ok: false, error: ErrTimeout } : { ok: true, value: ttl };
       }
-      if (outcome === "expired") await new Promise<void>((resolve) => revokeLeases.onceGone(id, resolve));
+      if (outcome === "expired" && isAbandoned()) error = ErrTimeout;
+      else if (outcome === "expired")
+        await new Promise<void>((resolve) => revokeLeases.onceGone(id, resolve, isAbandoned));
       else if (outcome === "checkpointed") error = await this.clearCheckpoint(id);
       else if (isCurrent || replica.readableNow)
         error = outcome === "not found" ? ErrLeaseNotFound : ErrNoLeader;

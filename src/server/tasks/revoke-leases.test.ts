@@ -6,7 +6,7 @@ import { ANONYMOUS } from "#auth";
 import type { Clock, Timer } from "#base";
 import { NODE_CLOCK } from "#base";
 import { Lessor } from "#lease";
-import { ErrNoLeader, messageBytes, Operation, rpcpb } from "#proto";
+import { ErrNoLeader, ErrTimeout, messageBytes, Operation, rpcpb } from "#proto";
 import type { Replica } from "#replica";
 import { MemoryDisk } from "#storage";
 import { ManualClock, MemoryBuckets, until } from "#testing";
@@ -329,9 +329,13 @@ test("a renewal that waits for a revocation resumes when a new leader's database
   run(3000);
   expect(leases.renew(ID, clock.now())).toBe("expired");
   let isOver = false;
-  task.onceGone(ID, () => {
-    isOver = true;
-  });
+  task.onceGone(
+    ID,
+    () => {
+      isOver = true;
+    },
+    () => false,
+  );
 
   // The snapshot is installed before the tasks hear of the leader. The lease lives on there.
   replica.isLeader = false;
@@ -340,6 +344,24 @@ test("a renewal that waits for a revocation resumes when a new leader's database
   task.onLeadership();
   expect(leases.exists(ID)).toBe(true);
   expect(isOver).toBe(true);
+});
+
+test("a renewal waits for a revocation that does not commit only while somebody waits for the response", async () => {
+  const { clock, leases, replica, task, run } = leaderWithLease();
+  const renewals = new Renewals(leases, replica as unknown as Replica, task, clock);
+  run(3000);
+  let isCancelled = false;
+  const ended = vi.fn();
+  const cancelled = renewals.renew(ID, () => isCancelled);
+  const forwarded = renewals.renew(ID).finally(ended);
+  void renewals.renew(ID, () => false).finally(ended);
+  isCancelled = true;
+  run(100);
+  expect(await cancelled).toEqual({ ok: false, error: ErrTimeout });
+  expect(ended).not.toHaveBeenCalled();
+  run(7000);
+  expect(await forwarded).toEqual({ ok: false, error: ErrTimeout });
+  expect(ended).toHaveBeenCalledOnce();
 });
 
 test("a revocation that Raft rejects during a leadership transfer is retried within a second", () => {

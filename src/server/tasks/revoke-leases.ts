@@ -30,9 +30,14 @@ const SENT_BYTES_PER_MS = 64 * 1024;
 /** About how many events of deleted keys it builds in a millisecond, with their previous values. */
 const SENT_KEYS_PER_MS = 100;
 
+interface Waiter {
+  callback(): void;
+  isAbandoned(): boolean;
+}
+
 export class RevokeLeases implements BackgroundTask {
-  /** Callbacks that wait for a lease to be gone. */
-  private readonly waiting = new Map<LeaseId, (() => void)[]>();
+  /** Renewals that wait for a lease to be gone. */
+  private readonly waiting = new Map<LeaseId, Waiter[]>();
   /** The last time at which this member is known to have been running. */
   private awakeAtMs = Number.POSITIVE_INFINITY;
   /** The end of the last pause, and for how long after that a silent follower may still be paused. */
@@ -51,12 +56,13 @@ export class RevokeLeases implements BackgroundTask {
   /**
    * Calls back once an expired lease is revoked, or once this member is no longer the leader. If the lease
    * does not exist, it calls back immediately.
+   * @param isAbandoned ends the wait at the next tick. A revocation may not commit for hours.
    */
-  onceGone(id: LeaseId, callback: () => void): void {
+  onceGone(id: LeaseId, callback: () => void, isAbandoned: () => boolean): void {
     if (!this.leases.exists(id)) return callback();
-    const callbacks = this.waiting.get(id);
-    if (callbacks === undefined) this.waiting.set(id, [callback]);
-    else callbacks.push(callback);
+    const waiters = this.waiting.get(id) ?? [];
+    waiters.push({ callback, isAbandoned });
+    this.waiting.set(id, waiters);
   }
 
   /**
@@ -103,6 +109,7 @@ export class RevokeLeases implements BackgroundTask {
     }
     this.revokeExpired();
     this.proposeCheckpoints();
+    this.releaseAbandoned();
   }
 
   /** @param keysMs the time for a known number of keys. Only the part that is a guess is limited. */
@@ -131,10 +138,22 @@ export class RevokeLeases implements BackgroundTask {
   }
 
   private callBack(isOver: (id: LeaseId) => boolean): void {
-    for (const [id, callbacks] of [...this.waiting]) {
+    for (const [id, waiters] of [...this.waiting]) {
       if (!isOver(id)) continue;
       this.waiting.delete(id);
-      for (const callback of callbacks) callback();
+      for (const { callback } of waiters) callback();
+    }
+  }
+
+  private releaseAbandoned(): void {
+    for (const [id, waiters] of this.waiting) {
+      const kept: Waiter[] = [];
+      this.waiting.set(id, kept);
+      for (const waiter of waiters) {
+        if (waiter.isAbandoned()) waiter.callback();
+        else kept.push(waiter);
+      }
+      if (kept.length === 0) this.waiting.delete(id);
     }
   }
 
