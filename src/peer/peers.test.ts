@@ -74,6 +74,22 @@ describe("three members", () => {
     expect(two.peers.lastHeard(one.id)).toBeGreaterThan(0);
   });
 
+  test("appends wait in their stream while the receiver defers them, and heartbeats do not", async () => {
+    const members = await start(2);
+    await connected(members);
+    const [one, two] = members;
+    const defersAppends = vi.fn(() => true);
+    Object.assign(two.host, { defersAppends });
+    const indexes = Array.from({ length: 10 }, (_, i) => i);
+    for (const i of indexes) one.peers.send([append(one, two, i, new Uint8Array(1_000_000))]);
+    one.peers.send([message(MessageType.Heartbeat, one, two)]);
+    await until(() => defersAppends.mock.calls.length > 50 && two.host.received.length > 0);
+    expect(two.host.received.map(({ type }) => type)).toEqual([MessageType.Heartbeat]);
+    defersAppends.mockReturnValue(false);
+    await until(() => two.host.received.length === 11);
+    expect(two.host.received.slice(1).map(({ index }) => index)).toEqual(indexes);
+  });
+
   test("an entry larger than any socket buffer arrives whole", async () => {
     const members = await start(2);
     await connected(members);

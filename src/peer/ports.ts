@@ -97,6 +97,8 @@ export interface PeerStatus {
  */
 export interface PeerHost {
   receive(message: RaftMessage): void;
+  /** While this returns true, the streams of appends are not read. */
+  defersAppends?(): boolean;
   /** Reports the URLs that the sender of a message has announced. */
   onSender(address: PeerAddress): void;
   /** Stores a snapshot and then passes its message to Raft. Resolves when the snapshot is durable. */

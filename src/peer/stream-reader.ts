@@ -11,12 +11,14 @@ import type { MessageReader } from "./message-stream.js";
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerUrls } from "./peer-urls.js";
 import { StreamResponse } from "./stream-response.js";
-import type { StreamKind } from "./streams.js";
+import { APPENDS, type StreamKind } from "./streams.js";
 
 const REDIALING: Backoff = { firstMs: REDIAL_MS_MIN, maxMs: REDIAL_MS_MAX };
 
 /** How much of an error response is retained for the log line. */
 const REASON_CHARS_MAX = 200;
+/** How often a paused stream asks whether it may be read again. */
+const PAUSE_MS = 5;
 
 /** Receives the messages and connection events of a peer's streams. */
 export interface StreamListener {
@@ -95,6 +97,18 @@ export class StreamReader {
     // Copy the bytes, because the read buffer is reused and Raft retains entries for a long time.
     if (count > 0 && this.socket === socket) this.onBody(copyBytes(bytes.subarray(0, count)));
     if (response.hasEnded && this.socket === socket) this.onEnd(undefined);
+    if (this.kind === APPENDS && this.parts.host.defersAppends?.() && socket?.isPaused() === false)
+      this.pause(socket);
+  }
+
+  /** Applies backpressure. A pause that lasts for the read timeout ends the stream. */
+  private pause(socket: Socket): void {
+    socket.pause();
+    this.parts.clock.setTimer(PAUSE_MS, () => {
+      if (this.socket !== socket) return;
+      if (this.parts.host.defersAppends?.()) this.pause(socket);
+      else socket.resume();
+    });
   }
 
   private onStatus(status: number): void {

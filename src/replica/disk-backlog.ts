@@ -4,6 +4,8 @@
 // - A follower whose backlog is full drops the leader's appends, as if the network had lost them, until half
 //   of the backlog is written. Once that makes it miss a commit it is "overrun": it can no longer serve its
 //   clients, and sends them to other members until it has caught up.
+// - A follower that catches up stops reading appends at half of the bound, while its disk works. A Go leader does
+//   not limit the bytes in flight, and would send them all again after each drop.
 // - A leader stops taking proposals at half of the bound, so that equally slow followers are never overrun.
 //   Long before that, it lets proposals wait for its database, which keeps commits short under a flood of
 //   writes. It does not wait for a disk that has stalled while the others keep working.
@@ -13,7 +15,7 @@
 import type { Logger } from "#base";
 import type { RaftMessage } from "#proto";
 import type { RawNode } from "#raft";
-import { DATABASE_STALL_MS, QUEUED_ENTRY_BYTES, WAL_STALL_MS } from "./limits.js";
+import { DATABASE_STALL_MS, QUEUED_ENTRY_BYTES, WAL_HUNG_MS, WAL_STALL_MS } from "./limits.js";
 
 /** A queue in front of the disk. */
 export interface PendingWrites {
@@ -59,6 +61,13 @@ export class DiskBacklog {
   get admitsProposals(): boolean {
     if (this.stopsLeader || this.awaitsQuorum) return false;
     return this.database.keepsUp || this.hasStalled;
+  }
+
+  /** Whether the backlog is large, but the disk is working it off. */
+  get isWorthWaitingFor(): boolean {
+    if (!this.stopsLeader) return false;
+    const pendingMs = Math.max(this.wal.pendingMs, this.database.pendingMs);
+    return pendingMs > 0 && pendingMs < WAL_HUNG_MS;
   }
 
   /** Decides whether Raft gets an append from the leader. */

@@ -44,6 +44,7 @@ export function createPeerHost(
   };
   return {
     receive: (message) => replica.writeGate.receive(message),
+    defersAppends: () => replica.driver.backlog.isWorthWaitingFor && replica.mayBeBehind,
     onSender: (address) => tasks.votingRight.onSender(address),
     receiveSnapshot: async (message, chunks) => {
       const v2Keys = state.discardsV2Keys ? [] : findV2Keys(message.snapshot?.data, [], clock.wallTime());
