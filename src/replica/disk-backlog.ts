@@ -35,10 +35,12 @@ export class DiskBacklog {
     private readonly log: Pick<RawNode, "commitIndex" | "durableIndex" | "last" | "uncommittedBytes">,
     private readonly bytesMax: number,
     private readonly logger: Logger,
+    private readonly heldLogBytes: () => number = () => 0,
   ) {}
 
+  /** Entries that change little, such as transactions whose comparison fails, show only in the log that is held. */
   get bytes(): number {
-    return this.wal.bytes + this.database.bytes;
+    return Math.max(this.wal.bytes + this.database.bytes, this.heldLogBytes());
   }
 
   /** Whether this member has fallen behind the cluster because its backlog was full. */

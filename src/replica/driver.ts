@@ -33,6 +33,7 @@ export interface DriverHost {
   readonly reads: Pick<LinearizableReads, "needsAttempt" | "nextAttempt" | "onConfirmed">;
   readonly links: Pick<Links, "send" | "reaches">;
   readonly committer: Pick<Committer, "appliedIndex" | "keepsUp" | "isOverfull" | "bytes" | "pendingMs">;
+  readonly snapshots?: { readonly heldBytes: number };
   readonly installer: SnapshotInstaller;
   readonly statistics: Pick<ReplicaStatistics, "delays">;
   /** Applies the entries, or only the first ones if the committer becomes overfull or `untilMs` passes. */
@@ -84,7 +85,8 @@ export class RaftDriver implements AppendListener {
     this.rejections = new LimitedLog(logger, clock);
     this.commitUpdates = new CommitUpdates(node, host.links, clock);
     this.appends = new AppendQueue(storage, wal, host.installer, this, clock);
-    this.backlog = new DiskBacklog(this.appends, host.committer, node, backlogMax, logger);
+    const heldLogBytes = (): number => host.snapshots?.heldBytes ?? 0;
+    this.backlog = new DiskBacklog(this.appends, host.committer, node, backlogMax, logger, heldLogBytes);
   }
 
   stop(): void {

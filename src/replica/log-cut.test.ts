@@ -5,7 +5,8 @@ import { ConfState, Entry, EntryType } from "#proto";
 import { type MemberStatus, MemoryLogStorage, ProgressState } from "#raft";
 import { ManualClock, until } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
-import { PURGE_INTERVAL_MS } from "./limits.js";
+import { DiskBacklog } from "./disk-backlog.js";
+import { DATABASE_STALL_MS, PURGE_INTERVAL_MS } from "./limits.js";
 import { cutIndex, LogSnapshots, neededBehind } from "./log-snapshots.js";
 import { SpilledLog } from "./spilled-log.js";
 
@@ -119,4 +120,19 @@ describe("a member that does not respond while it installs a snapshot", () => {
     expect((await afterCut(SPILL_FROM_BYTES - 1)).spilled.firstIndex()).toBe(91);
     expect((await afterCut(SPILL_FROM_BYTES, 1000)).spilled.firstIndex()).toBe(91);
   });
+});
+
+test("entries that change nothing count as backlog once the snapshot before them has stalled", () => {
+  const clock = new ManualClock();
+  const log = { committer: { appliedIndex: 100 }, whenDurable: () => new Promise(() => {}) };
+  const environment = { clock, config: { snapshotCount: 10 } };
+  const state = { snapshotData: () => EMPTY_BYTES };
+  const snapshots = new LogSnapshots({} as never, state, {} as never, log as never, environment as never);
+  const idle = { bytes: 0, pendingMs: 0, keepsUp: true };
+  const backlog = new DiskBacklog(idle, idle, {} as never, 2 * MIB, SILENT, () => snapshots.heldBytes);
+  snapshots.onApplied([]);
+  snapshots.onApplied([new Entry(1, ++log.committer.appliedIndex, EntryType.Normal, new Uint8Array(MIB))]);
+  expect(backlog.bytes).toBe(0);
+  clock.advance(DATABASE_STALL_MS);
+  expect(backlog.stopsLeader).toBe(true);
 });

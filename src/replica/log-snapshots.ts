@@ -20,9 +20,11 @@ import type { Committer } from "./committer.js";
 import { installDatabaseSnapshot } from "./database-snapshots.js";
 import {
   CATCHUP_LOG_BYTES,
+  DATABASE_STALL_MS,
   LAGGING_ENTRIES_MAX,
   LAGGING_LOG_BYTES,
   PURGE_INTERVAL_MS,
+  QUEUED_ENTRY_BYTES,
   SNAPSHOT_LOG_BYTES,
   SPILL_FREE_BYTES_MIN,
   SPILL_SHARE_MAX,
@@ -48,6 +50,7 @@ export class LogSnapshots {
   private bytesSince = 0;
   private isRequested = false;
   private work: Promise<void> | undefined;
+  private workBeganMs = 0;
   /** Resolves when a spill file that is no longer needed has been deleted. */
   private dropping: Promise<void> | undefined;
   private purgeTimer: Timer | undefined;
@@ -82,6 +85,13 @@ export class LogSnapshots {
     this.isRequested = true;
   }
 
+  /** The memory of the entries that have piled up behind a snapshot whose disk has stalled. */
+  get heldBytes(): number {
+    if (this.work === undefined || this.environment.clock.now() - this.workBeganMs < DATABASE_STALL_MS)
+      return 0;
+    return this.bytesSince + (this.log.committer.appliedIndex - this.lastIndex) * QUEUED_ENTRY_BYTES;
+  }
+
   /** Takes a snapshot when one is due; to be called after each applied batch. */
   onApplied(entries: readonly Entry[]): void {
     const index = this.log.committer.appliedIndex;
@@ -93,6 +103,7 @@ export class LogSnapshots {
     if (!due || this.work !== undefined || this.stopped) return;
     // At the next start, a snapshot from before the first election would be taken for that of a restore.
     if (this.log.committer.appliedTerm === BOOTSTRAP_TERM) return;
+    this.workBeganMs = this.environment.clock.now();
     this.work = this.createSnapshot(index).then(
       () => {
         this.work = undefined;
