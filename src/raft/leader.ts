@@ -152,9 +152,11 @@ function onAppendAccepted(raft: Raft, m: RaftMessage, member: Progress): void {
 }
 
 function onHeartbeatResponse(raft: Raft, m: RaftMessage, member: Progress): void {
+  // Each round of reads has a heartbeat, and a follower with a full backlog responds to those but to no probe.
+  const isRepeated = m.context.length > 0 && member.heardTick === raft.ticksAsLeader;
+  if (!isRepeated || member.state !== ProgressState.Probe) member.appendPaused = false;
   member.recentActive = true;
   member.heardTick = raft.ticksAsLeader;
-  member.appendPaused = false;
   if (m.index > member.match) onReceipt(raft, member, m.index);
   // The follower is behind, or its log position is unknown. Send an append to find out where its log ends;
   // the append is empty if the in-flight window is full.

@@ -173,6 +173,33 @@ describe("three members", () => {
     expect(contexts).toEqual(["first", "current", "unchecked"]);
   });
 
+  test("probe a follower that drops appends once per tick, however many reads there are", () => {
+    const { at, members } = cluster();
+    let probes = 0;
+    const deliver = (m: RaftMessage) => {
+      if (m.type === MessageType.App && m.to === 3n) probes++;
+      else at(m.to).step(m);
+    };
+    const exchange = () => {
+      while ([...members.values()].some(({ node }) => node.hasReady())) {
+        for (const { node, storage } of members.values()) {
+          const ready = round(node, storage);
+          for (const m of [...ready.messages, ...ready.messagesAfterPersist]) deliver(m);
+        }
+      }
+    };
+    at(1n).campaign();
+    exchange();
+    probes = 0;
+    for (let i = 0; i < 30; i++) {
+      if (i % 10 === 0) at(1n).tick();
+      exchange();
+      at(1n).readIndex(utf8(`r${i}`));
+      exchange();
+    }
+    expect(probes).toBe(3);
+  });
+
   test("serve a linearizable read from a follower", () => {
     const { at, members, settle } = cluster();
     at(1n).campaign();
