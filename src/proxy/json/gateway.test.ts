@@ -170,3 +170,23 @@ test("a large message of a stream is converted in parts, and sent in order as on
   const [served] = rpc.group.members;
   expect(served.outputBytes).toBe(0);
 });
+
+test.each(["in one chunk", "in a chunk each"])(
+  "renewals that arrive together %s share turns",
+  async (how) => {
+    const rpc = new RpcServer();
+    let received = 0;
+    rpc.register("etcdserverpb.Lease", "LeaseKeepAlive", "bidi", () => ({
+      onMessage: () => void received++,
+    }));
+    const turnFor = vi.spyOn(rpc.group.dispatcher, "turnFor");
+    const { client } = connect(rpc, "lease/keepalive");
+    const renewals: string[] = Array(1000).fill('{"ID":"7"}');
+    const chunks = how === "in one chunk" ? [renewals.join("")] : renewals;
+    const body = chunks.map((chunk) => `${chunk.length.toString(16)}\r\n${chunk}\r\n`).join("");
+    client.write(`POST / HTTP/1.1\r\nHost: test\r\nTransfer-Encoding: chunked\r\n\r\n${body}0\r\n\r\n`);
+    await until(() => received === 1000, "all renewals");
+    expect(turnFor.mock.calls.length).toBeGreaterThan(1);
+    expect(turnFor.mock.calls.length).toBeLessThan(10);
+  },
+);

@@ -24,6 +24,8 @@ export const JSON_BYTES_PER_MS = 128 * 1024;
 export const REQUEST_MS = 0.5;
 /** A body takes memory for at most this multiple of what has arrived, so a false length alone takes none. */
 const AHEAD_FACTOR = 128;
+/** Small objects that arrive together share a turn, up to this size. A turn for each would starve renewals. */
+const TURN_BYTES = 4096;
 
 /**
  * Yields the JSON objects in a body, in order.
@@ -39,6 +41,7 @@ export async function* jsonObjects(
   let held: Buffer[] = [];
   let length = 0;
   let counted = 0;
+  let paidBytes = 0;
   const bodyBytes = Math.min(Number(body.headers["content-length"] ?? 0), bytesMax);
   const end = new ObjectEnd();
   try {
@@ -58,7 +61,11 @@ export async function* jsonObjects(
           hold(served, more);
           counted += more;
         }
-        await served.group.dispatcher.turnFor(served.account, REQUEST_MS + part.length / JSON_BYTES_PER_MS);
+        if (part.length > paidBytes) {
+          paidBytes = part.length + Math.min(rest.length + body.readableLength, TURN_BYTES);
+          await served.group.dispatcher.turnFor(served.account, REQUEST_MS + paidBytes / JSON_BYTES_PER_MS);
+        }
+        paidBytes -= part.length;
         if (at === undefined) continue;
         yield Buffer.concat(held);
         held = [];
