@@ -116,6 +116,12 @@ export class GatewayStream implements ClientObserver {
   }
 
   private write(line: string | Buffer): void {
+    const { socket } = this.response;
+    // Node 26 merges the writes of one tick into one HTTP chunk, unless the socket is corked already.
+    if (socket?.writableCorked === 0) {
+      socket.cork();
+      process.nextTick(() => socket.uncork());
+    }
     if (!this.response.write(line)) this.call?.hold();
   }
 }
