@@ -26,9 +26,28 @@ export const POD_IDS =
 export const UPGRADE = "helm upgrade etcd contrib/helm/etcd --reuse-values";
 
 const COMMAND_TIMEOUT_MS = 400_000;
-/** The kubelet stand-in has no API, so `kubectl exec POD -- COMMAND` enters the member's process instead. */
-const KUBECTL_EXEC = String.raw`kubectl() {
-  [ "$1" = exec ] || { command kubectl "$@"; return; }
+/**
+ * The kubelet stand-in has no API, so `kubectl exec POD -- COMMAND` enters the member's process instead.
+ * `kubectl delete pod` polls, because kubectl 1.34 waits forever for a pod that is replaced just before it
+ * starts to watch. The stand-in deletes a Pending pod that quickly.
+ */
+const KUBECTL = String.raw`kubectl() {
+  case "$*" in
+    "exec "*) enter_pod "$@" ;;
+    "delete pod "* | "delete pods "*) delete_pods "$@" ;;
+    *) command kubectl "$@" ;;
+  esac
+}
+delete_pods() {
+  local pods terminating
+  pods=$(command kubectl "$@" --wait=false -o name) || return
+  while terminating=$(command kubectl get $pods --ignore-not-found -o jsonpath='{..deletionTimestamp}'); do
+    [ -n "$terminating" ] || return 0
+    sleep 0.3
+  done
+  return 1
+}
+enter_pod() {
   local file variables
   file=$(grep -lsz "^ETCDCTL_ENDPOINTS=.*//$2\.[^.]*\.$NAMESPACE\." /proc/[0-9]*/environ || true)
   mapfile -d '' variables <"$file"
@@ -99,7 +118,7 @@ export class Release {
     };
     const options = { cwd: this.home, env, timeout: COMMAND_TIMEOUT_MS, maxBuffer: 1 << 28 };
     return (
-      await promisify(execFile)("bash", ["--norc", "-euo", "pipefail", "-c", KUBECTL_EXEC + script], options)
+      await promisify(execFile)("bash", ["--norc", "-euo", "pipefail", "-c", KUBECTL + script], options)
     ).stdout;
   }
 
