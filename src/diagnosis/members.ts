@@ -8,12 +8,15 @@ import { tlsFailureOf } from "./tls-failures.js";
 
 /** An endpoint's response, or the reason why there was none. */
 export interface EndpointResponse extends Omit<MemberFacts, keyof Listed | "isUnstarted" | "hash"> {
-  /** The hexadecimal id of the member at this endpoint, if it is known from another source. */
+  /** The hexadecimal id of the member that is expected at this endpoint. */
   readonly id?: string;
 }
 
 /** An entry of the member list. A member without a name has never started. */
 export type Listed = Pick<MemberFacts, "id" | "name" | "clientUrls" | "peerUrls" | "isLearner">;
+
+export const WRONG_MEMBER =
+  "its URL leads to another member: pass each member's own address with --endpoints";
 
 export function noResponse(endpoint: string, failure: string): EndpointResponse {
   return { endpoint, failure, metrics: {}, clockAheadMs: 0 };
@@ -29,8 +32,9 @@ export function withRead<T extends EndpointResponse>(response: T, readFailure: s
   return { ...response, readFailure, failure: "", metricsFailure: response.failure };
 }
 
-export function idOf({ id, metrics }: EndpointResponse): string {
-  return id || (metrics.etcd_server_id?.[0]?.labels.server_id ?? "");
+/** The id that the endpoint reports comes first, because a URL such as localhost can lead to any member. */
+export function idOf({ id = "", metrics }: EndpointResponse): string {
+  return metrics.etcd_server_id?.[0]?.labels.server_id ?? id;
 }
 
 /** The response of a listed member; undefined if none of its endpoints was contacted. */
@@ -53,7 +57,8 @@ export function listedMembers(
   responses: readonly EndpointResponse[],
 ): MemberFacts[] {
   return listed.map((one) => {
-    const response = responseOf(one, responses) ?? noResponse("", "its endpoint is unknown");
+    const wasProbed = responses.some(({ id }) => id === one.id);
+    const response = responseOf(one, responses) ?? noResponse("", wasProbed ? WRONG_MEMBER : UNKNOWN.failure);
     return { ...response, ...one, isUnstarted: one.name === "" };
   });
 }

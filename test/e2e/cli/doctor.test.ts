@@ -1,11 +1,14 @@
 // Tests `etcdctl doctor` on 15 faults, which are injected into three clusters. src/diagnosis/findings.test.ts
 // tests its other rules.
 
+import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
 import { create } from "@bufbuild/protobuf";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Etcd } from "#embed";
 import { PutRequest, rpcpb } from "#proto";
 import { NodeDisk, openDatabaseFile, rewriteDatabase } from "#storage";
@@ -68,6 +71,39 @@ test("a healthy cluster has no findings, and a lost quorum is one finding that n
   const findings = await found();
   expect(findings[0].cause).toMatch(/m1 \(.*m2 \(/);
   expect(findings[0].remedy).toContain("recover from m0, which has the highest Raft index");
+});
+
+test("a member whose client URL leads to another member is not examined", async () => {
+  const members = (await newPlaces(["m0", "m1"])).map((place) => newMember("embedded", [], undefined, place));
+  await using first = members[0];
+  await using second = members[1];
+  await Promise.all(members.map((one) => one.start([`--advertise-client-urls=${first.clientUrl}`])));
+  const gapsAt = async (endpoints: string) =>
+    JSON.parse((await runOurs({ args: ["doctor", "-w", "json", `--endpoints=${endpoints}`] })).stdout).gaps;
+  await first.client().kv.put("k", "v");
+  expect(await gapsAt(first.endpoint)).toEqual([
+    { what: "member", member: "m1", reason: expect.stringContaining("leads to another member") },
+  ]);
+  expect(await gapsAt(`${first.endpoint},${second.endpoint}`)).toEqual([]);
+});
+
+test("a hash that a load balancer has fetched from another member is not compared", async () => {
+  await using cluster = await Etcd.cluster(3, { memory: true });
+  const portOf = (index: number) => Number(cluster.endpoints[index].split(":").at(-1));
+  const balancer = createServer((socket) =>
+    socket.once("data", (head) => {
+      const backend = connect(portOf(head.toString().startsWith("GET") ? 0 : 1), "127.0.0.1");
+      backend.write(head);
+      pipeline(socket, backend, socket, () => backend.destroy());
+    }),
+  );
+  onTestFinished(() => void balancer.close());
+  const port = await freePort();
+  await once(balancer.listen(port, "127.0.0.1"), "listening");
+  expect(await runOurs({ args: ["doctor", `--endpoints=127.0.0.1:${port}`] })).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/not examined: m0 .*data consistency .*leads to another member/),
+  });
 });
 
 test("a lost quorum and unresponsive endpoints are diagnosed even when no user can log in", async () => {

@@ -4,7 +4,7 @@
 
 import { errorText } from "#base";
 import { type Client, EtcdError } from "#client";
-import { figureOf, type Gap, gapOf, type MemberFacts } from "#diagnosis";
+import { figureOf, type Gap, gapOf, type MemberFacts, WRONG_MEMBER } from "#diagnosis";
 import { ErrCompacted, ErrPermissionDenied, ErrUserEmpty, ErrUserNotFound, StatusCode } from "#proto";
 import type { Examined } from "./facts.js";
 
@@ -47,6 +47,7 @@ async function hashOf(
   try {
     const options = { endpoint: member.endpoint, timeoutMs };
     const { hash, compactRevision, header } = await client.maintenance.hashKV(revision, options);
+    if (member.id !== "" && header.memberId.toString(16) !== member.id) throw new Error(WRONG_MEMBER);
     return {
       member,
       hash: { hash, compactRevision, revision: revision === NEWEST ? header.revision : revision },
