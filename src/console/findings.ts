@@ -8,6 +8,7 @@ import {
   type Finding,
   type Gap,
   gapsIn,
+  gapsOfStrangers,
   type Health,
   healthOf,
   idOf,
@@ -41,6 +42,7 @@ export function diagnoseNow(listed: readonly Listed[] | undefined): Diagnosis {
   const facts = { nowMs: Date.now(), members };
   const judged = patience.judge(responses.length === 0 ? [] : diagnose(facts), facts.nowMs);
   const gaps = gapsIn(responses.length === 0 ? { ...facts, members: [] } : facts);
+  gaps.push(...gapsOfStrangers(facts, responses));
   return { ...judged, facts, gaps, health: healthOf(judged, gaps) };
 }
 

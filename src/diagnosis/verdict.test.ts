@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { type ClusterFacts, figureOf, type MemberFacts } from "./facts.js";
 import { diagnose } from "./findings.js";
-import { unlistedMembers } from "./members.js";
+import { noResponse, unlistedMembers } from "./members.js";
 import { Patience } from "./patience.js";
 import {
   type Changes,
@@ -22,7 +22,7 @@ import {
   noSpace,
   silent,
 } from "./testkit.js";
-import { gapsIn, gapTexts, type Health, healthOf } from "./verdict.js";
+import { gapsIn, gapsOfStrangers, gapTexts, type Health, healthOf } from "./verdict.js";
 
 const SEEDS = 800;
 
@@ -131,4 +131,15 @@ test("the findings do not depend on the order of the members", () => {
 
 test("a cluster about which nothing is known is not healthy", () => {
   expect(healthWith(cluster(), 0)).toBe("incomplete");
+});
+
+test("another process with a member's id is not taken for that member", () => {
+  const startedAt = (endpoint: string, value: number) => ({
+    ...noResponse(endpoint, ""),
+    id: "1",
+    metrics: { process_start_time_seconds: [{ labels: {}, value }] },
+  });
+  const responses = [startedAt("member", 100), startedAt("alias", 100), startedAt("clone", 200)];
+  const facts = { nowMs: 0, members: unlistedMembers(responses.slice(0, 1)) };
+  expect(gapsOfStrangers(facts, responses)).toMatchObject([{ member: "clone" }]);
 });

@@ -87,6 +87,17 @@ test("a member whose client URL leads to another member is not examined", async 
   expect(await gapsAt(`${first.endpoint},${second.endpoint}`)).toEqual([]);
 });
 
+test("an endpoint of another cluster is reported, and a second address of a member is not", async () => {
+  await using one = await newMember("embedded", [], undefined, (await newPlaces(["a"]))[0]).start();
+  await using other = await newMember("embedded", [], undefined, (await newPlaces(["b"]))[0]).start();
+  const doctor = (second: string) => runOurs({ args: ["doctor", `--endpoints=${one.endpoint},${second}`] });
+  expect(await doctor(other.endpoint)).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining(`${other.endpoint}: all checks (it is not a member`),
+  });
+  expect(await doctor(one.endpoint.replace("127.0.0.1", "localhost"))).toMatchObject({ code: 0 });
+});
+
 test("a hash that a load balancer has fetched from another member is not compared", async () => {
   await using cluster = await Etcd.cluster(3, { memory: true });
   const portOf = (index: number) => Number(cluster.endpoints[index].split(":").at(-1));

@@ -11,6 +11,7 @@ import {
   type EndpointResponse,
   figureOf,
   type Gap,
+  gapsOfStrangers,
   idOf,
   type Listed,
   labelOf,
@@ -82,7 +83,8 @@ export async function examine(
   responses = await withMetricsFrom(options.metricsEndpoints ?? [], responses, access);
   let members = listed === undefined ? unlistedMembers(responses) : listedMembers(listed, responses);
   if (client !== undefined) members = await withAlarms(members, client, call, gaps);
-  return { facts: { nowMs: Date.now(), members }, gaps, client };
+  const facts = { nowMs: Date.now(), members };
+  return { facts, gaps: [...gaps, ...gapsOfStrangers(facts, responses)], client };
 }
 
 interface Call {
