@@ -354,8 +354,8 @@ export const ALERTS: readonly Alert[] = [
     "",
     "1h",
     `count by (job) (label_replace(etcd_server_version${ETCD}, "cluster_version", "$1", "server_version", "([0-9]+[.][0-9]+).*")
-    unless on (job, cluster_version) etcd_cluster_version${ETCD}) == count by (job) (etcd_server_version${ETCD})`,
-    { target: first(`etcd_cluster_version${ETCD}`, 'label "cluster_version"') },
+    unless on (job, cluster_version) etcd_cluster_version${ETCD} == 1) == count by (job) (etcd_server_version${ETCD})`,
+    { target: first(`etcd_cluster_version${ETCD} == 1`, 'label "cluster_version"') },
   ),
   alert(
     "EtcdEvenSize",

@@ -153,9 +153,9 @@ export function figureOf({ metrics }: Pick<MemberFacts, "metrics">, name: string
   return metrics[name]?.[0]?.value;
 }
 
-/** A label of a metric that has a single sample; "" if the member does not export it. */
+/** A label of a metric's current sample, or "" if there is none. Go members keep earlier ones with the value 0. */
 export function labelOf({ metrics }: Pick<MemberFacts, "metrics">, name: string, label: string): string {
-  return metrics[name]?.[0]?.labels[label] ?? "";
+  return metrics[name]?.find(({ value }) => value !== 0)?.labels[label] ?? "";
 }
 
 export function samplesOf({ metrics }: Pick<MemberFacts, "metrics">, name: string): readonly Sample[] {

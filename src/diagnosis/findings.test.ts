@@ -214,7 +214,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     "EtcdDowngradeUnfinished",
     "",
     all({
-      'etcd_cluster_version{cluster_version="3.7"}': null,
+      'etcd_cluster_version{cluster_version="3.7"}': 0,
       'etcd_cluster_version{cluster_version="3.6"}': 1,
     }),
     /to 3\.6/,

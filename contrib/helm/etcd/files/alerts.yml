@@ -453,13 +453,13 @@ groups:
       - alert: EtcdDowngradeUnfinished
         expr: |-
           count by (job) (label_replace(etcd_server_version{job="etcd"}, "cluster_version", "$1", "server_version", "([0-9]+[.][0-9]+).*")
-          unless on (job, cluster_version) etcd_cluster_version{job="etcd"}) == count by (job) (etcd_server_version{job="etcd"})
+          unless on (job, cluster_version) etcd_cluster_version{job="etcd"} == 1) == count by (job) (etcd_server_version{job="etcd"})
           and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
         for: 1h
         labels:
           severity: warning
         annotations:
-          summary: a downgrade to {{ with query `etcd_cluster_version{job="etcd"}` }}{{ . | first | label "cluster_version" }}{{ end }} was enabled, but not finished
+          summary: a downgrade to {{ with query `etcd_cluster_version{job="etcd"} == 1` }}{{ . | first | label "cluster_version" }}{{ end }} was enabled, but not finished
           risk: the cluster offers only the features of the older release, and rejects upgrades
           remedy: install the older release on all members, or cancel the downgrade
           command: etcdctl downgrade cancel
