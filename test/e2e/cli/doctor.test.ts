@@ -73,8 +73,10 @@ test("a healthy cluster has no findings, and a lost quorum is one finding that n
   expect(findings[0].remedy).toContain("recover from m0, which has the highest Raft index");
 });
 
-test("a member whose client URL leads to another member is not examined", async () => {
-  const members = (await newPlaces(["m0", "m1"])).map((place) => newMember("embedded", [], undefined, place));
+test("a member whose client URL leads to another member is not examined, unless it has a second one", async () => {
+  const members = (await newPlaces(["m0", "m1"])).map((place) =>
+    newMember("embedded", [], join(folder, `shared-${place.name}`), place),
+  );
   await using first = members[0];
   await using second = members[1];
   await Promise.all(members.map((one) => one.start([`--advertise-client-urls=${first.clientUrl}`])));
@@ -85,6 +87,14 @@ test("a member whose client URL leads to another member is not examined", async 
     { what: "member", member: "m1", reason: expect.stringContaining("leads to another member") },
   ]);
   expect(await gapsAt(`${first.endpoint},${second.endpoint}`)).toEqual([]);
+  const health = () =>
+    runOurs({ args: ["endpoint", "health", "--cluster", `--endpoints=${first.endpoint}`] });
+  expect((await health()).stderr).toContain("--cluster does not reach each of them");
+
+  await second.stop();
+  const own = second.clientUrl.replace("127.0.0.1", "localhost");
+  await second.start([`--advertise-client-urls=${first.clientUrl},${own}`]);
+  await expect.poll(() => gapsAt(first.endpoint)).toEqual([]);
 });
 
 test("an endpoint of another cluster is reported, and a second address of a member is not", async () => {

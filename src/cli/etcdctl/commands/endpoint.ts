@@ -15,6 +15,8 @@ import type { Context, CtlCommand } from "../context.js";
 import { probeRead } from "../probe-read.js";
 
 const METHOD = rpcpb.Maintenance.method;
+const SHARED_URL =
+  "Warning: several members advertise the same client URL, so --cluster does not reach each of them. Pass their own addresses with --endpoints instead.\n";
 
 interface EndpointHealth {
   readonly endpoint: string;
@@ -63,6 +65,10 @@ export async function chosenEndpoints(context: Context): Promise<readonly string
   if (!context.flags.bool("cluster")) return given;
   try {
     const { members } = await (await context.client()).cluster.list(context.timeout);
+    const isShared = (url: string): boolean =>
+      members.filter((one) => one.clientUrls.includes(url)).length > 1;
+    if (members.some(({ clientUrls }) => clientUrls.length > 0 && clientUrls.every(isShared)))
+      context.streams.err(SHARED_URL);
     return members.flatMap((member) => member.clientUrls);
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;

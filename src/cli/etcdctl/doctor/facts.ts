@@ -159,9 +159,13 @@ function probeRemaining(
   const missing = listed.filter(
     (one) => one.clientUrls.length > 0 && responseOf(one, responses) === undefined,
   );
-  return Promise.all(
-    missing.map(async ({ id, clientUrls }) => ({ ...(await probe(clientUrls[0], access)), id })),
-  );
+  return Promise.all(missing.map(({ id, clientUrls }) => probeMember(id, clientUrls, access)));
+}
+
+/** Skips URLs that lead to another member, as one with localhost does. */
+async function probeMember(id: string, [url, ...others]: readonly string[], access: Access): Promise<Probed> {
+  const response = { ...(await probe(url, access)), id };
+  return idOf(response) === id || others.length === 0 ? response : probeMember(id, others, access);
 }
 
 /** Gives members that serve only gRPC the metrics that another endpoint exports under their id. */
