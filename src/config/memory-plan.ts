@@ -20,7 +20,12 @@ const BASE_HEAP_BYTES = 24 * MIB;
 /** What a flood of JSON requests leaves for their responses. */
 const RESPONSE_RESERVE_BYTES = 20 * MIB;
 
+/** A flood of the largest requests takes up to this many times their size, in queues, copies and garbage. */
+const REQUEST_COPIES = 48;
+
 export interface MemoryPlan {
+  /** The lowest limit that leaves room for a flood of the largest requests. */
+  readonly limitBytesMin: number;
   /** What the main thread's heap and buffers may grow to before their garbage is collected. */
   readonly collectAtBytes: number;
   /** What they may hold after a collection before the connections with the most unread output are closed. */
@@ -72,6 +77,7 @@ export function planMemory(limitBytes: number, requestBytesMax: number): MemoryP
   const shedAtBytes = share(2);
   const revisionBytes = Math.floor((available - REVISION_RESERVE_BYTES) / 5.5);
   return {
+    limitBytesMin: RUNTIME_BYTES + REQUEST_COPIES * requestBytesMax,
     collectAtBytes: Math.floor(available * 0.6),
     shedAtBytes,
     requestBytes: Math.max(share(12), 2 * requestBytesMax),

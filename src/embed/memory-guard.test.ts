@@ -10,12 +10,12 @@ import { MemoryGuard } from "./memory-guard.js";
 const MIB = 1024 * 1024;
 
 /** Starts a guard over a model of a process. Closing connections frees `output`, but not `fixed`. */
-function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY) {
+function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, requestMib = 2) {
   const heap = { fixed: 20 * MIB, resident: 250 * MIB, output: 0, garbage: 0, collections: 0, closed: 0 };
   const store = { keyCount: 0, indexBytes: 0, untouchedIndexBytes: 0 };
   const warnings: string[] = [];
   const clock = new ManualClock();
-  const plan = planMemory(limitMib * MIB, 2 * MIB);
+  const plan = planMemory(limitMib * MIB, requestMib * MIB);
   const limit = {
     bytes: limitMib * MIB,
     used: () => heap.fixed + heap.output + heap.garbage,
@@ -151,6 +151,12 @@ test("warns once about a limit that is too low for the keys, and names a suffici
   clock.advance(10_000);
   expect(warnings).toEqual([expect.stringMatching(/too low.*at least 402 MiB$/)]);
   expect(guarded(128).warnings).toEqual([expect.stringMatching(/too low.*at least 256 MiB$/)]);
+});
+
+test("warns about a limit that is too low for the largest request", () => {
+  const remedy = /at least 576 MiB, or lower --max-request-bytes$/;
+  expect(guarded(512, undefined, 10).warnings).toEqual([expect.stringMatching(remedy)]);
+  expect(guarded(576, undefined, 10).warnings).toEqual([]);
 });
 
 test("does nothing after it was stopped", () => {

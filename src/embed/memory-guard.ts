@@ -153,7 +153,7 @@ export class MemoryGuard {
     const intervalMs = Math.min(this.plan.collectAtBytes / 10 / ALLOCATED_BYTES_PER_MS, SAMPLE_MS_MAX);
     this.timer = this.clock.setTimer(intervalMs, () => this.sample());
     this.sampledTrafficBytes = this.trafficBytes;
-    this.checkDatabase();
+    this.checkLimit();
     if (this.usedBytes > this.collectAtBytes || this.shedFromBytes !== undefined) this.relieve();
     const closed = this.crowd.check();
     if (closed > 0) this.warn(closed);
@@ -210,15 +210,17 @@ export class MemoryGuard {
     return backoff !== undefined && this.clock.now() < backoff.untilMs && liveBytes <= backoff.bytes;
   }
 
-  private checkDatabase(): void {
+  private checkLimit(): void {
     const { keyCount: keys, indexBytes } = this.member.store;
-    const needed = memoryNeeded(indexBytes);
+    const neededForKeys = memoryNeeded(indexBytes);
+    const needed = Math.max(neededForKeys, this.plan.limitBytesMin);
     if (needed <= this.limit.bytes || needed < this.warnedBytes * 1.25) return;
     this.warnedBytes = needed;
+    const alternative = neededForKeys <= this.limit.bytes ? ", or lower --max-request-bytes" : "";
     this.logger.warn("the memory limit is too low for this member, which may be killed under load", {
       "limit-bytes": this.limit.bytes,
       keys,
-      remedy: `raise the memory limit to at least ${Math.ceil(needed / MIB)} MiB`,
+      remedy: `raise the memory limit to at least ${Math.ceil(needed / MIB)} MiB${alternative}`,
     });
   }
 }
