@@ -117,6 +117,11 @@ export class ClusterNetwork {
     );
   }
 
+  /** Whether nothing is cut or delayed. A connection's dialer, which can be slow to find, does not matter then. */
+  get isIntact(): boolean {
+    return this.cuts.size === 0 && this.delays.size === 0;
+  }
+
   stateOf(from: number, to: number): FlowState {
     return [this.isCut(from, to), this.delays.get(`${from}>${to}`) ?? 0];
   }
@@ -142,8 +147,8 @@ class Connection {
     port: number,
     readonly to: number,
   ) {
-    this.there = new Flow(near, this.far, () => network.stateOf(this.from, to));
-    this.back = new Flow(this.far, near, () => network.stateOf(to, this.from));
+    this.there = new Flow(near, this.far, () => (network.isIntact ? OPEN : network.stateOf(this.from, to)));
+    this.back = new Flow(this.far, near, () => (network.isIntact ? OPEN : network.stateOf(to, this.from)));
     near.on("data", (chunk: Buffer) => {
       if (this.sender === "" && isRequest(chunk))
         this.sender = SENDER.exec(chunk.toString("latin1"))?.[1] ?? "";
@@ -195,6 +200,7 @@ function isRequest(chunk: Buffer): boolean {
 }
 
 type FlowState = readonly [isCut: boolean, delayMs: number];
+const OPEN: FlowState = [false, 0];
 
 /** One direction of a connection. It preserves the order of the bytes. */
 class Flow {
