@@ -188,6 +188,14 @@ export const ALERTS: readonly Alert[] = [
     },
   ),
   alert(
+    "EtcdWritesStuck",
+    "",
+    "1m",
+    `max by (job) (etcd_server_writes_stuck${ETCD} * etcd_server_is_leader${ETCD}) == 1
+    unless on (job) ${HUNG_DISK} unless on (job) ${FULL}`,
+    { detail: "" },
+  ),
+  alert(
     "EtcdMemberStalled",
     "instance",
     "1m",

@@ -138,6 +138,12 @@ export const CAUSES = {
     remedy: `read its log, which also shows whether it is only catching up. Otherwise ${CHECK_DISK}`,
     command: "etcdctl endpoint health --cluster",
   })),
+  EtcdWritesStuck: cause<"detail">("stuck writes", "critical", SECTION.partitions, ({ detail }) => ({
+    cause: `the cluster has a leader, but writes do not complete${detail}`,
+    risk: "writes time out, while reads may still work",
+    remedy: "check the members' disks, and that large packets pass between their peer URLs (MTU)",
+    command: "etcdctl endpoint health --cluster",
+  })),
   EtcdPeersMissing: cause<"missed">("link", "warning", SECTION.partitions, ({ missed }) => ({
     cause: `the member has no connection to ${missed}, although both sides are running`,
     risk: "one more failure may stop all writes",

@@ -30,6 +30,8 @@ export interface MemberFacts {
   readonly metricsFailure?: string | undefined;
   /** Why a linearizable read through it failed; "" if it succeeded, and undefined if none was attempted. */
   readonly readFailure?: string | undefined;
+  /** Why an entry that was proposed through it was not committed; undefined if it was, or if there was none. */
+  readonly writeFailure?: string | undefined;
   /** Its clock minus the observer's, not counting what the request's latency could explain. */
   readonly clockAheadMs: number;
   /** When the certificate that it presented to the observer expires, in Unix milliseconds. */
@@ -104,13 +106,14 @@ const NAMES: ReadonlySet<string> = new Set([
   "etcd_server_proposals_pending",
   "etcd_server_quota_backend_bytes",
   "etcd_server_version",
+  "etcd_server_writes_stuck",
   "os_fd_limit",
   "os_fd_used",
   "process_start_time_seconds",
 ]);
 
 /**
- * What observers exclude from /health, so that it only performs a linearizable read. Alarms and hung disks
+ * What observers exclude from /health, so that it only performs a linearizable read. Alarms and stuck writes
  * have their own findings.
  */
 export const PROBE_EXCLUDES: readonly string[] = ["NOSPACE", "CORRUPT", "STUCK"];

@@ -64,6 +64,7 @@ const CONSEQUENCES: Partial<Readonly<Record<CauseName, readonly CauseName[]>>> =
   EtcdCertificateExpired: ["EtcdWrongCA", "EtcdMemberUnreachable", "EtcdMemberCutOff", "EtcdPeersMissing"],
   EtcdWrongCA: ["EtcdMemberUnreachable", "EtcdMemberCutOff", "EtcdPeersMissing", "EtcdMemberLags"],
   EtcdDiskHung: [
+    "EtcdWritesStuck",
     "EtcdMemberStalled",
     "EtcdMemberCutOff",
     "EtcdSlowLog",
@@ -72,7 +73,8 @@ const CONSEQUENCES: Partial<Readonly<Record<CauseName, readonly CauseName[]>>> =
     "EtcdProposalsPending",
   ],
   EtcdMemberStalled: ["EtcdMemberLags", "EtcdProposalsPending"],
-  EtcdDiskFull: ["EtcdMemberLags"],
+  EtcdWritesStuck: ["EtcdProposalsPending"],
+  EtcdDiskFull: ["EtcdMemberLags", "EtcdWritesStuck"],
   EtcdMemberUnstarted: ["EtcdEvenSize", "EtcdNoLeader", "EtcdPeersMissing"],
   EtcdMemberCutOff: ["EtcdPeersMissing", "EtcdMemberLags", "EtcdProposalsPending"],
   EtcdMemberDown: ["EtcdPeersMissing"],

@@ -15,6 +15,7 @@ const TRANSIENT: ReadonlySet<CauseName> = new Set<CauseName>([
   "EtcdMemberUnreachable",
   "EtcdMemberCutOff",
   "EtcdMemberStalled",
+  "EtcdWritesStuck",
   "EtcdDiskHung",
   "EtcdPeersMissing",
   "EtcdMemberLags",

@@ -20,6 +20,7 @@ const CHECKS = {
   members: "the member list",
   member: "all checks",
   read: "linearizable reads",
+  write: "whether writes are committed",
   metrics: "disk, clock, certificates and backups",
   alarms: "alarms",
   data: "data consistency",

@@ -7,7 +7,7 @@ export const STUCK_WRITES = "writes are not being committed; the disks of a quor
 export const PROBE_KEY = "health";
 
 /**
- * Our `etcdctl endpoint health` lists the alarms with this member ID, which asks the member to test its disk even
+ * Our `etcdctl endpoint health` and `doctor` list the alarms with this member ID, which asks the member to test its disk even
  * if the read of `PROBE_KEY` still waits, as for a throttle. Every etcd ignores the ID when it lists alarms.
  */
 export const PROBE_MEMBER_ID = 0x68_65_61_6c_74_68n;

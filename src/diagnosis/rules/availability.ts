@@ -81,6 +81,15 @@ export const AVAILABILITY_RULES = {
     return { params: { symptom: `a linearizable read through it failed (${readFailure})` } };
   }),
 
+  EtcdWritesStuck({ responding }) {
+    const leaders = responding.filter((one) => figureOf(one, "etcd_server_is_leader") === 1);
+    if (leaders.some((one) => figureOf(one, "etcd_server_writes_stuck") === 1))
+      return [{ params: { detail: "" } }];
+    const failed = responding.filter(({ writeFailure }) => writeFailure !== undefined);
+    const texts = failed.map((one) => `${memberLabel(one)} (${one.writeFailure})`);
+    return failed.length === 0 ? [] : [{ params: { detail: ` through ${texts.sort().join(", ")}` } }];
+  },
+
   EtcdPeersMissing: perMember((member, situation) => {
     // Without a leader anywhere, EtcdNoLeader lists the broken links instead.
     if (lacksLeader(member) || !situation.hasLeader) return undefined;

@@ -8,10 +8,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { create } from "@bufbuild/protobuf";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { Etcd } from "#embed";
 import { PutRequest, rpcpb } from "#proto";
 import { NodeDisk, openDatabaseFile, rewriteDatabase } from "#storage";
+import { DiskBacklog } from "../../../src/replica/disk-backlog.js";
 import {
   type EmbeddedMember,
   freePort,
@@ -106,6 +107,23 @@ test("an endpoint of another cluster is reported, and a second address of a memb
     stdout: expect.stringContaining(`${other.endpoint}: all checks (it is not a member`),
   });
   expect(await doctor(one.endpoint.replace("127.0.0.1", "localhost"))).toMatchObject({ code: 0 });
+});
+
+test("a cluster that serves reads but commits nothing is found, even if nobody writes", async () => {
+  const members = (await newPlaces(["m0", "m1"])).map((place) => newMember("embedded", [], undefined, place));
+  await using first = members[0];
+  await using _second = members[1];
+  await Promise.all(members.map((one) => one.start()));
+  await first.client().kv.put("k", "v");
+  await Promise.all(members.map((one) => one.client().kv.get("k")));
+  const dropping = vi.spyOn(DiskBacklog.prototype, "admitsAppend").mockReturnValue(false);
+  onTestFinished(() => dropping.mockRestore());
+  await expect
+    .poll(async () => namesOf(await findingsAt(first.endpoint, "--command-timeout=2s")))
+    .toContain("stuck writes");
+  const metrics = () =>
+    Promise.all(members.map(async (one) => (await fetch(`${one.clientUrl}/metrics`)).text()));
+  await expect.poll(async () => (await metrics()).join()).toContain("\netcd_server_writes_stuck 1");
 });
 
 test("a hash that a load balancer has fetched from another member is not compared", async () => {

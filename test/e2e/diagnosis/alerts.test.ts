@@ -128,6 +128,7 @@ const FAULTS: Readonly<Partial<Record<CauseName, readonly [Series, Series, Serie
   EtcdNeverCompacted: [{ etcd_debugging_mvcc_current_revision: 2e6 }, {}, {}],
   EtcdQuotasDiffer: [{}, {}, { etcd_server_quota_backend_bytes: 4e9 }],
   EtcdMemberLags: [{}, {}, { etcd_server_proposals_applied_total: "2000+1" }],
+  EtcdWritesStuck: [{ etcd_server_writes_stuck: 1, etcd_server_is_leader: 1 }, {}, {}],
   EtcdMemberStalled: [{}, {}, { etcd_server_proposals_applied_total: 2000 }],
   EtcdDiskHung: [
     {},

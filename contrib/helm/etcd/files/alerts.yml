@@ -91,6 +91,20 @@ groups:
           remedy: restore network connectivity between these members, on the ports of their peer URLs
           command: etcdctl member list
           guide: docs/troubleshooting.md#network-partitions
+      - alert: EtcdWritesStuck
+        expr: |-
+          max by (job) (etcd_server_writes_stuck{job="etcd"} * etcd_server_is_leader{job="etcd"}) == 1
+          unless on (job) (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
+          or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds{job="etcd"} > 5, "write", "database commit", "", "")) unless on (job) (etcd_disk_full{job="etcd"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: the cluster has a leader, but writes do not complete
+          risk: writes time out, while reads may still work
+          remedy: check the members' disks, and that large packets pass between their peer URLs (MTU)
+          command: etcdctl endpoint health --cluster
+          guide: docs/troubleshooting.md#network-partitions
       - alert: EtcdMemberStalled
         expr: |-
           (etcd_server_proposals_applied_total{job="etcd"} == etcd_server_proposals_applied_total{job="etcd"} offset 2m

@@ -20,6 +20,7 @@ import { flag } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { examine, openReader, stepTimeoutMs } from "../doctor/facts.js";
 import { withHashes } from "../doctor/hashes.js";
+import { withWrites } from "../doctor/writes.js";
 
 export const DOCTOR: CtlCommand = {
   long: `Examines every member of the cluster and prints what is wrong, the most urgent finding first. Each finding
@@ -27,7 +28,8 @@ has a cause, a risk, a remedy, a first command to run, and a link to the documen
 only a consequence of a reported one are left out.
 
 The command reads each member's metrics and sends a linearizable read through it. Neither needs a login or a
-quorum. Listing the members needs a user if authentication is enabled, and comparing their data needs root.
+quorum. If authentication is enabled, listing the members and checking that writes are committed need a
+user, and comparing the data needs root. No key is changed.
 Each step is limited by --command-timeout, so the command ends even if a member is frozen.
 
 A member that is restarting is not a fault. The command therefore keeps examining the cluster until a fault
@@ -112,6 +114,9 @@ async function examineUntilSettled(context: Context): Promise<Report> {
   for (;;) {
     let examined = await examine(context, client, options);
     client = examined.client;
+    // A critical fault already explains why writes fail.
+    if (diagnose(examined.facts).every(({ severity }) => severity !== "critical"))
+      examined = await withWrites(examined, stepTimeoutMs(context));
     const { nowMs } = examined.facts;
     giveUpAtMs ??= nowMs + GRACE_PERIODS_MAX * flags.ms("patience");
     if (patience.judge(diagnose(examined.facts), nowMs).pending.length > 0 && nowMs < giveUpAtMs) {
