@@ -10,6 +10,9 @@ import { environmentOf } from "../replica/testkit.js";
 import { MaintenanceStatistics } from "./metrics/maintenance-statistics.js";
 import { Reconfigure } from "./reconfigure.js";
 
+const CURRENT = { commit: 9, last: 9 };
+const NODE = { commitIndex: 9, last: { index: 9 } };
+
 /** Member 1 receives the request. Each list has the missing links of another voter, from ID 2 on. */
 test.each<[string, string[][], MemberId, boolean]>([
   ["itself", [[], []], 1n, true],
@@ -19,9 +22,14 @@ test.each<[string, string[][], MemberId, boolean]>([
 ])("a member that is asked to remove %s", async (_, missing, removed, isAllowed) => {
   const list = [[], ...missing].map((_, i) => ({ id: BigInt(i + 1), name: "m", clientUrls: ["url"] }));
   const members = { list: () => list, member: () => undefined } as unknown as Membership;
-  const replica = { localId: 1n, links: { activeSince: () => -60_000 }, probeDisk: async () => true };
+  const replica = {
+    localId: 1n,
+    node: NODE,
+    links: { activeSince: () => -60_000 },
+    probeDisk: async () => true,
+  };
   const ask = async (id: MemberId) =>
-    ({ disconnectedFrom: missing[Number(id) - 2] }) as unknown as PeerStatus;
+    ({ ...CURRENT, disconnectedFrom: missing[Number(id) - 2] }) as unknown as PeerStatus;
   const environment = environmentOf(new ManualClock(), { strictReconfigCheck: true });
   const statistics = new MaintenanceStatistics();
   const reconfigure = new Reconfigure(
@@ -44,6 +52,7 @@ function beside(
   reportOf3: Partial<PeerStatus>,
   disconnected: MemberId | MemberId[],
   hasAlarm = false,
+  { clock = new ManualClock(), isLeader = false } = {},
 ): Reconfigure {
   const list = [1n, 2n, 3n, 4n].map((id) => ({ id, name: "m", clientUrls: ["url"], isLearner: id === 4n }));
   const members = {
@@ -51,10 +60,14 @@ function beside(
     member: (id: MemberId) => list[Number(id) - 1],
   } as unknown as Membership;
   const links = { activeSince: (id: MemberId) => ([disconnected].flat().includes(id) ? undefined : -60_000) };
-  const node = { status: () => ({ members: list.map(({ id }) => ({ id, match: 9 })) }) };
-  const replica = { localId: 1n, links, node, probeDisk: async () => true } as unknown as Replica;
-  const ask = async (id: MemberId) => (id === 3n ? reportOf3 : {}) as PeerStatus;
-  const environment = environmentOf(new ManualClock(), { strictReconfigCheck: true });
+  const reportOf = (id: MemberId) => ({ ...CURRENT, ...(id === 3n && reportOf3) }) as PeerStatus;
+  const node = {
+    ...NODE,
+    status: () => ({ members: list.map(({ id }) => ({ id, match: reportOf(id).last })) }),
+  };
+  const replica = { localId: 1n, isLeader, links, node, probeDisk: async () => true } as unknown as Replica;
+  const ask = async (id: MemberId) => reportOf(id);
+  const environment = environmentOf(clock, { strictReconfigCheck: true });
   const reconfigure = new Reconfigure(
     members,
     replica,
@@ -76,6 +89,27 @@ test("a hung disk counts even if the member that changes is disconnected", async
     error: ErrLearnerNotReady,
   });
 });
+
+test.each([true, false])(
+  "a voter that gets no entries counts as down, with isLeader=%s",
+  async (isLeader) => {
+    const remove = async (id: MemberId, reportOf3: typeof CURRENT, lastAfterASecond = reportOf3.last) => {
+      const clock = new ManualClock();
+      clock.setTimer(1000, () => Object.assign(reportOf3, { last: lastAfterASecond }));
+      const outcome = beside(reportOf3, 0n, false, { clock, isLeader }).remove(id);
+      for (let tick = 0; tick < 25; tick++) {
+        await new Promise(setImmediate);
+        clock.advance(100);
+      }
+      return (await outcome).ok;
+    };
+    expect(await remove(2n, { commit: 3, last: 3 })).toBe(false);
+    expect(await remove(2n, { commit: 3, last: 3 }, 4)).toBe(true);
+    expect(await remove(3n, { commit: 3, last: 3 })).toBe(true);
+    // A follower finds that it is the one that is behind.
+    if (!isLeader) expect(await remove(2n, { commit: 20, last: 20 })).toBe(false);
+  },
+);
 
 test("a learner that is down is not promoted if the quorum would need it", async () => {
   expect(await beside({}, [2n, 4n]).promote(4n)).toEqual({ ok: false, error: ErrLearnerNotReady });
@@ -125,7 +159,7 @@ test.each([true, false])(
   async (isPending) => {
     let list = [1n, 2n, 3n, 4n].map((id) => ({ id, name: "m", clientUrls: ["url"] }));
     const members = { list: () => list, member: () => undefined } as unknown as Membership;
-    const node = { hasPendingConfChange: isPending };
+    const node = { ...NODE, hasPendingConfChange: isPending };
     let reads = 0;
     const read = (waiter: ReadWaiter): void => {
       if (++reads > Number(isPending)) {
@@ -144,7 +178,7 @@ test.each([true, false])(
       members,
       replica as unknown as Replica,
       new MaintenanceStatistics(),
-      async (id) => ({ isDiskHung: id === 4n }) as PeerStatus,
+      async (id) => ({ ...CURRENT, isDiskHung: id === 4n }) as PeerStatus,
       { isFull: async () => false },
       { isKnown: false },
       environmentOf(clock, { strictReconfigCheck: true }),
@@ -161,7 +195,7 @@ test("a removal is proposed with the commit index at which it was checked", asyn
   const replica = {
     localId: 1n,
     links: { activeSince: () => -60_000 },
-    node: { hasPendingConfChange: false, commitIndex: 17 },
+    node: { hasPendingConfChange: false, commitIndex: 17, last: { index: 17 } },
     read: (waiter: ReadWaiter) => waiter.onReady(0),
     proposeConfChange,
     probeDisk: async () => true,
@@ -170,7 +204,7 @@ test("a removal is proposed with the commit index at which it was checked", asyn
     { list: () => list, member: () => undefined } as unknown as Membership,
     replica as unknown as Replica,
     new MaintenanceStatistics(),
-    async () => ({}) as PeerStatus,
+    async () => ({ commit: 17, last: 17 }) as PeerStatus,
     { isFull: async () => false },
     { isKnown: false },
     environmentOf(new ManualClock(), { strictReconfigCheck: true }),

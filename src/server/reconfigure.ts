@@ -34,6 +34,7 @@ import type { MaintenanceStatistics } from "./metrics/maintenance-statistics.js"
 import { confirmed } from "./own-requests.js";
 import type { AskPeerStatus } from "./peers.js";
 import { isElectable } from "./placement/objection.js";
+import { type LogPosition, notReplicating } from "./replication-check.js";
 import { sha1 } from "./sha1.js";
 import type { FullDisk } from "./tasks/full-disk.js";
 import type { NoSpace } from "./tasks/no-space.js";
@@ -176,9 +177,7 @@ export class Reconfigure {
   }
 
   private notReady(id: MemberId): RpcError | undefined {
-    const { members } = this.replica.node.status();
-    const match = (of: MemberId): number | undefined => members.find((member) => member.id === of)?.match;
-    return readyError(match(id), match(this.replica.localId) ?? 0);
+    return readyError(this.matchOf(id), this.matchOf(this.replica.localId) ?? 0);
   }
 
   /**
@@ -231,7 +230,7 @@ export class Reconfigure {
 
   /**
    * A member whose disk hangs stays connected and serves clients, but is of no use to a quorum. So if the
-   * check passes by the connections alone, it is repeated after a probe of the disks that matter.
+   * check passes by the connections alone, it is repeated after a probe of the disks and logs that matter.
    * @param isLeaving this member's own links will be gone, so the needed members must reach each other
    */
   private async ifStrict(
@@ -248,16 +247,32 @@ export class Reconfigure {
       check(this.members.list(), { selfId: replica.localId, nowMs: clock.now(), activeSince, stalled });
     let rejection = run();
     if (rejection === undefined) {
-      await Promise.all(
-        needed.map(async (id) => (await this.isStalled(id, isLeaving ? needed : [])) && stalled.add(id)),
-      );
+      const [behind] = await Promise.all([
+        notReplicating(needed, (id) => this.positionOf(id), clock),
+        ...needed.map(async (id) => (await this.isStalled(id, isLeaving ? needed : [])) && stalled.add(id)),
+      ]);
+      for (const id of behind) stalled.add(id);
       rejection = run();
     }
     if (rejection === undefined) return undefined;
     const ids = [...stalled].map(hexId).join(",");
-    const fields = ids === "" ? {} : { "hung-full-or-silent-member-ids": ids };
+    const fields = ids === "" ? {} : { "hung-full-behind-or-silent-member-ids": ids };
     logger.warn("rejecting a change of the members", { error: rejection.message, ...fields });
     return rejection;
+  }
+
+  /** Only the leader knows the position of a Go member. */
+  private async positionOf(id: MemberId): Promise<LogPosition> {
+    const { isLeader, links, localId, node } = this.replica;
+    if (id === localId) return { commit: node.commitIndex, last: node.last.index };
+    if (links.activeSince(id) === undefined) return undefined;
+    if (isLeader) return { commit: node.commitIndex, last: this.matchOf(id) ?? 0 };
+    const peerStatus = await this.askPeerStatus(id);
+    return peerStatus === "unsupported" ? undefined : peerStatus;
+  }
+
+  private matchOf(id: MemberId): number | undefined {
+    return this.replica.node.status().members.find((member) => member.id === id)?.match;
   }
 
   /**
