@@ -83,6 +83,11 @@ export const PEER_STATUS_MS_MAX = 1000;
 /** The timeout if the peer probes its disk first, which takes up to 2 s. */
 export const PROBED_PEER_STATUS_MS_MAX = 3000;
 /**
+ * That response is padded to more than a jumbo frame. A member whose large packets are lost works as a follower,
+ * but could replicate nothing as the leader, and could then not hand over either.
+ */
+export const PROBED_PEER_STATUS_BYTES = 10_000;
+/**
  * The number of link heartbeats per round-trip probe. Probes are frequent enough to reuse one keep-alive
  * connection.
  */

@@ -361,6 +361,16 @@ test("queries go first to the URL at which a stream is open", async () => {
   expect(exchange.mock.calls.map(([url]) => url)).not.toContain(dead.url);
 });
 
+test("the response to a probe does not fit into a jumbo frame", async () => {
+  const [one] = await start(1);
+  const client = new PeerHttpClient();
+  using exchange = vi.spyOn(client, "exchange");
+  const peerStatus = await new Ask(client, SILENT).peerStatus([one.url], CLUSTER_ID, 2n, true);
+  client.close();
+  expect(peerStatus).toMatchObject({ isDiskHung: true });
+  expect((await exchange.mock.results[0].value).body.length).toBeGreaterThan(9216);
+});
+
 test("a member of another cluster does not respond about leases", async () => {
   const [one] = await start(1);
   const client = new PeerHttpClient();

@@ -8,7 +8,7 @@ import { leasepb, messageBytes, type RpcError, rpcpb } from "#proto";
 import { remoteName } from "#rpc";
 import { readBody } from "./http-client.js";
 import { parseMemberId } from "./identity.js";
-import { BODY_BYTES_MAX, LEASE_BODY_BYTES_MAX } from "./limits.js";
+import { BODY_BYTES_MAX, LEASE_BODY_BYTES_MAX, PROBED_PEER_STATUS_BYTES } from "./limits.js";
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerHost } from "./ports.js";
 import { rejectionFor } from "./rejections.js";
@@ -40,10 +40,9 @@ export async function peerStatus(
 ): Promise<Reply> {
   const id = parseMemberId(path);
   if (id === undefined) return textReply(404, "invalid member ID");
-  const found = request.url?.endsWith("?probe")
-    ? await host.probedPeerStatusOf(id, claim)
-    : host.peerStatusOf(id, claim);
-  return okReply(JSON_TYPE, JSON.stringify(found));
+  const isProbe = request.url?.endsWith("?probe");
+  const found = isProbe ? await host.probedPeerStatusOf(id, claim) : host.peerStatusOf(id, claim);
+  return okReply(JSON_TYPE, JSON.stringify(found).padEnd(isProbe ? PROBED_PEER_STATUS_BYTES : 0));
 }
 
 /** `path` is the part after `/members/promote/`: the learner's ID in decimal. */
