@@ -49,6 +49,8 @@ export interface MemoryPlan {
   readonly connections: number;
   /** The largest range response that is built in memory, instead of being sent while it is read. */
   readonly wholeResponseBytes: number;
+  /** The order of the keys that any number of sorted ranges may each hold while their clients read. */
+  readonly smallSortBytes: number;
   /** The events that are queued for one watch stream. */
   readonly watchQueueBytes: number;
   /** The watched events of one revision, and again their previous values. Sending copies them several times. */
@@ -88,6 +90,7 @@ export function planMemory(limitBytes: number, requestBytesMax: number): MemoryP
     writeCopyBytes: revisionBytes,
     connections: share(128 * KIB),
     wholeResponseBytes: share(160),
+    smallSortBytes: share(640),
     watchQueueBytes: share(160),
     watchRevisionBytes: revisionBytes,
     recordCacheBytes: 2 ** Math.floor(Math.log2(share(32))),

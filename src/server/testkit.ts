@@ -3,7 +3,7 @@
 
 import { SimpleTokens } from "#auth";
 import { type Clock, type Disk, Failure, NODE_CLOCK, SeededRandom, SILENT, utf8, WireWriter } from "#base";
-import { defaultConfig, type EtcdConfig } from "#config";
+import { defaultConfig, type EtcdConfig, type MemoryPlan } from "#config";
 import { Ask, PeerHttpClient } from "#peer";
 import { decodeRangeRequest, type LogOperation, messageBytes, Operation, type RpcError, rpcpb } from "#proto";
 import { OutcomeCallbacks } from "#replica";
@@ -32,6 +32,7 @@ const NO_PEERS: PeerLinks = {
 };
 
 export interface LifeOptions {
+  readonly memory?: MemoryPlan;
   readonly segmentBytes?: number;
   readonly leafCacheBytes?: number;
   readonly config?: Partial<EtcdConfig>;
@@ -59,6 +60,7 @@ export class Life {
       bounds: {
         walSegmentBytes: options.segmentBytes ?? 1 << 20,
         leafCacheBytes: options.leafCacheBytes,
+        memory: options.memory,
       },
     };
     const ask = new Ask(new PeerHttpClient(), SILENT);

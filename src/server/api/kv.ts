@@ -88,8 +88,9 @@ export class KvService {
     private readonly tasks: Pick<BackgroundTasks, "compact" | "noSpace">,
     private readonly environment: Pick<Environment, "bounds" | "clock" | "config">,
   ) {
-    const wholeBytes = lowered(WHOLE_REPLY_BYTES, environment.bounds?.memory?.wholeResponseBytes);
-    this.ranges = new Ranges(store, responder, environment.clock, wholeBytes);
+    const memory = environment.bounds?.memory;
+    const wholeBytes = lowered(WHOLE_REPLY_BYTES, memory?.wholeResponseBytes);
+    this.ranges = new Ranges(store, responder, environment.clock, wholeBytes, memory?.smallSortBytes);
     this.streamMessageBytes = Math.min(
       environment.config.maxRequestBytes,
       wholeBytes / STREAM_MESSAGES_PER_REPLY,

@@ -141,7 +141,8 @@ class MessageReply extends RangeReply implements Work {
  */
 export class ChunkedReply extends PacedReply {
   private bytesLeft: number;
-  private readonly holdTimer: Timer;
+  /** It starts with the first chunk, because a wait for a slot is not the client's fault. */
+  private holdTimer: Timer | undefined = undefined;
 
   /**
    * @param reader reads into `slice`, at the revision at which the range was measured
@@ -155,7 +156,6 @@ export class ChunkedReply extends PacedReply {
     length: number,
   ) {
     super(ranges, call, reader.req, RANGE_CHUNK_BYTES);
-    this.holdTimer = ranges.clock.setTimer(RANGE_HOLDS_COMPACTION_MS, () => reader.releaseCompaction());
     this.epoch = 0;
     this.bytesLeft = length;
     call.observer = this;
@@ -164,12 +164,14 @@ export class ChunkedReply extends PacedReply {
   }
 
   protected open(): RangeReader {
-    return this.reader;
+    const { ranges, reader } = this;
+    this.holdTimer ??= ranges.clock.setTimer(RANGE_HOLDS_COMPACTION_MS, () => reader.releaseCompaction());
+    return reader;
   }
 
   override giveUp(): void {
     super.giveUp();
-    this.ranges.clock.clearTimer(this.holdTimer);
+    if (this.holdTimer !== undefined) this.ranges.clock.clearTimer(this.holdTimer);
     this.reader.close();
   }
 

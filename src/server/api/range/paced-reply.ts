@@ -1,6 +1,7 @@
 // The base class for range responses that are sent at the client's pace. In key order, such a response holds
 // almost no memory. A sorted one holds the order of all its keys until it ends, so only a few of those run at a
 // time. One whose client reads slowly gives up its slot and goes on, and the memory guard counts what it holds.
+// It does so at its first wait, unless the sort is large for the member's memory limit.
 
 import type { Timer } from "#base";
 import { type Account, QUANTUM } from "#fairness";
@@ -40,13 +41,15 @@ export abstract class PacedReply extends RangeReply {
   override step(keysMax: number): boolean {
     const hasMore = super.step(keysMax);
     if (this.holder === undefined) return hasMore;
-    const { clock, sorts } = this.ranges;
+    const { clock, smallSortBytes, sorts } = this.ranges;
     sorts.onSlice(this.holder);
-    if (!hasMore) {
+    if (hasMore) return true;
+    if ((this.source?.sortBytes ?? 0) <= smallSortBytes) this.freeSlot();
+    else {
       const leftMs = Math.max(0, SORT_AWAITS_CLIENT_MS - this.waitedMs);
       this.wait ??= { sinceMs: clock.now(), timer: clock.setTimer(leftMs, () => this.freeSlot()) };
     }
-    return hasMore;
+    return false;
   }
 
   onDrain(): void {

@@ -4,6 +4,7 @@
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { concatBytes, copyBytes, NODE_CLOCK, utf8, utf8Text } from "#base";
+import { type MemoryPlan, planMemory } from "#config";
 import { messageBytes, Operation, rpcpb } from "#proto";
 import type { CallObserver } from "#rpc";
 import { BboltBackend, MemoryDisk } from "#storage";
@@ -376,9 +377,28 @@ test("a stream whose client has gone gets no more messages", async () => {
   expect([stream.messages.length, stream.ended]).toEqual([1, ""]);
 });
 
+async function restartWith(memory: MemoryPlan | undefined): Promise<void> {
+  await life.server.stop();
+  life = await Life.begin(new MemoryDisk(), { config: { maxRequestBytes: MESSAGE_BYTES }, memory });
+}
+
+test.each([
+  ["without a memory limit", undefined],
+  ["if the sorts are small", planMemory(0, 0)],
+])("slow clients do not delay each other's sorted responses %s", async (_, memory) => {
+  await restartWith(memory);
+  await fill(60, 3000);
+  const fields = { sortTarget: rpcpb.RangeRequest_SortTarget.MOD };
+  const calls = Array.from({ length: 20 }, () => ask(new SlowCall(), fields));
+  await until(() => calls.every(({ pieces }) => pieces.length > 1), "a chunk for every client");
+  await Promise.all(calls.map((call) => call.drain()));
+  expect(calls.filter(({ response }) => response !== undefined)).toHaveLength(20);
+});
+
 test.each(["Range", "RangeStream"])(
-  "few sorted responses of %s are sent at a time, and those of slow clients count as output",
+  "few large sorted responses of %s are sent at a time, and those of slow clients count as output",
   async (method) => {
+    await restartWith({ ...planMemory(0, 0), smallSortBytes: 100 });
     await fill(60, 3000);
     using setTimer = vi.spyOn(NODE_CLOCK, "setTimer");
     const waits = () => setTimer.mock.calls.filter(([ms]) => ms === 888_888);
@@ -394,6 +414,8 @@ test.each(["Range", "RangeStream"])(
     expect(counted()).toEqual([]);
     expect(waits().length).toBeGreaterThanOrEqual(RANGES_AT_ONCE);
     expect(waits().length).toBeLessThanOrEqual(2 * RANGES_AT_ONCE);
+    // The responses that are queued do not use up the time for which a compaction waits.
+    expect(setTimer.mock.calls.filter(([ms]) => ms === HOLD_MS).length).toBeLessThanOrEqual(waits().length);
     // A client that does not read holds up the others only until its wait times out.
     for (let i = 0; i < calls.length; i++) {
       await until(() => waits().length > i, "the next response");

@@ -19,12 +19,16 @@ export class Ranges {
   /** Sorted responses that are being sent: see paced-reply.ts. */
   readonly sorts = new SlotGate(RANGES_AT_ONCE);
 
-  /** @param wholeBytes the size up to which a response is built in memory */
+  /**
+   * @param wholeBytes the size up to which a response is built in memory
+   * @param smallSortBytes the size up to which a sort keeps no slot while it waits for its client
+   */
   constructor(
     readonly store: Store,
     readonly responder: Pick<Responder, "authorizer" | "begin">,
     readonly clock: Clock,
     readonly wholeBytes: number,
+    readonly smallSortBytes = Number.POSITIVE_INFINITY,
   ) {
     this.buffers = new ReplyBuffers(clock);
     this.building = new Lane(clock, RANGE_SLICE_KEYS);
