@@ -21,7 +21,7 @@ const CHECKS = {
   member: "all checks",
   read: "linearizable reads",
   write: "whether writes are committed",
-  metrics: "disk, clock, certificates and backups",
+  metrics: "disk, links to peers, load, clock, certificates and backups",
   alarms: "alarms",
   data: "data consistency",
   transient: "whether a new fault persists",
