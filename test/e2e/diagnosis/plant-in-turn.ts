@@ -149,7 +149,8 @@ export async function removeAsAdvised(cluster: DiagnosedCluster): Promise<void> 
 /** Types a command as it is printed. */
 export async function type(cluster: DiagnosedCluster, line: string): Promise<void> {
   for (const command of line.split("; ")) {
-    const args = command.split(" ").slice(1);
+    // On a busy machine, a login that first tries the faulty member takes longer than the default of 2 s.
+    const args = [...command.split(" ").slice(1), "--dial-timeout=20s"];
     const { ETCDCTL_ENDPOINTS, ...env } = environmentOf(cluster);
     // A flag and its variable at once are refused.
     const hasEndpoints = args.some((arg) => arg.startsWith("--endpoints"));
