@@ -2,9 +2,10 @@
 // default. It captures the timer functions when it is loaded, so an application's test that installs fake
 // timers does not freeze an embedded server or a client connection.
 
+import { setNext } from "./next-iteration.js";
 import type { Clock, Timer } from "./ports.js";
 
-const { clearTimeout, setImmediate, setTimeout } = globalThis;
+const { clearTimeout, setTimeout } = globalThis;
 const now = performance.now.bind(performance);
 
 /** setTimeout fires immediately if it is given a longer delay than this. */
@@ -33,7 +34,7 @@ function clockOf(start: Start): Clock {
       delayMs <= TIMER_MS_MAX ? start(callback, delayMs) : new LongTimer(delayMs, callback, start),
     clearTimer: (timer: Timer) =>
       clearTimeout(timer instanceof LongTimer ? timer.step : (timer as NodeJS.Timeout)),
-    setNext: setImmediate as Clock["setNext"],
+    setNext,
   };
 }
 

@@ -16,7 +16,10 @@ export interface Clock {
   setTimer(delayMs: number, callback: () => void): Timer;
   /** Cancels a timer. Does nothing if the timer has already fired, or is undefined. */
   clearTimer(timer: Timer): void;
-  /** Calls `callback` in the next event-loop iteration, after any I/O that is ready by then. */
+  /**
+   * Calls `callback` in the next event-loop iteration, after any I/O that is ready by then. Accepting
+   * connections can take a few more iterations first.
+   */
   setNext(callback: () => void): void;
 }
 

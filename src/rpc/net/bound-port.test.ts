@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { networkInterfaces } from "node:os";
 import { expect, test } from "vitest";
-import { SILENT } from "#base";
+import { NODE_CLOCK, SILENT } from "#base";
 import { BoundPort, listenOn } from "./bound-port.js";
 
 const hasIpv6 = networkInterfaces()["lo"]?.some(({ family }) => family === "IPv6") ?? true;
@@ -51,4 +51,19 @@ test("rejects when the address cannot be bound", async () => {
   await expect(listenOn(createServer(), { host: "127.0.0.1", port })).rejects.toThrow("EADDRINUSE");
   await expect(listenOn(createServer(), { host: "0.0.0.0", port })).rejects.toThrow("EADDRINUSE");
   server.close();
+});
+
+test("a burst of connections does not wait for one step of a long task each", async () => {
+  const bound = await BoundPort.bind({ host: "127.0.0.1", port: 0 });
+  let accepted = 0;
+  bound.serve(() => accepted++);
+  const clients = Array.from({ length: 100 }, () => connect(bound.port, "127.0.0.1"));
+  let steps = 0;
+  for (; accepted < clients.length; steps++) {
+    await new Promise<void>((resolve) => NODE_CLOCK.setNext(resolve));
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+  }
+  for (const client of clients) client.destroy();
+  await bound.close();
+  expect(steps).toBeLessThan(clients.length / 2);
 });

@@ -4,7 +4,7 @@
 
 import { lookup } from "node:dns/promises";
 import { createServer, isIP, type ListenOptions, type Server, type Socket } from "node:net";
-import { errorCode, LimitedLog, type Logger, NODE_CLOCK, SILENT } from "#base";
+import { errorCode, LimitedLog, type Logger, NODE_CLOCK, SILENT, yieldToConnections } from "#base";
 import { BUDGETS } from "../budgets.js";
 
 export type ListenAddress =
@@ -27,6 +27,7 @@ export class BoundPort {
   private constructor() {
     this.server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 });
     this.server.on("connection", (socket: Socket) => this.onConnection(socket));
+    this.server.on("connection", yieldToConnections);
   }
 
   /**
