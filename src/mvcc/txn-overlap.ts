@@ -15,7 +15,7 @@
 // may not keep the value or lease of a key that such a delete removes, because etcd's members exit when they
 // apply that.
 //
-// Keys are compared as Latin-1 strings, which sort like their bytes. The smaller set is always merged into
+// Keys are compared as Latin-1 strings, which sort like their bytes. The smaller set of puts is merged into
 // the larger one, because deep nesting would otherwise take quadratic time.
 
 import { latin1Text } from "#base";
@@ -81,13 +81,13 @@ function mayOverlap(ops: readonly RequestOp[]): boolean {
 
 class Footprint {
   puts = new Set<string>();
-  deletes = new KeyIntervals();
+  readonly deletes = new DeletedKeys();
 }
 
 /** Returns the keys that a list of operations puts and deletes, or undefined if the list has a conflict. */
 function footprint(ops: readonly RequestOp[]): Footprint | undefined {
   const all = new Footprint();
-  all.deletes = KeyIntervals.of(ops);
+  all.deletes.add(KeyIntervals.of(ops));
   for (const op of ops) {
     if (op instanceof TxnRequest && !addNested(all, op)) return undefined;
   }
@@ -108,7 +108,8 @@ function addNested(all: Footprint, txn: TxnRequest): boolean {
   if (intersects(all.puts, puts)) return false;
   if (!all.deletes.isEmpty) for (const key of puts) if (all.deletes.contains(key)) return false;
   all.puts = union(all.puts, puts);
-  all.deletes = all.deletes.union(success.deletes).union(failure.deletes);
+  all.deletes.addAll(success.deletes);
+  all.deletes.addAll(failure.deletes);
   return true;
 }
 
@@ -123,6 +124,34 @@ function union(a: Set<string>, b: Set<string>): Set<string> {
   const [small, large] = a.size < b.size ? [a, b] : [b, a];
   for (const key of small) large.add(key);
   return large;
+}
+
+/** A growing set of keys. Only runs of a similar size are merged, so each interval is copied only a few times. */
+class DeletedKeys {
+  /** At most one run for each power of two. */
+  private readonly runs = new Map<number, KeyIntervals>();
+
+  get isEmpty(): boolean {
+    return this.runs.size === 0;
+  }
+
+  contains(key: string): boolean {
+    for (const run of this.runs.values()) if (run.contains(key)) return true;
+    return false;
+  }
+
+  add(run: KeyIntervals): void {
+    if (run.size === 0) return;
+    const magnitude = Math.clz32(run.size);
+    const similar = this.runs.get(magnitude);
+    if (similar === undefined) return void this.runs.set(magnitude, run);
+    this.runs.delete(magnitude);
+    this.add(similar.union(run));
+  }
+
+  addAll(other: DeletedKeys): void {
+    for (const run of other.runs.values()) this.add(run);
+  }
 }
 
 /** A set of keys made of half-open intervals, kept sorted and disjoint. */
@@ -144,8 +173,8 @@ class KeyIntervals {
     return intervals;
   }
 
-  get isEmpty(): boolean {
-    return this.starts.length === 0;
+  get size(): number {
+    return this.starts.length;
   }
 
   contains(key: string): boolean {
@@ -160,8 +189,6 @@ class KeyIntervals {
   }
 
   union(other: KeyIntervals): KeyIntervals {
-    if (other.isEmpty) return this;
-    if (this.isEmpty) return other;
     const all = new KeyIntervals();
     for (let i = 0, j = 0; i < this.starts.length || j < other.starts.length; ) {
       const mine = j === other.starts.length || (i < this.starts.length && this.starts[i] <= other.starts[j]);
