@@ -2,7 +2,7 @@
 // revision. Hashes are comparable only if the members were also compacted at the same revision, so a
 // concurrent compaction makes the comparison start again.
 
-import { errorText } from "#base";
+import { errorText, hexId } from "#base";
 import { type Client, EtcdError } from "#client";
 import { figureOf, type Gap, gapOf, type MemberFacts, WRONG_MEMBER } from "#diagnosis";
 import { ErrCompacted, ErrPermissionDenied, ErrUserEmpty, ErrUserNotFound, StatusCode } from "#proto";
@@ -47,7 +47,7 @@ async function hashOf(
   try {
     const options = { endpoint: member.endpoint, timeoutMs };
     const { hash, compactRevision, header } = await client.maintenance.hashKV(revision, options);
-    if (member.id !== "" && header.memberId.toString(16) !== member.id) throw new Error(WRONG_MEMBER);
+    if (member.id !== "" && hexId(header.memberId) !== member.id) throw new Error(WRONG_MEMBER);
     return {
       member,
       hash: { hash, compactRevision, revision: revision === NEWEST ? header.revision : revision },

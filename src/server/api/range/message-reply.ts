@@ -141,7 +141,7 @@ class MessageReply extends RangeReply implements Work {
  */
 export class ChunkedReply extends PacedReply {
   private bytesLeft: number;
-  /** It starts with the first chunk, because a wait for a slot is not the client's fault. */
+  /** It starts with the first step, because a wait for a slot is not the client's fault. */
   private holdTimer: Timer | undefined = undefined;
 
   /**
@@ -171,7 +171,7 @@ export class ChunkedReply extends PacedReply {
 
   override giveUp(): void {
     super.giveUp();
-    if (this.holdTimer !== undefined) this.ranges.clock.clearTimer(this.holdTimer);
+    this.ranges.clock.clearTimer(this.holdTimer);
     this.reader.close();
   }
 
