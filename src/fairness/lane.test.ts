@@ -69,3 +69,26 @@ test("tasks that others have completed use up no turn", () => {
   lane.add(task("open", 1));
   expect(turns()).toEqual(["open:1"]);
 });
+
+test.each([
+  { allowsRest: true, stepMs: 5, restMs: 10 },
+  { allowsRest: true, stepMs: 60_000, restMs: 200 },
+  { allowsRest: true, stepMs: 1, restMs: 0 },
+  { allowsRest: false, stepMs: 5, restMs: 0 },
+])(
+  "the rest after a step of $stepMs ms is $restMs ms if allowsRest is $allowsRest",
+  ({ allowsRest, stepMs, restMs }) => {
+    const beganMs: number[] = [];
+    const step = () => {
+      beganMs.push(clock.now());
+      clock.advance(stepMs);
+      return beganMs.length < 2;
+    };
+    new Lane(clock, 1).add({ allowsRest, step });
+    for (let ms = 0; ms < 500; ms++) {
+      turns();
+      clock.advance(1);
+    }
+    expect(beganMs[1] - beganMs[0]).toBe(stepMs + restMs);
+  },
+);

@@ -6,13 +6,18 @@
 import type { Clock } from "#base";
 import { type Account, OWN_ACCOUNT } from "./account.js";
 import { FairQueue } from "./fair-queue.js";
-import { QUANTUM } from "./limits.js";
+import { LONG_WORK_MS, QUANTUM, REST_FACTOR, REST_MS_MAX } from "./limits.js";
 
 export interface Task {
   /** Whom it works for, unless that is the member itself. */
   readonly account?: Account;
   /** True if others have done its work meanwhile. It then leaves the lane without using up an iteration. */
   readonly isDone?: boolean;
+  /**
+   * True if the next step is not urgent and may be long. A call needs several iterations, and would wait for one
+   * such step in each, so the lane rests after it.
+   */
+  readonly allowsRest?: boolean;
   /** Processes up to about `budget` keys or records. Returns true if there is more work to do now. */
   step(budget: number): boolean;
 }
@@ -21,10 +26,11 @@ export class Lane {
   private readonly tasks = new Set<Task>();
   private readonly queue = new FairQueue<Task>();
   private isScheduled = false;
+  private isResting = false;
 
   /** @param budget what is passed to each step */
   constructor(
-    private readonly clock: Pick<Clock, "setNext">,
+    private readonly clock: Clock,
     private readonly budget: number,
   ) {}
 
@@ -41,19 +47,31 @@ export class Lane {
 
   private readonly turn = (): void => {
     this.isScheduled = false;
-    while (this.queue.length > 0) {
+    while (this.queue.length > 0 && !this.isResting) {
       const task = this.queue.shift();
       this.tasks.delete(task);
       if (task.isDone === true) continue;
       this.queue.charge(task.account ?? OWN_ACCOUNT, QUANTUM);
+      const { allowsRest = false } = task;
+      const beganMs = this.clock.now();
       if (task.step(this.budget)) this.add(task);
+      if (allowsRest) this.restAfter(this.clock.now() - beganMs);
       break;
     }
     this.schedule();
   };
 
+  private restAfter(tookMs: number): void {
+    if (tookMs < LONG_WORK_MS) return;
+    this.isResting = true;
+    this.clock.setTimer(Math.min(REST_FACTOR * tookMs, REST_MS_MAX), () => {
+      this.isResting = false;
+      this.schedule();
+    });
+  }
+
   private schedule(): void {
-    if (this.isScheduled || this.tasks.size === 0) return;
+    if (this.isScheduled || this.isResting || this.tasks.size === 0) return;
     this.isScheduled = true;
     this.clock.setNext(this.turn);
   }

@@ -64,6 +64,11 @@ export const STALL_LATENCIES = 3;
 /** A request that holds the event loop for this long is followed by a rest, of at most REST_MS_MAX. */
 export const LONG_WORK_MS = 2;
 export const REST_MS_MAX = 200;
+/**
+ * A rest is this many times as long as the work. What that has proposed or encoded is applied or sent meanwhile,
+ * and must leave a part of the rest free.
+ */
+export const REST_FACTOR = 2;
 /** A client or connection counts as light if it asks for, or holds, this many times less than the others. */
 export const LIGHT_RATIO = 4;
 export const LIGHT_CLIENT_EPOCH_MS = 1000;

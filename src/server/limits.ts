@@ -143,6 +143,8 @@ export const WATCH_TURN_COST = 1024;
 export const WATCH_QUANTUM = 512;
 export const WATCH_STREAM_COST = 32;
 export const WATCH_BYTES_PER_COST = 1024;
+/** A replay of the past is a long read, so it sends no more per iteration than a range does. */
+export const REPLAY_BYTES_PER_COST = RANGE_SLICE_BYTES / WATCH_TURN_COST;
 
 /** A disk with less free space counts as full in health checks, even if no write has failed yet. */
 export const FREE_BYTES_MIN = 1024 * 1024;

@@ -72,6 +72,10 @@ export const FLOODS = {
   "flood-lease-grants": { greedy: grpc(LEASE_GRANT, leaseGrantRequest(0, 600), 200, 100) },
   "flood-lease-lists": { prepare: grantLeases, greedy: grpc(LEASE_LEASES, Buffer.alloc(0), 20, 5) },
   "flood-history": { prepare: manyKeys, greedy: script("history-flood.mjs", `${PREFIX}19999`) },
+  "flood-history-events": {
+    prepare: ({ leader }) => fill(leader, 20_000, 500),
+    greedy: script("history-flood.mjs", String(PREFIX)),
+  },
   "flood-locks": { greedy: grpc(UNLOCK, bytesField(1, GREEDY), 50, 20) },
   "flood-logins": { prepare: enableAuth, greedy: grpc(AUTHENTICATE, WRONG_LOGIN, 20, 5) },
   "flood-json": { greedy: json("/v3/kv/put", JSON_PUT, 200) },

@@ -1,16 +1,16 @@
-// A greedy client of the bad-day section, in a process of its own. Each of its streams watches a key from
-// revision 1, and begins again at the key's first event. It prints how many it has received per second.
+// A greedy client of the bad-day section, in a process of its own. Each of its streams watches a prefix from
+// revision 1, and begins again at its first event. It prints how many it has received per second.
 //
-//   node history-flood.mjs HOST PORT KEY SECONDS
+//   node history-flood.mjs HOST PORT PREFIX SECONDS
 
 import { dial } from "./http2.mjs";
-import { WATCH, WatchResponse, watchCreateRequest } from "./messages.mjs";
+import { prefixEnd, WATCH, WatchResponse, watchCreateRequest } from "./messages.mjs";
 
 const CONNECTIONS = 20;
 const STREAMS_PER_CONNECTION = 20;
 
-const [host, port, key, seconds] = process.argv.slice(2);
-const request = watchCreateRequest(Buffer.from(key), 1);
+const [host, port, prefix, seconds] = process.argv.slice(2);
+const request = watchCreateRequest(Buffer.from(prefix), 1, prefixEnd(Buffer.from(prefix)));
 const response = new WatchResponse();
 let received = 0;
 

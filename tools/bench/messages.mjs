@@ -67,8 +67,9 @@ export function compactionRequest(revision) {
   return Buffer.concat([numberField(1, revision), numberField(2, 1)]);
 }
 
-export function watchCreateRequest(key, startRevision = 0) {
-  return bytesField(1, Buffer.concat([bytesField(1, key), numberField(3, startRevision)]));
+export function watchCreateRequest(key, startRevision = 0, end = undefined) {
+  const range = end === undefined ? [] : [bytesField(2, end)];
+  return bytesField(1, Buffer.concat([bytesField(1, key), ...range, numberField(3, startRevision)]));
 }
 
 export function leaseGrantRequest(id, ttlSeconds) {

@@ -47,6 +47,20 @@ test.each([
   expect(recordsInSlice(key, [["r", "s"]])).toBe(records);
 });
 
+test("a replay ends at the revision at which its watcher was created, even if that still lags", () => {
+  const store = new ModelStore();
+  const put = () => store.apply([{ key: "k", value: "v" }]) ?? expect.unreachable();
+  for (let i = 0; i < 20; i++) put();
+  const options = { random: new SeededRandom(1), fragmentBytes: 1 << 20, progressIntervalMs: 1000 };
+  const hub = new WatchHub(store, options);
+  const stream = new WatchStream(hub, () => {}, 0);
+  stream.create({ key: utf8("k"), rangeEnd: utf8(""), startRevision: 2, watchId: 0n, ...FLAGS });
+  for (let i = 0; i < 20; i++) hub.onEvents(put());
+  const seen = [];
+  for (; stream.catchingUp; hub.syncStep(stream, 10)) seen.push(stream.isReplaying);
+  expect(seen).toEqual([true, true, false, false]);
+});
+
 test("a large revision is read in short steps, and reaches each watcher whole, also one that comes late", () => {
   const store = new ModelStore();
   const keys = Array.from({ length: 300 }, (_, i) => `k${i}`);

@@ -56,11 +56,18 @@ export class WatchStream extends BaseStream {
     if (spec.watchId !== 0n && this.watchers.has(spec.watchId)) return this.refuse(REASON_DUPLICATE_ID);
     const current = this.hub.history.currentRevision;
     const cursor = spec.startRevision === 0 ? current + 1 : spec.startRevision;
-    const watcher = new Watcher(this, this.chooseId(spec.watchId), interval, cursor, spec);
+    const watcher = new Watcher(this, this.chooseId(spec.watchId), interval, cursor, spec, current);
     this.watchers.set(watcher.id, watcher);
     this.push(watcher, createdResponse(current));
     this.hub.addWatcher(watcher);
     return watcher.group === undefined ? undefined : watcher;
+  }
+
+  /** Whether the watcher that has lagged longest still reads events from before its creation. */
+  get isReplaying(): boolean {
+    if (this.lagging.size === 0) return false;
+    const [{ cursor, createdAt }] = this.lagging;
+    return cursor <= createdAt;
   }
 
   /** Rejects a create request by queueing a response with `created`, `canceled`, ID -1 and the reason. */

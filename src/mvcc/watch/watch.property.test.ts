@@ -7,7 +7,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { SeededRandom, utf8 } from "#base";
 import { Lane } from "#fairness";
-import { cases } from "#testing";
+import { cases, ManualClock } from "#testing";
 import { WatchHub, WatchStream } from "./index.js";
 import {
   type DecodedEvent,
@@ -115,7 +115,10 @@ class Run {
   private readonly expectations = new Map<WatchStream, Map<bigint, Expectation>>();
   /** As in the server, a lane decides which stream catches up next. `sync` runs its next turn. */
   private readonly turns: (() => void)[] = [];
-  private readonly lane = new Lane({ setNext: (turn) => void this.turns.push(turn) }, 0);
+  private readonly lane = new Lane(
+    Object.assign(new ManualClock(), { setNext: (turn: () => void) => void this.turns.push(turn) }),
+    0,
+  );
   private records = 0;
   private nowMs = 0;
   private readonly prompt: boolean;

@@ -13,7 +13,7 @@ const stream = new BaseStream(() => {}, 0, 1000, 1, 1);
 function watcherOf(id: number, key: Uint8Array, rangeEnd: Uint8Array): Watcher {
   const flags = { noPut: false, noDelete: false, prevKv: false, progressNotify: false, fragment: false };
   const spec = { key, rangeEnd, startRevision: 0, watchId: 0n, ...flags };
-  return new Watcher(stream, BigInt(id), intervalOf(key, rangeEnd), 1, spec);
+  return new Watcher(stream, BigInt(id), intervalOf(key, rangeEnd), 1, spec, 1);
 }
 
 function covers({ interval }: Watcher, key: Uint8Array): boolean {

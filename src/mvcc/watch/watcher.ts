@@ -89,6 +89,8 @@ export class Watcher extends Receiver {
     /** Events below this revision have already been queued, or precede the watcher's start. */
     public cursor: number,
     spec: WatchSpec,
+    /** The store's revision when the watcher was created. */
+    readonly createdAt: number,
   ) {
     super(id, spec.fragment);
     this.startRevision = spec.startRevision;

@@ -18,6 +18,7 @@ import {
   COST_PER_CPU_MS,
   FairQueue,
   LIGHT_CLIENT_EPOCH_MS,
+  REST_FACTOR,
   REST_MS_MAX,
 } from "#fairness";
 import { BUDGETS } from "../budgets.js";
@@ -35,8 +36,6 @@ interface Waiting {
 const SLOW_QUANTA = 2;
 /** What a short quantum takes off that count. One call can have both, because it may wait between two turns. */
 const SHORT_QUANTUM_RELIEF = 0.25;
-/** The writes that long handlers have proposed are applied during the rest, and must leave a part of it free. */
-const REST_FACTOR = 2;
 
 export class Dispatcher {
   private readonly queue = new FairQueue<Waiting>();

@@ -29,6 +29,7 @@ import type { CallObserver } from "#rpc";
 import { auditOf } from "../audit/audited-call.js";
 import { accountOf } from "../clients/session.js";
 import {
+  REPLAY_BYTES_PER_COST,
   WATCH_BYTES_PER_COST,
   WATCH_CONTROL_QUEUE_MAX,
   WATCH_QUANTUM,
@@ -182,6 +183,11 @@ class WatchSession implements CallObserver, Task {
     return !this.stream.catchingUp;
   }
 
+  /** The past has an end. A watcher that lags behind later events must outrun the writers, so it causes no rest. */
+  get allowsRest(): boolean {
+    return this.stream.isReplaying;
+  }
+
   step(records: number): boolean {
     // Each slice visits all lagging watchers, so very many of them need longer slices to get anywhere.
     this.hub.syncStep(this.stream, Math.max(records, this.hub.slowWatchers / 16));
@@ -222,6 +228,7 @@ class WatchSession implements CallObserver, Task {
    */
   pump(costMax: number): number {
     const { call, stream } = this;
+    const bytesPerCost = stream.isReplaying ? REPLAY_BYTES_PER_COST : WATCH_BYTES_PER_COST;
     let cost = 0;
     while (cost < costMax && !this.blocked && !stream.closed) {
       if (stream.wholeBytes > WATCH_RESPONSE_BYTES_MAX) {
@@ -230,7 +237,7 @@ class WatchSession implements CallObserver, Task {
       }
       scratch.reset();
       if (!stream.next(scratch)) break;
-      cost += 1 + (scratch.length + stream.body.length) / WATCH_BYTES_PER_COST;
+      cost += 1 + (scratch.length + stream.body.length) / bytesPerCost;
       if (!call.sendWithBody(scratch.buf, 0, scratch.length, stream.body)) this.blocked = true;
       scratch.resetWithin(SCRATCH_BYTES_MAX);
     }
