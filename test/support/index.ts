@@ -6,6 +6,7 @@ export * from "./etcd-process.js";
 export * from "./eventually.js";
 export * from "./member.js";
 export * from "./needs.js";
+export { runInOwnNetwork } from "./network-namespace.js";
 export * from "./place.js";
 export * from "./ports.js";
 export * from "./programs.js";

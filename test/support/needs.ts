@@ -33,6 +33,7 @@ export type NeedName =
   | "mount"
   | "freeze"
   | "network"
+  | "nftables"
   | "memlock"
   | "patroni"
   | "prometheus"
@@ -119,6 +120,12 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
         "-ec",
         "ip link add a0 type veth && tc qdisc add dev a0 root pfifo limit 0",
       ]),
+  },
+  nftables: {
+    what: "the right to filter packets",
+    get: "apt install nftables iproute2, and run as root on Linux",
+    projects: ["diagnosis"],
+    isThere: () => runs("unshare", ["--net", "nft", "add table ip probe"]),
   },
   memlock: {
     what: "the right to lock memory",
