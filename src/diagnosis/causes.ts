@@ -229,8 +229,8 @@ export const CAUSES = {
     remedy: `compare the hashes to confirm which member differs. Keep its data directory for a bug report, remove it (etcdctl member remove ${id}) and add it again. Then run etcdctl alarm disarm`,
     command: "etcdctl endpoint hashkv --cluster",
   })),
-  EtcdDataDiffers: cause("data", "critical", SECTION.corruption, () => ({
-    cause: "the members have different data at the same revision",
+  EtcdDataDiffers: cause<"point">("data", "critical", SECTION.corruption, ({ point }) => ({
+    cause: `the members have different data at the same ${point}`,
     risk: "the result of a read depends on which member serves it",
     remedy: "compare the hashes, and replace the member whose hash differs from the others",
     command: "etcdctl endpoint hashkv --cluster",

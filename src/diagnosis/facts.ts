@@ -38,6 +38,8 @@ export interface MemberFacts {
   readonly certificateEndsMs?: number | undefined;
   /** The hash of its keys at a revision that every member has. */
   readonly hash?: { readonly hash: number; readonly compactRevision: number } | undefined;
+  /** Whether it has a lower revision than another member had at an earlier entry of the log. */
+  readonly lacksWrites?: boolean | undefined;
 }
 
 export interface ClusterFacts {

@@ -94,7 +94,8 @@ export const STORAGE_RULES = {
     const hashes = responding.flatMap(({ hash }) => hash ?? []);
     const distinct = new Set(hashes.map(({ hash, compactRevision }) => `${compactRevision} ${hash}`));
     const compactions = new Set(hashes.map(({ compactRevision }) => compactRevision));
-    return distinct.size > compactions.size ? [{ params: {} }] : [];
+    if (distinct.size > compactions.size) return [{ params: { point: "revision" } }];
+    return responding.some(({ lacksWrites }) => lacksWrites) ? [{ params: { point: "Raft index" } }] : [];
   },
 } satisfies Rules;
 

@@ -126,6 +126,30 @@ test("a cluster that serves reads but commits nothing is found, even if nobody w
   await expect.poll(async () => (await metrics()).join()).toContain("\netcd_server_writes_stuck 1");
 });
 
+test("a member that has lost its newest write is found on an idle cluster, and one that lags is not", async () => {
+  const members = (await newPlaces(["m0", "m1"])).map((place) => newMember("embedded", [], undefined, place));
+  await using first = members[0];
+  await using second = members[1];
+  await Promise.all(members.map((one) => one.start()));
+  const { kv } = first.client();
+  let isWriting = true;
+  const writers = Array.from({ length: 8 }, async () => {
+    while (isWriting) await kv.put("k", "v");
+  });
+  const whileWriting = await findingsAt(first.endpoint).finally(() => {
+    isWriting = false;
+  });
+  await Promise.all(writers);
+  expect(namesOf(whileWriting)).not.toContain("data");
+
+  await second.client().kv.get("k");
+  const lost = new PutRequest();
+  lost.key = Buffer.from("only here");
+  second.etcd.member.store.applyPut(lost, undefined);
+  const causes = (await findingsAt(first.endpoint)).map(({ cause }) => cause);
+  expect(causes).toContain("the members have different data at the same Raft index");
+});
+
 test("a hash that a load balancer has fetched from another member is not compared", async () => {
   await using cluster = await Etcd.cluster(3, { memory: true });
   const portOf = (index: number) => Number(cluster.endpoints[index].split(":").at(-1));
