@@ -10,3 +10,4 @@ export {
   ttlSecondsMin,
 } from "./lessor.js";
 export { PAUSE_MS_MIN, REVOKES_IN_FLIGHT_MAX, TTL_SECONDS_MAX } from "./limits.js";
+export { type Renewal, RenewalQueue } from "./renewal-queue.js";

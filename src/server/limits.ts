@@ -8,7 +8,7 @@ import { REQUEST_COST, WINDOW_MAX } from "#fairness";
 import { WRITE_KEYS_MAX } from "#mvcc";
 import { MESSAGE_BYTES_MAX } from "#rpc";
 
-/** How many renewals may be queued on one LeaseKeepAlive stream before it is ended. */
+/** A LeaseKeepAlive stream is ended when it has queued this many more renewals than there are leases. */
 export const KEEPALIVE_QUEUE_MAX = 10_000;
 /** How many messages a stream may send while it waits for admission. */
 export const LATE_MESSAGES_MAX = 1000;

@@ -2,7 +2,7 @@
 // leads, whether it is certain of that, and when its reads complete.
 
 import { fromBinary } from "@bufbuild/protobuf";
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { WireWriter } from "#base";
 import { Lessor } from "#lease";
 import {
@@ -11,6 +11,7 @@ import {
   ErrLeaseNotFound,
   ErrNoLeader,
   ErrPermissionDenied,
+  ErrUnreadRenewals,
   messageBytes,
   type Outcome,
   rpcpb,
@@ -209,6 +210,30 @@ describe("KeepAliveStream", () => {
     stream.onHalfClose();
     await settled();
     expect(responses).toEqual([...new Array<string>(100).fill("1: 9"), "end"]);
+  });
+
+  test("renews each of 15 000 leases once if their requests are repeated while they wait", async () => {
+    const ids = Array.from({ length: 15_000 }, (_, i) => 100 + i);
+    for (const id of ids) server.lessor.grant(BigInt(id), 10, server.clock.now());
+    server.leadsForCertain = false;
+    for (let round = 0; round < 5; round++) ask(...ids);
+    const renewed = vi.spyOn(server.lessor, "renew");
+    server.leadsForCertain = true;
+    for (const read of server.reads) read.onReady(0);
+    await settled();
+    expect(responses.toSorted()).toEqual(ids.flatMap((id) => new Array(5).fill(`${id}: 10`)).sort());
+    // The first few had begun before they were repeated.
+    expect(renewed.mock.calls.length).toBeLessThan(ids.length + 20);
+    expect(stream.backlogBytes).toBe(0);
+  });
+
+  test.each([
+    ["different leases", (i: number) => 100 + i, 10_100],
+    ["one lease", () => 1, 161_000],
+  ])("ends when too many requests for %s wait", (_title, idOf, count) => {
+    server.leadsForCertain = false;
+    for (let i = 0; i < count && forgotten === 0; i++) ask(idOf(i));
+    expect(responses).toEqual([ErrUnreadRenewals.message]);
   });
 
   test("renews a lease behind many that wait for their revocation", async () => {

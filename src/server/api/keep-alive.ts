@@ -6,7 +6,8 @@
 // etcd's protocol takes a round trip to the leader for each renewal, which is too slow for a stream with many
 // leases if the leader is busy or far away. The renewals that would have to queue are therefore sent as a batch.
 
-import { Ring, WireReader } from "#base";
+import { WireReader } from "#base";
+import { type Renewal, RenewalQueue } from "#lease";
 import { type BatchTtls, RENEWAL_BATCH_MAX } from "#peer";
 import {
   ErrLeaseNotFound,
@@ -28,13 +29,16 @@ import type { Responder } from "./responder.js";
 
 /** How many renewals of one stream may wait for the leader, or for a log entry, at the same time. */
 const AT_ONCE = 8;
+/** The same while the leader takes no batches. Each round trip includes several event-loop iterations. */
+const AT_ONCE_WITHOUT_BATCHES = 64;
 
 export class KeepAliveStream implements CallObserver {
   /** Renewals that have not begun. */
-  private readonly queued = new Ring<LeaseId>();
+  private readonly queued = new RenewalQueue();
   /** Renewals that a batch has not settled, and that have to be made one by one. */
-  private readonly unsettled = new Ring<LeaseId>();
+  private readonly unsettled = new RenewalQueue();
   private begun = 0;
+  private atOnce = AT_ONCE;
   /** The size of the batch in flight. */
   private batched = 0;
   private halfClosed = false;
@@ -62,6 +66,10 @@ export class KeepAliveStream implements CallObserver {
     private readonly forget: (failed: boolean) => void,
   ) {}
 
+  get backlogBytes(): number {
+    return this.queued.bytes + this.unsettled.bytes;
+  }
+
   onMessage(message: Uint8Array): void {
     if (this.rejection !== undefined) return;
     const id = decodeLeaseId(message);
@@ -70,9 +78,11 @@ export class KeepAliveStream implements CallObserver {
       auditOf(this.call)?.onRenewalDenied(this.call, id, this.rejection);
       return this.endIfDone();
     }
-    this.queued.push(id);
+    const renewal = { id, requests: 1 };
+    if (!this.unsettled.merge(renewal)) this.queued.push(renewal);
     this.work();
-    if (this.waiting + this.batched > KEEPALIVE_QUEUE_MAX) this.end(ErrUnreadRenewals);
+    if (this.waiting + this.batched > KEEPALIVE_QUEUE_MAX + this.renewals.leaseCount)
+      this.end(ErrUnreadRenewals);
   }
 
   onHalfClose(): void {
@@ -103,11 +113,12 @@ export class KeepAliveStream implements CallObserver {
   }
 
   private work(): void {
-    while (this.waiting > 0 && !this.blocked && this.begun < AT_ONCE) {
-      const id = this.unsettled.shift() ?? this.queued.shift() ?? NO_LEASE;
-      const ttl = this.renewals.renewAtOnce(id);
-      if (ttl === undefined) void this.wait(id);
-      else this.respond(id, ttl);
+    while (!this.blocked && this.begun < this.atOnce) {
+      const renewal = this.unsettled.shift() ?? this.queued.shift();
+      if (renewal === undefined) break;
+      const ttl = this.renewals.renewAtOnce(renewal.id);
+      if (ttl === undefined) void this.wait(renewal);
+      else this.respond(renewal, ttl);
     }
     if (this.queued.length > 0 && !this.blocked && this.batched === 0) void this.sendBatch();
     this.endIfDone();
@@ -115,21 +126,23 @@ export class KeepAliveStream implements CallObserver {
 
   private async sendBatch(): Promise<void> {
     this.batched = Math.min(this.queued.length, RENEWAL_BATCH_MAX);
-    const ids = Array.from({ length: this.batched }, () => this.queued.shift() ?? NO_LEASE);
+    const batch = Array.from({ length: this.batched }, () => this.queued.shift()!);
     const { revision } = this.responder;
-    const outcome = await this.renewBatch(ids);
+    const outcome = await this.renewBatch(batch.map(({ id }) => id));
     this.batched = 0;
     if (this.ended) return;
     if (!outcome.ok) return this.end(outcome.error);
-    for (const [i, id] of ids.entries()) {
+    this.atOnce = outcome.value.length > 0 ? AT_ONCE : AT_ONCE_WITHOUT_BATCHES;
+    for (const [i, renewal] of batch.entries()) {
       const ttl = outcome.value.at(i);
-      if (ttl === undefined) this.unsettled.push(id);
-      else this.respond(id, ttl, revision);
+      if (ttl === undefined) this.unsettled.push(renewal);
+      else this.respond(renewal, ttl, revision);
     }
     this.work();
   }
 
-  private async wait(id: LeaseId): Promise<void> {
+  private async wait(renewal: Renewal): Promise<void> {
+    const { id } = renewal;
     this.begun++;
     // The lease may be revoked while the leader's response is in transit. Our response must then not show the
     // revision of that revocation.
@@ -142,7 +155,7 @@ export class KeepAliveStream implements CallObserver {
     this.begun--;
     if (this.ended) return;
     if (!outcome.ok && outcome.error !== ErrLeaseNotFound) return this.end(outcome.error);
-    this.respond(id, outcome.ok ? outcome.value : 0, revision);
+    this.respond(renewal, outcome.ok ? outcome.value : 0, revision);
     this.work();
   }
 
@@ -151,11 +164,11 @@ export class KeepAliveStream implements CallObserver {
    * @param ttl in seconds; 0 for a lease that does not exist
    * @param revision for the header; by default the store's current revision
    */
-  private respond(id: LeaseId, ttl: number, revision?: number): void {
+  private respond({ id, requests }: Renewal, ttl: number, revision?: number): void {
     const out = this.responder.begin(revision);
     out.bigintField(0x10, id);
     out.int64Field(0x18, ttl);
-    if (!this.call.send(out.view())) this.blocked = true;
+    for (let i = 0; i < requests; i++) if (!this.call.send(out.view())) this.blocked = true;
   }
 
   private endIfDone(): void {

@@ -29,6 +29,10 @@ export class Renewals {
     private readonly clock: Clock,
   ) {}
 
+  get leaseCount(): number {
+    return this.leases.size;
+  }
+
   get isLeader(): boolean {
     return this.replica.isLeader;
   }
