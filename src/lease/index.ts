@@ -10,4 +10,3 @@ export {
   ttlSecondsMin,
 } from "./lessor.js";
 export { PAUSE_MS_MIN, REVOKES_IN_FLIGHT_MAX, TTL_SECONDS_MAX } from "./limits.js";
-export { type Renewal, RenewalQueue } from "./renewal-queue.js";

@@ -6,8 +6,7 @@
 // etcd's protocol takes a round trip to the leader for each renewal, which is too slow for a stream with many
 // leases if the leader is busy or far away. The renewals that would have to queue are therefore sent as a batch.
 
-import { WireReader } from "#base";
-import { type Renewal, RenewalQueue } from "#lease";
+import { type Merged, MergingQueue, WireReader } from "#base";
 import { type BatchTtls, RENEWAL_BATCH_MAX } from "#peer";
 import {
   ErrLeaseNotFound,
@@ -34,9 +33,9 @@ const AT_ONCE_WITHOUT_BATCHES = 64;
 
 export class KeepAliveStream implements CallObserver {
   /** Renewals that have not begun. */
-  private readonly queued = new RenewalQueue();
+  private readonly queued = new MergingQueue<LeaseId>();
   /** Renewals that a batch has not settled, and that have to be made one by one. */
-  private readonly unsettled = new RenewalQueue();
+  private readonly unsettled = new MergingQueue<LeaseId>();
   private begun = 0;
   private atOnce = AT_ONCE;
   /** The size of the batch in flight. */
@@ -141,7 +140,7 @@ export class KeepAliveStream implements CallObserver {
     this.work();
   }
 
-  private async wait(renewal: Renewal): Promise<void> {
+  private async wait(renewal: Merged<LeaseId>): Promise<void> {
     const { id } = renewal;
     this.begun++;
     // The lease may be revoked while the leader's response is in transit. Our response must then not show the
@@ -164,7 +163,7 @@ export class KeepAliveStream implements CallObserver {
    * @param ttl in seconds; 0 for a lease that does not exist
    * @param revision for the header; by default the store's current revision
    */
-  private respond({ id, requests }: Renewal, ttl: number, revision?: number): void {
+  private respond({ id, requests }: Merged<LeaseId>, ttl: number, revision?: number): void {
     const out = this.responder.begin(revision);
     out.bigintField(0x10, id);
     out.int64Field(0x18, ttl);
