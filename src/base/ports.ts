@@ -132,6 +132,8 @@ export interface Disk {
   allocate?(path: string, bytes: number): Promise<boolean>;
   /** How many more bytes this process can write to the disk that holds `path`. */
   freeBytes(path: string): Promise<number>;
+  /** Fails if no file can be created in this directory: it is gone, replaced or read-only, or lacks inodes. */
+  checkWritable?(directory: string): Promise<void>;
   /** Makes creations, renames and removals in this directory durable. */
   syncDirectory(path: string): Promise<void>;
   /**

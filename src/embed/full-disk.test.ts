@@ -1,6 +1,6 @@
 // Tests a cluster of three members whose disks report that they are full, one after the other.
 
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Client } from "#client";
 import type { EtcdSettings } from "#config";
 import { ErrNoSpace, PROBE_KEY } from "#proto";
@@ -18,9 +18,13 @@ test("a full disk stops writes only when the other members have no quorum with f
     (port) => `http://127.0.0.1:${port}`,
   );
   const freeBytes = urls.map(() => 2 ** 40);
+  const checkWritable = vi.fn(async () => {});
   const members = await Promise.all(
     urls.map((url, i) => {
-      const memoryDisk = Object.assign(new MemoryDisk(), { freeBytes: async () => freeBytes[i] });
+      const memoryDisk = Object.assign(new MemoryDisk(), {
+        freeBytes: async () => freeBytes[i],
+        checkWritable,
+      });
       const settings: EtcdSettings = {
         name: `m${i}`,
         listenClientUrls: ["http://127.0.0.1:0"],
@@ -43,10 +47,15 @@ test("a full disk stops writes only when the other members have no quorum with f
   const other = (leader + 1) % 3;
   const alarms = async (): Promise<number> => (await clients[leader].maintenance.alarms()).alarms.length;
 
-  freeBytes[leader] = 0;
   // No file has had to grow yet.
   const idle = { ETCDCTL_ENDPOINTS: `127.0.0.1:${members[leader].clientPort()}` };
-  expect(await runOurs({ args: ["endpoint", "health"], env: idle })).toMatchObject({ code: 1 });
+  const idleHealth = () => runOurs({ args: ["endpoint", "health"], env: idle });
+  checkWritable.mockRejectedValue(new Error("no inodes"));
+  expect(await idleHealth()).toMatchObject({ code: 1 });
+  checkWritable.mockResolvedValue();
+  expect(await idleHealth()).toMatchObject({ code: 0 });
+  freeBytes[leader] = 0;
+  expect(await idleHealth()).toMatchObject({ code: 1 });
   for (let i = 0; i < 10; i++) await clients[other].kv.put("key", VALUE);
   await until(
     async () => ![first, 0n].includes(await leaderId()),

@@ -50,7 +50,10 @@ export class FullDisk implements BackgroundTask {
     return isFullDisk(spaceProblem) ? spaceProblem : this.replica.spaceProblem;
   }
 
-  /** `problem` appears only once a file has to grow, so this also asks the file systems. */
+  /**
+   * `problem` appears only once a file has to grow, so this also asks the file systems. A directory that takes no
+   * new files counts as full, whatever the cause.
+   */
   async isFull(): Promise<boolean> {
     if (this.problem !== undefined) return true;
     this.measuring ??= this.lacksSpace().finally(() => {
@@ -61,6 +64,14 @@ export class FullDisk implements BackgroundTask {
 
   private async lacksSpace(): Promise<boolean> {
     const { disk, snapshotter, wal } = this.replica.origin;
+    try {
+      for (const { directory } of [wal, snapshotter]) await disk.checkWritable?.(directory);
+    } catch (error) {
+      this.environment.logger.warn("this member cannot create files, and exits when it needs the next one", {
+        error: errorText(error),
+      });
+      return true;
+    }
     try {
       for (const { directory } of [wal, snapshotter])
         if ((await disk.freeBytes(directory)) < FREE_BYTES_MIN) return true;

@@ -29,7 +29,10 @@ import { lockPath } from "./process-lock.js";
 
 const FILE_PERMISSIONS = 0o600;
 const DIRECTORY_PERMISSIONS = 0o700;
+/** If a crash leaves such a file in the directory of the WAL or the snapshots, every etcd skips or removes it. */
+const PROBE_NAME = "tmp-probe.tmp";
 
+const access = promisify(fs.access);
 const open = promisify(fs.open);
 const fsync = promisify(fs.fsync);
 const close = promisify(fs.close);
@@ -92,6 +95,20 @@ export class NodeDisk implements Disk {
 
   async freeBytes(path: string): Promise<number> {
     return availableBytes(path, await settle("statfs", path, statfs(path)));
+  }
+
+  async checkWritable(directory: string): Promise<void> {
+    const path = `${directory}/${PROBE_NAME}`;
+    await this.checkPins("open", path);
+    const [permitted, space] = await Promise.allSettled([
+      access(directory, fs.constants.W_OK),
+      statfs(directory),
+    ]);
+    const hasInodes = space.status === "fulfilled" && (space.value.ffree > 0 || space.value.files === 0);
+    if (permitted.status === "fulfilled" && hasInodes) return;
+    // Only an attempt is proof: access(2) ignores capabilities, and some file systems always report no free inodes.
+    await (await this.open(path, "w+")).close();
+    await this.remove(path);
   }
 
   async stat(path: string): Promise<FileStat | undefined> {
