@@ -24,6 +24,8 @@ export interface Connectivity {
   readonly nowMs: number;
   /** Returns the time since which a member has been connected, or undefined if it is disconnected. */
   activeSince(id: MemberId): number | undefined;
+  /** Whether a member runs and gets messages, if only through its own connections. Undefined without a leader. */
+  readonly reaches?: ((id: MemberId) => boolean) | undefined;
   /** The members, perhaps including this one, that could not show that their disk takes writes. */
   readonly stalled?: ReadonlySet<MemberId>;
 }
@@ -78,9 +80,11 @@ export function removeError(
   const voters = votersOf(members);
   const others = voters.filter((member) => member.id !== id);
   if (startedCount(others) < quorumOf(others.length)) return ErrMemberNotEnoughStarted;
-  // Removing a member that is down is safe, unless it only seems down and a stalled disk makes it needed.
-  if (id !== view.selfId && view.activeSince(id) === undefined)
-    return lacksDisks(others, view) ? ErrUnhealthy : undefined;
+  // Removing a member that is down is safe. But it may only seem down from here, so the others must be a quorum.
+  if (id !== view.selfId && view.activeSince(id) === undefined) {
+    const running = others.filter((other) => other.id === view.selfId || view.reaches?.(other.id) !== false);
+    return running.length < quorumOf(others.length) || lacksDisks(others, view) ? ErrUnhealthy : undefined;
+  }
   return connectedCount(voters, view) - 1 < quorumOf(voters.length - 1) ? ErrUnhealthy : undefined;
 }
 

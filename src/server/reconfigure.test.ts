@@ -24,6 +24,7 @@ test.each<[string, string[][], MemberId, boolean]>([
   const members = { list: () => list, member: () => undefined } as unknown as Membership;
   const replica = {
     localId: 1n,
+    hasLeader: true,
     node: NODE,
     links: { activeSince: () => -60_000 },
     probeDisk: async () => true,
@@ -52,20 +53,33 @@ function beside(
   reportOf3: Partial<PeerStatus>,
   disconnected: MemberId | MemberId[],
   hasAlarm = false,
-  { clock = new ManualClock(), isLeader = false } = {},
+  { clock = new ManualClock(), isLeader = false, hasLeader = true } = {},
 ): Reconfigure {
   const list = [1n, 2n, 3n, 4n].map((id) => ({ id, name: "m", clientUrls: ["url"], isLearner: id === 4n }));
   const members = {
     list: () => list,
     member: (id: MemberId) => list[Number(id) - 1],
   } as unknown as Membership;
-  const links = { activeSince: (id: MemberId) => ([disconnected].flat().includes(id) ? undefined : -60_000) };
+  const reaches = (id: MemberId) => ![disconnected].flat().includes(id);
+  const links = { reaches, activeSince: (id: MemberId) => (reaches(id) ? -60_000 : undefined) };
   const reportOf = (id: MemberId) => ({ ...CURRENT, ...(id === 3n && reportOf3) }) as PeerStatus;
   const node = {
     ...NODE,
     status: () => ({ members: list.map(({ id }) => ({ id, match: reportOf(id).last })) }),
   };
-  const replica = { localId: 1n, isLeader, links, node, probeDisk: async () => true } as unknown as Replica;
+  const read = (waiter: ReadWaiter): void => {
+    Object.assign(replica, { hasLeader: true });
+    waiter.onReady(0);
+  };
+  const replica = {
+    localId: 1n,
+    hasLeader,
+    read,
+    isLeader,
+    links,
+    node,
+    probeDisk: async () => true,
+  } as unknown as Replica;
   const ask = async (id: MemberId) => reportOf(id);
   const environment = environmentOf(clock, { strictReconfigCheck: true });
   const reconfigure = new Reconfigure(
@@ -111,6 +125,17 @@ test.each([true, false])(
   },
 );
 
+test.each([true, false])(
+  "a member that seems down stays if another is down, with hasLeader=%s at first",
+  async (hasLeader) => {
+    expect(await beside({}, [2n, 3n], false, { hasLeader }).remove(2n)).toEqual({
+      ok: false,
+      error: ErrUnhealthy,
+    });
+    expect(await beside({}, 2n, false, { hasLeader }).remove(2n)).toEqual({ ok: true });
+  },
+);
+
 test("a learner that is down is not promoted if the quorum would need it", async () => {
   expect(await beside({}, [2n, 4n]).promote(4n)).toEqual({ ok: false, error: ErrLearnerNotReady });
   expect(await beside({}, 2n).promote(4n)).toEqual({ ok: true });
@@ -128,6 +153,7 @@ test("a leader that was replaced during a pause does not forward a promotion", a
   const members = { list: () => list, member: () => list[1] } as unknown as Membership;
   const replica = {
     localId: 1n,
+    hasLeader: true,
     isLeader: true,
     node: { status: () => ({ members: list.map(({ id }) => ({ id, match: 9 })) }) },
     read(waiter: ReadWaiter) {
@@ -172,7 +198,15 @@ test.each([true, false])(
       throw new Error("the removal was proposed");
     });
     const links = { activeSince: () => -60_000 };
-    const replica = { localId: 1n, links, node, read, proposeConfChange, probeDisk: async () => true };
+    const replica = {
+      localId: 1n,
+      hasLeader: true,
+      links,
+      node,
+      read,
+      proposeConfChange,
+      probeDisk: async () => true,
+    };
     const clock = new ManualClock();
     const reconfigure = new Reconfigure(
       members,
@@ -194,6 +228,7 @@ test("a removal is proposed with the commit index at which it was checked", asyn
   const proposeConfChange = vi.fn((_type, _id, _context, waiter) => waiter.onFailed(ErrUnhealthy));
   const replica = {
     localId: 1n,
+    hasLeader: true,
     links: { activeSince: () => -60_000 },
     node: { hasPendingConfChange: false, commitIndex: 17, last: { index: 17 } },
     read: (waiter: ReadWaiter) => waiter.onReady(0),

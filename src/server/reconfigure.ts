@@ -125,7 +125,10 @@ export class Reconfigure {
       this.members.member(id)?.isLearner ? [] : this.voters().filter((voter) => voter !== id);
     const check: Check = (members, view) => removeError(members, id, view);
     const strict = () => this.ifStrict(check, staying(), id === this.replica.localId);
-    const rejection = await strict();
+    const { hasLeader } = this.replica;
+    let rejection = await strict();
+    // A part of the check needs a leader.
+    if (!hasLeader) rejection ??= (await confirmed(this.replica, false)) ?? (await strict());
     if (rejection !== undefined) return { ok: false, error: rejection };
     return this.change(ConfChangeType.RemoveNode, id, NO_CONTEXT, strict);
   }
@@ -242,9 +245,17 @@ export class Reconfigure {
     const { clock, config, logger } = this.environment;
     if (!config.strictReconfigCheck) return undefined;
     const activeSince = (id: MemberId): number | undefined => replica.links.activeSince(id);
+    // Without a leader, a change waits for one and times out, as in etcd.
+    const reaches = replica.hasLeader ? (id: MemberId): boolean => replica.links.reaches(id) : undefined;
     const stalled = new Set<MemberId>();
     const run = (): RpcError | undefined =>
-      check(this.members.list(), { selfId: replica.localId, nowMs: clock.now(), activeSince, stalled });
+      check(this.members.list(), {
+        selfId: replica.localId,
+        nowMs: clock.now(),
+        activeSince,
+        reaches,
+        stalled,
+      });
     let rejection = run();
     if (rejection === undefined) {
       const [behind] = await Promise.all([
