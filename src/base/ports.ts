@@ -90,6 +90,8 @@ export interface AsyncFile {
   sync(): Promise<void>;
   truncate(size: number): Promise<void>;
   size(): Promise<number>;
+  /** Whether `path` still leads to this file. Absent on disks that no other program can change. */
+  isInPlace?(): Promise<boolean>;
   close(): Promise<void>;
 }
 

@@ -86,6 +86,8 @@ export interface StorageBackend extends Backend {
    * @param onReplaced called synchronously at the moment when reads begin to see the new content
    */
   replaceWith(snapshotPath: string, onReplaced?: () => void): Promise<void>;
+  /** Fails if another program has deleted, moved or replaced the file. */
+  checkInPlace(): Promise<void>;
   /** Closes without committing what is pending. Nothing may be called afterwards. */
   close(): Promise<void>;
 }

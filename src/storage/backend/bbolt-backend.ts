@@ -19,6 +19,7 @@ import { verifyFile } from "../bbolt/snapshot.js";
 import type { PlaceVisitor } from "../bbolt/tree-reader.js";
 import type { Committed } from "../bbolt/tree-writer.js";
 import { parentOf } from "../disk/directories.js";
+import { checkInPlace } from "../disk/in-place.js";
 import { type BackendView, REVISION_BUCKET, type StorageBackend } from "./backend.js";
 import { exchangeMain, exchangeSub } from "./exchange.js";
 import { lockFile, OpenTree, type TreeOptions } from "./open-tree.js";
@@ -73,6 +74,7 @@ export class BboltBackend implements StorageBackend {
   private broken: Panic | undefined;
   private lastMain = -1;
   private lastSub = -1;
+  private isReplacing = false;
   private isClosed = false;
 
   private constructor(
@@ -246,6 +248,7 @@ export class BboltBackend implements StorageBackend {
       const old = this.tree;
       // Lock the file before it gets the database's name.
       const lock = await lockFile(disk, snapshotPath);
+      this.isReplacing = true;
       try {
         await this.stopCommitter();
         // A crash leaves the old file or the new one.
@@ -259,6 +262,7 @@ export class BboltBackend implements StorageBackend {
         this.broken = new Panic("cannot go on after replacing the database file", {}, error);
         throw this.broken;
       } finally {
+        this.isReplacing = false;
         await lock?.release();
       }
       this.pending.dropAll();
@@ -267,6 +271,10 @@ export class BboltBackend implements StorageBackend {
       onReplaced();
       await old.close();
     });
+  }
+
+  checkInPlace(): Promise<void> {
+    return checkInPlace(() => (this.isReplacing ? undefined : this.tree.file));
   }
 
   async close(): Promise<void> {

@@ -101,6 +101,10 @@ export class DirectFile implements AsyncFile {
     return this.buffered.size();
   }
 
+  async isInPlace(): Promise<boolean> {
+    return (await this.buffered.isInPlace?.()) ?? true;
+  }
+
   truncate(size: number): Promise<void> {
     this.keptEnd = undefined;
     this.needsSync = true;

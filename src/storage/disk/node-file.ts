@@ -12,6 +12,7 @@ const fdatasync = promisify(fs.fdatasync);
 const fsync = promisify(fs.fsync);
 const ftruncate = promisify(fs.ftruncate);
 const fstat = promisify(fs.fstat);
+const stat = promisify(fs.stat);
 const close = promisify(fs.close);
 
 export class NodeFile implements DiskFile {
@@ -92,6 +93,19 @@ export class NodeFile implements DiskFile {
 
   async size(): Promise<number> {
     return (await settle("stat", this.path, fstat(this.fd))).size;
+  }
+
+  async isInPlace(): Promise<boolean> {
+    try {
+      const [own, named] = await Promise.all([
+        fstat(this.fd, { bigint: true }),
+        stat(this.path, { bigint: true }),
+      ]);
+      return own.ino === named.ino;
+    } catch (error) {
+      if (errorCode(error) === "ENOENT") return false;
+      throw diskError(error, "stat", this.path);
+    }
   }
 
   close(): Promise<void> {

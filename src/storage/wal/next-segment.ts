@@ -51,7 +51,10 @@ export class NextSegment {
     const path = this.path();
     // Advance only here. If failed attempts did, they could come back to the file that is handed over.
     this.round++;
-    return file ?? this.disk.open(path, "w+");
+    // Cleaners of temporary files delete it.
+    if (file !== undefined && (await file.isInPlace?.()) !== false) return file;
+    await file?.close();
+    return this.disk.open(path, "w+");
   }
 
   /**

@@ -32,6 +32,7 @@ import {
   SILENT,
 } from "#base";
 import { type Entry, HardState, NO_ENTRIES } from "#proto";
+import { checkInPlace } from "../disk/in-place.js";
 import { listSegments, type SegmentName, segmentName } from "./names.js";
 import { NextSegment } from "./next-segment.js";
 import { RecordEncoder, WalSnapshot } from "./record.js";
@@ -191,6 +192,17 @@ export class Wal {
   /** Writes and fsyncs the hard state again, which shows whether the disk still takes writes. */
   probe(): Promise<void> {
     return this.enqueue(undefined, NO_ENTRIES, undefined, true);
+  }
+
+  /** Fails if another program has removed a segment that a restart needs, or has replaced the last one. */
+  async checkInPlace(): Promise<void> {
+    const needed = [...this.held];
+    const [names] = await Promise.all([
+      this.disk.list(this.directory),
+      checkInPlace(() => (this.file.path.endsWith(".tmp") ? undefined : this.file)),
+    ]);
+    const lost = needed.find((segment) => !names.includes(segment.name) && this.held.includes(segment));
+    if (lost !== undefined) throw new DiskError("ENOENT", "stat", `${this.directory}/${lost.name}`);
   }
 
   /**
