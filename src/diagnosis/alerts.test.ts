@@ -1,6 +1,7 @@
 // Generates contrib/prometheus/alerts.yml from the table of alerts (`npx vitest run src/diagnosis -u`). The
 // tests in test/e2e/diagnosis evaluate that file with Prometheus.
 
+import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
@@ -22,6 +23,7 @@ test.each(RULES)("%s matches the table of alerts", async (file) => {
 test("only faults that no metric reveals have no alert", () => {
   const alerts = new Set(ALERTS.map(({ alert }) => alert as string));
   expect(Object.keys(CAUSES).filter((name) => !alerts.has(name))).toEqual([
+    "EtcdFilesLost",
     "EtcdDataDiffers",
     "EtcdOwnClock",
     "EtcdAddress",
@@ -29,7 +31,9 @@ test("only faults that no metric reveals have no alert", () => {
 });
 
 // scripts/check-docs.mjs verifies the links in the rule file.
-test("every finding links to a section that an alert links to", () => {
+test("every finding links to a section that exists", () => {
   const linked = new Set(ALERTS.map(({ annotations }) => annotations["guide"]));
-  expect(Object.values(CAUSES).filter(({ section }) => !linked.has(section))).toEqual([]);
+  const others = Object.values(CAUSES).filter(({ section }) => !linked.has(section));
+  expect(others.map(({ section }) => section)).toEqual(["docs/troubleshooting.md#lost-files"]);
+  expect(readFileSync(resolve(ROOT, "docs/troubleshooting.md"), "utf8")).toContain("## Lost files\n");
 });

@@ -63,6 +63,7 @@ const SECTION = {
   greedyClients: "docs/cluster-operations.md#greedy-clients",
   hungDisk: "docs/cluster-operations.md#slow-fsync-and-hung-disks",
   leaks: "docs/troubleshooting.md#leaking-leases-or-watchers",
+  lostFiles: "docs/troubleshooting.md#lost-files",
   lostQuorum: "docs/backup-and-recovery.md#lost-quorum",
   monitoring: "docs/monitoring.md#metrics-and-alerts",
   newMember: "docs/cluster-operations.md#adding-a-member",
@@ -209,6 +210,13 @@ export const CAUSES = {
     risk: "the member cannot store new writes, and the cluster may reject them with 'database space exceeded'",
     remedy:
       "free at least 128 MB on that disk (check df -h and df -i); the member then recovers automatically",
+  })),
+  EtcdFilesLost: cause("files", "critical", SECTION.lostFiles, () => ({
+    cause: "files or directories that it needs were deleted, moved, replaced or made read-only",
+    risk: "the member may exit at any time, and may not start again",
+    remedy:
+      "do not restart it; save a snapshot, and then move back the files that its log names, or replace the member",
+    command: "etcdctl snapshot save rescued.db",
   })),
   EtcdNoSpace: cause<"revision">("alarm", "critical", SECTION.noSpace, ({ revision }) => ({
     cause: "its database has exceeded the space quota",

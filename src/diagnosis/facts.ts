@@ -32,6 +32,8 @@ export interface MemberFacts {
   readonly readFailure?: string | undefined;
   /** Why an entry that was proposed through it was not committed; undefined if it was, or if there was none. */
   readonly writeFailure?: string | undefined;
+  /** What the member found wrong with its disk, which it checks before that write. */
+  readonly diskFault?: "full" | "lost files";
   /** Its clock minus the observer's, not counting what the request's latency could explain. */
   readonly clockAheadMs: number;
   /** When the certificate that it presented to the observer expires, in Unix milliseconds. */

@@ -220,6 +220,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     /to 3\.6/,
   ],
   ["EtcdWritesStuck", "", third({ etcd_server_writes_stuck: 1, etcd_server_is_leader: 1 }), /MTU/],
+  ["EtcdFilesLost", "m3", third({}, { diskFault: "lost files" }), /do not restart/],
   ["EtcdWritesStuck", "", third({}, { writeFailure: "timed out" }), /through m3 \(timed out\)/],
   [
     "EtcdDiskHung",

@@ -50,12 +50,13 @@ test("a full disk stops writes only when the other members have no quorum with f
   // No file has had to grow yet.
   const idle = { ETCDCTL_ENDPOINTS: `127.0.0.1:${members[leader].clientPort()}` };
   const idleHealth = () => runOurs({ args: ["endpoint", "health"], env: idle });
-  checkWritable.mockRejectedValue(new Error("no inodes"));
+  checkWritable.mockRejectedValue(new Error("read-only"));
   expect(await idleHealth()).toMatchObject({ code: 1 });
   checkWritable.mockResolvedValue();
   expect(await idleHealth()).toMatchObject({ code: 0 });
   freeBytes[leader] = 0;
   expect(await idleHealth()).toMatchObject({ code: 1 });
+  expect((await runOurs({ args: ["doctor"], env: idle })).stdout).toContain("its disk is full");
   for (let i = 0; i < 10; i++) await clients[other].kv.put("key", VALUE);
   await until(
     async () => ![first, 0n].includes(await leaderId()),

@@ -237,6 +237,7 @@ function peerStatusIn(body: Uint8Array): PeerStatus | undefined {
     isOtherHistory: fields.isOtherHistory === true,
     lastSegment: typeof fields.lastSegment === "string" ? fields.lastSegment : undefined,
     isDiskHung: fields.isDiskHung === true,
+    hasLostFiles: fields.hasLostFiles === true,
     isDatabaseStalled: fields.isDatabaseStalled === true,
     disconnectedFrom: Array.isArray(fields.disconnectedFrom)
       ? fields.disconnectedFrom.map(String)

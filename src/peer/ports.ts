@@ -83,8 +83,10 @@ export interface PeerStatus {
   readonly isOtherHistory?: boolean;
   /** The URL of the last segment that the responder has uploaded for --backup-continuous. */
   readonly lastSegment?: string | undefined;
-  /** True if the responder's WAL or database hangs. This and the next field are sent only for a probe. */
+  /** True if the responder's WAL or database hangs. This and the next two fields are sent only for a probe. */
   readonly isDiskHung?: boolean;
+  /** True if files of the responder were deleted or replaced, or if it may not create new ones. */
+  readonly hasLostFiles?: boolean;
   /** True if a commit of the responder's database has been pending for long. */
   readonly isDatabaseStalled?: boolean;
   /** The members that the responder has no connection to, as hexadecimal IDs. Earlier releases omit it. */

@@ -118,6 +118,9 @@ export const ErrUnreadRenewals = row("UnreadRenewals", ResourceExhausted, "etcds
 export const ErrUnreadWatchResponses = row("UnreadWatchResponses", ResourceExhausted, "etcdserver: watch stream has too many unread responses");
 /** The request had no effect, and may be retried on another member. */
 export const ErrDiskBehind = row("DiskBehind", Unavailable, "etcdserver: the disk of this member is too far behind; use another member");
+/** Only health checks get this error and the next. */
+export const ErrDiskFull = row("DiskFull", FailedPrecondition, "etcdserver: the disk of this member is full");
+export const ErrFilesLost = row("FilesLost", FailedPrecondition, "etcdserver: this member has lost files, or cannot create new ones");
 export const ErrTooManyThrottles = row("TooManyThrottles", ResourceExhausted, "etcdserver: too many throttles are in force; lift one first");
 export const ErrNoBcrypt = row("NoBcrypt", FailedPrecondition, "etcdserver: this member cannot check passwords, as its package @node-rs/bcrypt has no binary that works here: run `npm install --include=optional`, and start it again");
 

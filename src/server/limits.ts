@@ -148,8 +148,6 @@ export const REPLAY_BYTES_PER_COST = RANGE_SLICE_BYTES / WATCH_TURN_COST;
 
 /** A disk with less free space counts as full in health checks, even if no write has failed yet. */
 export const FREE_BYTES_MIN = 1024 * 1024;
-/** How long a health check waits for statfs(2). A hung disk is found by the probe of the WAL. */
-export const FREE_BYTES_WAIT_MS = 500;
 
 assert(RANGE_SLICE_BYTES <= WHOLE_REPLY_BYTES, "an answer that is sent in pieces took more than one slice");
 assert(RANGE_SLICE_KEYS >= 1, "a range must make progress");

@@ -43,7 +43,8 @@ function hostOf(storage: MemoryLogStorage, isLearner: boolean, store = {}): Peer
     replica,
     {
       archive: {},
-      fullDisk: { isFull: async () => false } as never,
+      diskCheck: unused,
+      fullDisk: {} as never,
       hashKv: async () => ({ ok: true, value: { hash: 1, revision: 9, compactRevision: 0 } }),
       history,
       votingRight: unused,

@@ -21,7 +21,7 @@ import { peerStatusOf } from "./voting/peer-status.js";
 export function createPeerHost(
   state: State,
   replica: Replica,
-  tasks: Pick<BackgroundTasks, "archive" | "fullDisk" | "hashKv" | "history" | "votingRight">,
+  tasks: Pick<BackgroundTasks, "archive" | "diskCheck" | "fullDisk" | "hashKv" | "history" | "votingRight">,
   { cluster, lease }: Pick<Services, "cluster" | "lease">,
   { auditLog, clock, config, failure }: Pick<Environment, "clock" | "config" | "failure"> & Audited,
   reconciler?: Pick<Reconciler, "report">,
@@ -71,11 +71,12 @@ export function createPeerHost(
     rejectsHistory: (claim, streamTo) => tasks.history.rejects(claim, streamTo),
     peerStatusOf: ownPeerStatus,
     probedPeerStatusOf: async (id, claim) => {
-      const [works, isDiskFull] = await Promise.all([replica.probeDisk(), tasks.fullDisk.isFull()]);
+      const fault = await tasks.diskCheck.fault();
       return {
         ...ownPeerStatus(id, claim),
-        isDiskHung: !works,
-        isDiskFull,
+        isDiskHung: fault === "hung",
+        isDiskFull: fault === "full",
+        hasLostFiles: fault === "lost files",
         isDatabaseStalled: replica.isDatabaseStalled,
       };
     },

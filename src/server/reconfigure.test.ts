@@ -27,7 +27,6 @@ test.each<[string, string[][], MemberId, boolean]>([
     hasLeader: true,
     node: NODE,
     links: { activeSince: () => -60_000 },
-    probeDisk: async () => true,
   };
   const ask = async (id: MemberId) =>
     ({ ...CURRENT, disconnectedFrom: missing[Number(id) - 2] }) as unknown as PeerStatus;
@@ -38,7 +37,7 @@ test.each<[string, string[][], MemberId, boolean]>([
     replica as unknown as Replica,
     statistics,
     ask,
-    { isFull: async () => false },
+    { fault: async () => undefined },
     { isKnown: false },
     environment,
   );
@@ -78,7 +77,6 @@ function beside(
     isLeader,
     links,
     node,
-    probeDisk: async () => true,
   } as unknown as Replica;
   const ask = async (id: MemberId) => reportOf(id);
   const environment = environmentOf(clock, { strictReconfigCheck: true });
@@ -87,7 +85,7 @@ function beside(
     replica,
     new MaintenanceStatistics(),
     ask,
-    { isFull: async () => false },
+    { fault: async () => undefined },
     { isKnown: hasAlarm },
     environment,
   );
@@ -167,7 +165,7 @@ test("a leader that was replaced during a pause does not forward a promotion", a
     replica as unknown as Replica,
     new MaintenanceStatistics(),
     async () => undefined,
-    { isFull: async () => false },
+    { fault: async () => undefined },
     { isKnown: false },
     environmentOf(new ManualClock(), { strictReconfigCheck: false }),
   );
@@ -205,7 +203,6 @@ test.each([true, false])(
       node,
       read,
       proposeConfChange,
-      probeDisk: async () => true,
     };
     const clock = new ManualClock();
     const reconfigure = new Reconfigure(
@@ -213,7 +210,7 @@ test.each([true, false])(
       replica as unknown as Replica,
       new MaintenanceStatistics(),
       async (id) => ({ ...CURRENT, isDiskHung: id === 4n }) as PeerStatus,
-      { isFull: async () => false },
+      { fault: async () => undefined },
       { isKnown: false },
       environmentOf(clock, { strictReconfigCheck: true }),
     );
@@ -233,14 +230,13 @@ test("a removal is proposed with the commit index at which it was checked", asyn
     node: { hasPendingConfChange: false, commitIndex: 17, last: { index: 17 } },
     read: (waiter: ReadWaiter) => waiter.onReady(0),
     proposeConfChange,
-    probeDisk: async () => true,
   };
   await new Reconfigure(
     { list: () => list, member: () => undefined } as unknown as Membership,
     replica as unknown as Replica,
     new MaintenanceStatistics(),
     async () => ({ commit: 17, last: 17 }) as PeerStatus,
-    { isFull: async () => false },
+    { fault: async () => undefined },
     { isKnown: false },
     environmentOf(new ManualClock(), { strictReconfigCheck: true }),
   ).remove(2n);

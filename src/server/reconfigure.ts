@@ -30,13 +30,13 @@ import {
   type RpcError,
 } from "#proto";
 import { OutcomeCallbacks, REQUEST_TIMEOUT_MS, type Replica, TICK_MS } from "#replica";
+import type { DiskCheck } from "./disk-check.js";
 import type { MaintenanceStatistics } from "./metrics/maintenance-statistics.js";
 import { confirmed } from "./own-requests.js";
 import type { AskPeerStatus } from "./peers.js";
 import { isElectable } from "./placement/objection.js";
 import { type LogPosition, notReplicating } from "./replication-check.js";
 import { sha1 } from "./sha1.js";
-import type { FullDisk } from "./tasks/full-disk.js";
 import type { NoSpace } from "./tasks/no-space.js";
 
 /** Resolves once a change is applied, or to the reason why it was rejected. */
@@ -52,7 +52,7 @@ export class Reconfigure {
     private readonly replica: Replica,
     private readonly statistics: MaintenanceStatistics,
     private readonly askPeerStatus: AskPeerStatus,
-    private readonly fullDisk: Pick<FullDisk, "isFull">,
+    private readonly diskCheck: Pick<DiskCheck, "fault">,
     private readonly noSpace: Pick<NoSpace, "isKnown">,
     private readonly environment: Pick<Environment, "clock" | "config" | "logger">,
   ) {}
@@ -294,12 +294,14 @@ export class Reconfigure {
   private async isStalled(id: MemberId, voters: readonly MemberId[]): Promise<boolean> {
     const { replica } = this;
     const needsSpace = !this.noSpace.isKnown;
-    if (id === replica.localId)
-      return (needsSpace && (await this.fullDisk.isFull())) || !(await replica.probeDisk());
+    if (id === replica.localId) {
+      const fault = await this.diskCheck.fault();
+      return fault === "full" ? needsSpace : fault !== undefined;
+    }
     if (replica.links.activeSince(id) === undefined) return false;
     const peerStatus = await this.askPeerStatus(id, true);
     if (peerStatus === "unsupported") return false;
-    if (needsSpace && peerStatus?.isDiskFull) return true;
+    if (peerStatus?.hasLostFiles || (needsSpace && peerStatus?.isDiskFull)) return true;
     return !isElectable(peerStatus, voters, voters.length === 0 ? 0 : quorumOf(voters.length));
   }
 }

@@ -50,8 +50,11 @@ export const STORAGE_RULES = {
   // A member with scarce inodes may lack space as well, so only having none left explains this finding away.
   EtcdDiskFull: perMember((member) => {
     const hasInodes = samplesOf(member, "etcd_disk_inodes_free").every(({ value }) => value > 0);
-    return figureOf(member, "etcd_disk_full") === 1 && hasInodes ? { params: {} } : undefined;
+    const isFull = figureOf(member, "etcd_disk_full") === 1 || member.diskFault === "full";
+    return isFull && hasInodes ? { params: {} } : undefined;
   }),
+
+  EtcdFilesLost: perMember(({ diskFault }) => (diskFault === "lost files" ? { params: {} } : undefined)),
 
   EtcdNoSpace: ({ alarms, revision, members }) =>
     alarms

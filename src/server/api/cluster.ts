@@ -19,7 +19,7 @@ export class ClusterService {
     private readonly responder: Responder,
     private readonly tasks: Pick<
       BackgroundTasks,
-      "askPeerStatus" | "fullDisk" | "leader" | "noSpace" | "statistics"
+      "askPeerStatus" | "diskCheck" | "leader" | "noSpace" | "statistics"
     >,
     environment: Pick<Environment, "clock" | "config" | "logger">,
   ) {
@@ -28,7 +28,7 @@ export class ClusterService {
       responder.replica,
       tasks.statistics,
       tasks.askPeerStatus,
-      tasks.fullDisk,
+      tasks.diskCheck,
       tasks.noSpace,
       environment,
     );

@@ -8,6 +8,8 @@ import { type Environment, featureEnabled } from "#config";
 import { Lane } from "#fairness";
 import {
   ErrDiskBehind,
+  ErrDiskFull,
+  ErrFilesLost,
   ErrNotCapable,
   ErrUnknownMethod,
   ETCD_VERSION,
@@ -43,6 +45,8 @@ import type { HealthService } from "./health.js";
 import type { Responder } from "./responder.js";
 import { sharedWork } from "./shared-work.js";
 import { SnapshotSession, streamSnapshot } from "./snapshot.js";
+
+const DISK_ERRORS = { hung: ErrDiskBehind, "lost files": ErrFilesLost, full: ErrDiskFull };
 
 export class MaintenanceService {
   private readonly addHash = sharedWork<UnaryCall>(HASHES_AT_ONCE, (calls) => this.runHash(calls));
@@ -100,16 +104,16 @@ export class MaintenanceService {
     if (isChange || !checksHealth) return responder.propose(call, Operation.Alarm, request);
     // Every `etcdctl endpoint health` ends by listing the alarms. It must fail for a member whose disk hangs, or is
     // full without an alarm, as it does in etcd, because its success is taken as permission to stop another member.
-    const { replica } = responder;
-    const { fullDisk, noSpace } = this.tasks;
-    void Promise.all([replica.probeDisk(), !replica.isOnlyVoter && fullDisk.isFull()]).then(
-      ([works, isFull]) => {
-        if (call.cancelled) return;
-        if ((works && (!isFull || noSpace.isKnown)) || replica.isStopped)
-          responder.propose(call, Operation.Alarm, request);
-        else failWith(call, ErrDiskBehind);
-      },
-    );
+    void this.tasks.diskCheck.fault().then((fault) => {
+      if (call.cancelled) return;
+      const { isOnlyVoter, isStopped } = responder.replica;
+      // A liveness probe would restart an only voter, and lose the data of its deleted files. `doctor` names an alarm
+      // type to be told all the same.
+      const isSpared = isOnlyVoter && fault !== "hung" && request.alarm === rpcpb.AlarmType.NONE;
+      if (fault === undefined || isStopped || isSpared || (fault === "full" && this.tasks.noSpace.isKnown))
+        responder.propose(call, Operation.Alarm, request);
+      else failWith(call, DISK_ERRORS[fault]);
+    });
   }
 
   moveLeader(call: UnaryCall, message: Uint8Array): void {

@@ -17,6 +17,7 @@ export function objectionTo(report: Report, connected: readonly MemberId[]): str
   if (report === "unsupported") return undefined;
   if (report.isDiskHung) return "its disk hangs";
   if (report.isDiskFull) return "its disk is full";
+  if (report.hasLostFiles) return "it has lost files";
   if (report.isDatabaseStalled) return "the disk of its database is slow or hung";
   const missed = connected.map(hexId).filter((id) => report.disconnectedFrom?.includes(id));
   return missed.length === 0 ? undefined : `it has no connection to ${missed.join(", ")}`;

@@ -6,6 +6,7 @@ import type { Replica } from "#replica";
 import type { State } from "#state";
 import type { Audited } from "../audit/audit-log.js";
 import type { Booted } from "../boot/boot.js";
+import { DiskCheck } from "../disk-check.js";
 import { MemberHistory } from "../history/member-history.js";
 import { Leader } from "../leader.js";
 import { MaintenanceStatistics } from "../metrics/maintenance-statistics.js";
@@ -40,6 +41,7 @@ export interface BackgroundTasks {
   readonly askPeerStatus: AskPeerStatus;
   readonly compact: Compact;
   readonly defragment: Defragment;
+  readonly diskCheck: DiskCheck;
   readonly fullDisk: FullDisk;
   readonly hashKv: HashKvOf;
   readonly history: MemberHistory;
@@ -128,6 +130,7 @@ export function createBackgroundTasks(
     askPeerStatus,
     compact,
     defragment,
+    diskCheck: new DiskCheck(replica, fullDisk, environment),
     fullDisk,
     hashKv,
     history,

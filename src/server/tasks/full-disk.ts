@@ -7,12 +7,11 @@
 // member cannot reach but the leader can. A leader hands over, because it would make proposals wait for a
 // database that cannot commit.
 
-import { type DiskError, errorText, isFullDisk, withDeadline } from "#base";
+import { type DiskError, isFullDisk } from "#base";
 import { hexId } from "#cluster";
 import type { Environment } from "#config";
 import type { MemberId } from "#proto";
 import type { Replica } from "#replica";
-import { FREE_BYTES_MIN, FREE_BYTES_WAIT_MS } from "../limits.js";
 import type { AskPeerStatus } from "../peers.js";
 import type { Report } from "../placement/objection.js";
 import type { BackgroundTask } from "./background-task.js";
@@ -31,8 +30,6 @@ export type Verdict = "unknown" | "spared" | "needed";
 export class FullDisk implements BackgroundTask {
   verdict: Verdict = "unknown";
   private isAsking = false;
-  /** Concurrent checks share one measurement, so that a hung disk does not use up the threads. */
-  private measuring: Promise<boolean> | undefined;
   private nextCheckAtMs = 0;
   private nextTransferAtMs = 0;
 
@@ -41,44 +38,13 @@ export class FullDisk implements BackgroundTask {
     private readonly wal: { readonly spaceProblem: unknown },
     private readonly placeLeader: Pick<PlaceLeader, "handOver">,
     private readonly askPeerStatus: AskPeerStatus,
-    private readonly environment: Pick<Environment, "clock" | "failure" | "logger">,
+    private readonly environment: Pick<Environment, "failure" | "logger">,
   ) {}
 
   /** Why the WAL or the database lacks space or inodes; undefined if neither does. */
   get problem(): DiskError | undefined {
     const { spaceProblem } = this.wal;
     return isFullDisk(spaceProblem) ? spaceProblem : this.replica.spaceProblem;
-  }
-
-  /**
-   * `problem` appears only once a file has to grow, so this also asks the file systems. A directory that takes no
-   * new files counts as full, whatever the cause.
-   */
-  async isFull(): Promise<boolean> {
-    if (this.problem !== undefined) return true;
-    this.measuring ??= this.lacksSpace().finally(() => {
-      this.measuring = undefined;
-    });
-    return (await withDeadline(this.measuring, this.environment.clock, FREE_BYTES_WAIT_MS)) ?? false;
-  }
-
-  private async lacksSpace(): Promise<boolean> {
-    const { disk, snapshotter, wal } = this.replica.origin;
-    try {
-      for (const { directory } of [wal, snapshotter]) await disk.checkWritable?.(directory);
-    } catch (error) {
-      this.environment.logger.warn("this member cannot create files, and exits when it needs the next one", {
-        error: errorText(error),
-      });
-      return true;
-    }
-    try {
-      for (const { directory } of [wal, snapshotter])
-        if ((await disk.freeBytes(directory)) < FREE_BYTES_MIN) return true;
-    } catch (error) {
-      this.environment.logger.warn("failed to measure the free disk space", { error: errorText(error) });
-    }
-    return false;
   }
 
   onTick(nowMs: number): void {

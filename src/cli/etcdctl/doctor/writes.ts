@@ -4,7 +4,7 @@
 
 import { EtcdError } from "#client";
 import { gapOf, type MemberFacts } from "#diagnosis";
-import { PROBE_MEMBER_ID, rpcpb, StatusCode } from "#proto";
+import { ErrDiskFull, ErrFilesLost, PROBE_MEMBER_ID, rpcpb, StatusCode } from "#proto";
 import type { Examined } from "./facts.js";
 
 /** Adds the outcome for each member that has served a read, or a gap if the caller may not list the alarms. */
@@ -18,11 +18,14 @@ export async function withWrites(examined: Examined, timeoutMs: number): Promise
     try {
       await client.call(
         rpcpb.Maintenance.method.alarm,
-        { memberID: PROBE_MEMBER_ID },
+        // With an alarm type, even an only voter reports the faults of its disk.
+        { memberID: PROBE_MEMBER_ID, alarm: rpcpb.AlarmType.CORRUPT },
         { endpoint, timeoutMs },
       );
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
+      if (error.text.endsWith(ErrDiskFull.message)) return { ...member, diskFault: "full" };
+      if (error.text.endsWith(ErrFilesLost.message)) return { ...member, diskFault: "lost files" };
       if (error.retryable || error.code === StatusCode.DeadlineExceeded)
         return { ...member, writeFailure: error.text };
       gaps.push(gapOf("write", member, error.text));
