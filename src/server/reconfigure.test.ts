@@ -52,7 +52,7 @@ function beside(
   reportOf3: Partial<PeerStatus>,
   disconnected: MemberId | MemberId[],
   hasAlarm = false,
-  { clock = new ManualClock(), isLeader = false, hasLeader = true } = {},
+  { clock = new ManualClock(), isLeader = false, hasLeader = true, isOneWay = false } = {},
 ): Reconfigure {
   const list = [1n, 2n, 3n, 4n].map((id) => ({ id, name: "m", clientUrls: ["url"], isLearner: id === 4n }));
   const members = {
@@ -60,7 +60,10 @@ function beside(
     member: (id: MemberId) => list[Number(id) - 1],
   } as unknown as Membership;
   const reaches = (id: MemberId) => ![disconnected].flat().includes(id);
-  const links = { reaches, activeSince: (id: MemberId) => (reaches(id) ? -60_000 : undefined) };
+  const links = {
+    reaches: (id: MemberId) => isOneWay || reaches(id),
+    activeSince: (id: MemberId) => (reaches(id) ? -60_000 : undefined),
+  };
   const reportOf = (id: MemberId) => ({ ...CURRENT, ...(id === 3n && reportOf3) }) as PeerStatus;
   const node = {
     ...NODE,
@@ -91,6 +94,13 @@ function beside(
   );
   return Object.assign(reconfigure, { change: async () => ({ ok: true }) });
 }
+
+test("a member that cannot dial the others removes none of them", async () => {
+  expect(await beside({}, [2n, 3n], false, { isOneWay: true }).remove(2n)).toEqual({
+    ok: false,
+    error: ErrUnhealthy,
+  });
+});
 
 test("a hung disk counts even if the member that changes is disconnected", async () => {
   expect(await beside({}, 2n).remove(2n)).toEqual({ ok: true });

@@ -298,7 +298,8 @@ export class Reconfigure {
       const fault = await this.diskCheck.fault();
       return fault === "full" ? needsSpace : fault !== undefined;
     }
-    if (replica.links.activeSince(id) === undefined) return false;
+    // A member that is reached only through its own connections cannot be probed.
+    if (replica.links.activeSince(id) === undefined) return replica.links.reaches(id);
     const peerStatus = await this.askPeerStatus(id, true);
     if (peerStatus === "unsupported") return false;
     if (peerStatus?.hasLostFiles || (needsSpace && peerStatus?.isDiskFull)) return true;
