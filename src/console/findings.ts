@@ -5,6 +5,7 @@
 import {
   type ClusterFacts,
   diagnose,
+  exportsAlarms,
   type Finding,
   type Gap,
   gapsIn,
@@ -43,6 +44,8 @@ export function diagnoseNow(listed: readonly Listed[] | undefined): Diagnosis {
   const judged = patience.judge(responses.length === 0 ? [] : diagnose(facts), facts.nowMs);
   const gaps = gapsIn(responses.length === 0 ? { ...facts, members: [] } : facts);
   gaps.push(...gapsOfStrangers(facts, responses));
+  if (members.some(({ failure }) => failure === "") && !members.some(exportsAlarms))
+    gaps.push({ what: "alarms", member: "", reason: "no member exports them reliably; run etcdctl doctor" });
   return { ...judged, facts, gaps, health: healthOf(judged, gaps) };
 }
 

@@ -133,6 +133,14 @@ export function readFailureOf(error: string): string | undefined {
   return /permission denied|user name (is empty|not found)/.test(error) ? "" : error;
 }
 
+/**
+ * Whether the member's metrics show exactly the active alarms. The Go etcd has that metric only since 3.6, and
+ * counts activations in it, so it misses an alarm after a restart.
+ */
+export function exportsAlarms({ metrics }: MemberFacts): boolean {
+  return metrics.etcd_build_info !== undefined;
+}
+
 /** Parses the Prometheus text format. */
 export function metricsIn(text: string): Metrics {
   const found: Record<string, Sample[]> = {};

@@ -430,3 +430,21 @@ test("an alarm that was left active links to the section about its kind", () => 
   expect(diagnose(all(corrupt(9)))[0].guide).toBe("docs/troubleshooting.md#data-corruption");
   expect(diagnose(all(noSpace(3)))[0].guide).toBe("docs/troubleshooting.md#database-space-exceeded");
 });
+
+describe("the metrics of the Go etcd", () => {
+  const GO = { 'etcd_build_info{build="0.1.0+a"}': null };
+  const alertsOf = (facts: ClusterFacts) => diagnose(facts).map(({ alert }) => alert);
+
+  test("lack a sample for a link that has never worked", () => {
+    const facts = all({ ...GO, 'etcd_network_active_peers{Local="3",Remote="2"}': null });
+    expect(alertsOf(facts)).toEqual(["EtcdPeersMissing"]);
+  });
+
+  test.each([0, -1])("keep a sample of %d for a disarmed alarm", (value) => {
+    expect(alertsOf(all({ ...GO, [Object.keys(corrupt(3))[0]]: value }))).toEqual([]);
+  });
+
+  test("do not count for alarms beside those of this project", () => {
+    expect(alertsOf(third({ ...GO, ...corrupt(3) }))).not.toContain("EtcdCorrupt");
+  });
+});

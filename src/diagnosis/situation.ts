@@ -6,6 +6,7 @@
 import {
   type ClusterFacts,
   certificatesOf,
+  exportsAlarms,
   figureOf,
   labelOf,
   type MemberFacts,
@@ -102,9 +103,11 @@ export class Situation {
 
   private activeAlarms(): Alarm[] {
     const alarms = new Map<string, Alarm>();
-    for (const { labels } of this.responding.flatMap((one) =>
+    const exact = this.responding.filter(exportsAlarms);
+    const samples = (exact.length > 0 ? exact : this.responding).flatMap((one) =>
       samplesOf(one, "etcd_debugging_server_alarms"),
-    )) {
+    );
+    for (const { labels } of samples.filter(({ value }) => value > 0)) {
       const { server_id: id, alarm_type: type } = labels;
       alarms.set(`${id} ${type}`, { id, type, member: this.members.find((one) => one.id === id) });
     }
@@ -127,7 +130,9 @@ export function missingSince(from: MemberFacts, to: MemberFacts): number | undef
 /** Whether `from` has a connection to `to`; undefined if it does not report that. */
 function isConnected(from: MemberFacts, to: MemberFacts): boolean | undefined {
   const value = linkValue(from, to, "etcd_network_active_peers");
-  return value === undefined ? undefined : value === 1;
+  if (value !== undefined) return value > 0;
+  // The Go etcd has no sample for a peer that it has never reached.
+  return to.id === "" || from.metrics.etcd_network_active_peers === undefined ? undefined : false;
 }
 
 function linkValue(from: MemberFacts, to: MemberFacts, metric: string): number | undefined {

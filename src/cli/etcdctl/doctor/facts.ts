@@ -9,12 +9,12 @@ import { type Client, type ClientConfig, EtcdError, rpcConnector } from "#client
 import {
   type ClusterFacts,
   type EndpointResponse,
+  exportsAlarms,
   figureOf,
   type Gap,
   gapsOfStrangers,
   idOf,
   type Listed,
-  labelOf,
   listedMembers,
   type MemberFacts,
   responseOf,
@@ -82,7 +82,8 @@ export async function examine(
   }
   responses = await withMetricsFrom(options.metricsEndpoints ?? [], responses, access);
   let members = listed === undefined ? unlistedMembers(responses) : listedMembers(listed, responses);
-  if (client !== undefined) members = await withAlarms(members, client, call, gaps);
+  if (client !== undefined && options.reader !== undefined)
+    members = await withAlarms(members, client, call, gaps);
   const facts = { nowMs: Date.now(), members };
   return { facts, gaps: [...gaps, ...gapsOfStrangers(facts, responses)], client };
 }
@@ -193,7 +194,7 @@ async function withMetricsFrom(
   });
 }
 
-/** Members older than 3.6 have no metric for alarms, so the alarms are requested and added as that metric. */
+/** Unless a member exports the alarms, they are requested, and replace that metric. */
 async function withAlarms(
   members: MemberFacts[],
   client: Client,
@@ -201,9 +202,6 @@ async function withAlarms(
   gaps: Gap[],
 ): Promise<MemberFacts[]> {
   const responding = members.filter(({ failure }) => failure === "");
-  const exportsAlarms = (one: MemberFacts): boolean =>
-    one.metrics.etcd_network_known_peers !== undefined &&
-    !/^3\.[0-5]\./.test(labelOf(one, "etcd_server_version", "server_version"));
   if (responding.length === 0 || responding.some(exportsAlarms)) return members;
   try {
     const { alarms } = await client.maintenance.alarms(call);
@@ -211,7 +209,7 @@ async function withAlarms(
       return { labels: { server_id: memberId.toString(16), alarm_type: alarm }, value: 1 };
     });
     return members.map((one) => {
-      return one === responding[0] ? { ...one, metrics: { ...one.metrics, [ALARMS]: samples } } : one;
+      return responding.includes(one) ? { ...one, metrics: { ...one.metrics, [ALARMS]: samples } } : one;
     });
   } catch (error) {
     gaps.push({ what: "alarms", member: "", reason: errorText(error) });
