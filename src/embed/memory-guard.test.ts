@@ -11,7 +11,15 @@ const MIB = 1024 * 1024;
 
 /** Starts a guard over a model of a process. Closing connections frees `output`, but not `fixed`. */
 function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, requestMib = 2) {
-  const heap = { fixed: 20 * MIB, resident: 250 * MIB, output: 0, garbage: 0, collections: 0, closed: 0 };
+  const heap = {
+    fixed: 20 * MIB,
+    resident: 250 * MIB,
+    anonymous: 0,
+    output: 0,
+    garbage: 0,
+    collections: 0,
+    closed: 0,
+  };
   const store = { keyCount: 0, indexBytes: 0, untouchedIndexBytes: 0 };
   const warnings: string[] = [];
   const clock = new ManualClock();
@@ -20,13 +28,15 @@ function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, reques
     bytes: limitMib * MIB,
     used: () => heap.fixed + heap.output + heap.garbage,
     resident: () => heap.resident,
+    anonymous: () => heap.anonymous,
     heapFill: () => (heap.fixed + heap.output + heap.garbage) / (heapLimitMib * MIB),
     collect: () => {
       heap.collections++;
       heap.garbage = 0;
     },
   };
-  const shed = (bytes: number): number => {
+  const shed = (bytes: number, _streamBytesMin: number, sparedBytes: number): number => {
+    if (sparedBytes > MIB && heap.output <= sparedBytes) return 0;
     const freed = Math.min(bytes, heap.output);
     heap.output -= freed;
     heap.garbage += freed;
@@ -64,6 +74,18 @@ test.each([
   heap.output = 0.85 * heapLimitMib * MIB;
   clock.advance(1000);
   expect(heap.output).toBeLessThan(0.75 * heapLimitMib * MIB);
+});
+
+test.each([
+  ["is kept while half of the limit is free", 130, 500, 8],
+  ["is dropped close to the limit", 210, 500, 0],
+  ["is dropped close to V8's heap limit", 130, 130, 0],
+  ["is dropped if the free memory is unknown", 0, 500, 0],
+])("when the keys fill the plan, a response %s", (_, anonymousMib, heapLimitMib, keptMib) => {
+  const { heap, clock } = guarded(256, heapLimitMib);
+  [heap.fixed, heap.output, heap.anonymous] = [90 * MIB, 8 * MIB, anonymousMib * MIB];
+  clock.advance(1000);
+  expect(heap.output).toBe(keptMib * MIB);
 });
 
 test("closes no connection for memory that the key index has not touched", () => {

@@ -24,6 +24,8 @@ const RELIEF_BYTES_MIN = MIB;
 const RESPONSE_COPIES = 4;
 /** V8 aborts at a heap limit of its own, which can be below the plan. These parts of it count as the plan's marks. */
 const HEAP_FILL = { shed: 0.8, collect: 0.85 };
+/** Below these parts of the memory limit and of V8's heap limit, there is room for more output than planned. */
+const ROOMY_FILL = { limit: 0.85, heap: 0.6 };
 /** The backoff after closing connections in vain. It doubles each time. */
 const IN_VAIN: Backoff = { firstMs: 10_000, maxMs: 3_600_000 };
 
@@ -34,7 +36,7 @@ export interface MemoryLimit {
   used(): number;
   /** Returns the resident memory of the process. Unlike `used`, it leaves out pages that were never touched. */
   resident?(): number;
-  /** Returns the resident memory that the kernel cannot reclaim. */
+  /** Returns the resident memory that the kernel cannot reclaim, or 0 if that is unknown. */
   anonymous?(): number;
   /** Returns the part of V8's heap limit that is in use, including garbage. */
   heapFill?(): number;
@@ -169,11 +171,19 @@ export class MemoryGuard {
     const excessBytes = liveBytes - shedAtBytes + garbageBytesMin;
     const mayShed = isOver && !this.backsOff(liveBytes);
     const { connections } = this.member;
-    const closed = mayShed ? connections.shed(excessBytes, garbageBytesMin / 2, RELIEF_BYTES_MIN) : 0;
+    const closed = mayShed ? connections.shed(excessBytes, garbageBytesMin / 2, this.sparedBytes) : 0;
     if (closed > 0) this.shedFromBytes = liveBytes;
     // If nothing could be freed, another collection is useless until there is new garbage.
     this.collectAtBytes = isOver && closed === 0 ? liveBytes + garbageBytesMin : collectAtBytes;
     if (isOver) this.warn(closed);
+  }
+
+  /** What connections may hold beyond the plan. Many keys alone can fill the plan, while half of the limit is free. */
+  private get sparedBytes(): number {
+    const { limit } = this;
+    const anonymousBytes = limit.anonymous?.() ?? 0;
+    if (anonymousBytes === 0 || (limit.heapFill?.() ?? 0) > ROOMY_FILL.heap) return RELIEF_BYTES_MIN;
+    return Math.max(RELIEF_BYTES_MIN, (ROOMY_FILL.limit * limit.bytes - anonymousBytes) / RESPONSE_COPIES);
   }
 
   private warn(closed: number): void {
