@@ -12,6 +12,22 @@ import type { RaftMessage, Snapshot, SnapshotTransfer } from "#proto";
 import { type Snapshotter, type StorageBackend, writeSnapshot } from "#storage";
 import type { Origin } from "./origin.js";
 
+const WITHHELD_RETRY_MS = 1000;
+
+/** A corrupt database must not replace a good one, which could give the wrong data a majority. */
+export function withholdSnapshot(
+  { to }: RaftMessage,
+  { clock, logger }: Pick<Environment, "clock" | "logger">,
+  retry: () => void,
+): void {
+  logger.warn("not sending a database snapshot, because the CORRUPT alarm names this member", {
+    to,
+    remedy:
+      "compare the hashes, and move leadership to a member with the right data; if that is this one, disarm the alarm",
+  });
+  clock.setTimer(WITHHELD_RETRY_MS, retry);
+}
+
 /**
  * Opens a view of the current state, and pairs it with the Snap message.
  * @param snapshot the index, term and configuration of the applied state

@@ -35,6 +35,8 @@ export interface StateMachine {
   completeMembers(snapshot: Snapshot): void;
   /** Returns the data to store in a Raft snapshot. */
   snapshotData(): Uint8Array;
+  /** Whether a CORRUPT alarm names the member. */
+  isCorrupt?(id: MemberId): boolean;
 }
 
 /**

@@ -24,7 +24,7 @@ import type { SnapshotInstaller } from "./append-queue.js";
 import { completeConfState, readConfState, writeConfState } from "./applied.js";
 import { type AppliedLog, ApplyLoop } from "./apply-loop.js";
 import { Committer, type CommitterLog } from "./committer.js";
-import { prepareSnapshotTransfer, SnapshotReceiver } from "./database-snapshots.js";
+import { prepareSnapshotTransfer, SnapshotReceiver, withholdSnapshot } from "./database-snapshots.js";
 import { type DriverHost, RaftDriver } from "./driver.js";
 import { LeaderLog } from "./leader-log.js";
 import {
@@ -458,6 +458,8 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   }
 
   sendSnapshot(message: RaftMessage): void {
+    if (this.state.isCorrupt?.(this.localId))
+      return withholdSnapshot(message, this.environment, () => this.onSnapshotSent(message.to, false));
     const { appliedIndex, appliedTerm } = this.committer;
     const snapshot = new Snapshot(appliedIndex, appliedTerm, this.confState, this.state.snapshotData());
     prepareSnapshotTransfer(this.origin.backend, message, snapshot).then(

@@ -30,7 +30,7 @@ import {
   type RpcError,
   type Snapshot,
 } from "#proto";
-import { Alarms } from "./alarms.js";
+import { Alarms, AlarmType } from "./alarms.js";
 import { applyMore, identityOf } from "./apply.js";
 import { logMember } from "./change-log.js";
 import { Throttles } from "./throttles.js";
@@ -136,6 +136,11 @@ export class State {
   /** Returns the data for a Raft snapshot: the membership, in the format that Go etcd members read. */
   snapshotData(): Uint8Array {
     return encodeV2Store(this.members.state());
+  }
+
+  /** Whether a CORRUPT alarm names the member. */
+  isCorrupt(id: bigint): boolean {
+    return this.alarms.isActive(id, AlarmType.CORRUPT);
   }
 
   /**

@@ -77,6 +77,7 @@ export function createBackgroundTasks(
   const placeLeader = new PlaceLeader(
     members,
     leases,
+    (id) => state.isCorrupt(id),
     replica,
     transferLeadership,
     askPeerStatus,

@@ -50,7 +50,16 @@ function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagg
   const members = { list: () => ids.map((id) => ({ id })) as never };
   const transfers = new TransferLeadership(replica, environment);
   const leases = { hasOverdue: () => false };
-  const task = new PlaceLeader(members, leases, replica, transfers, ask, environment);
+  const corrupt = new Set<MemberId>();
+  const task = new PlaceLeader(
+    members,
+    leases,
+    (id) => corrupt.has(id),
+    replica,
+    transfers,
+    ask,
+    environment,
+  );
   const run = async (ms: number): Promise<void> => {
     for (let left = ms; left > 0; left -= 100) {
       task.onTick(clock.now());
@@ -58,7 +67,7 @@ function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagg
       clock.advance(100);
     }
   };
-  return { clock, leases, node, offered, replica, run, task };
+  return { clock, corrupt, leases, node, offered, replica, run, task };
 }
 
 test.each<[string, Other[], MemberId[], MemberId[]]>([
@@ -82,6 +91,15 @@ test.each<[string, Other[], MemberId[], MemberId[]]>([
     expect(offered).toEqual(reason === "shutdown" ? atShutdown : forFullDisk);
     expect(clock.pending).toBe(0);
   }
+});
+
+test("a voter that the CORRUPT alarm names gets leadership neither for its priority nor at shutdown", async () => {
+  const { corrupt, offered, run, task } = leaderOf([{ leaderPriority: 1 }, {}]);
+  corrupt.add(2n);
+  await run(15_000);
+  expect(await task.successorAmong([2n, 3n])).toBe(3n);
+  await Promise.all([task.handOver("shutdown"), run(2200)]);
+  expect(offered).toEqual([3n]);
 });
 
 const lacking = (...disconnectedFrom: string[]): Other => ({ disconnectedFrom });

@@ -52,6 +52,7 @@ export class PlaceLeader implements BackgroundTask {
   constructor(
     private readonly members: Pick<Membership, "list">,
     leases: Leases,
+    private readonly isCorrupt: (id: MemberId) => boolean,
     private readonly replica: Replica,
     private readonly transfers: Pick<TransferLeadership, "transfer">,
     private readonly askPeerStatus: AskPeerStatus,
@@ -109,7 +110,7 @@ export class PlaceLeader implements BackgroundTask {
   /** Returns the best of these voters for a leader that is to be removed, or undefined if none can lead. */
   successorAmong(ids: readonly MemberId[]): Promise<MemberId | undefined> {
     const nowMs = this.environment.clock.now();
-    const followers = this.followers(nowMs).filter(({ id }) => ids.includes(id));
+    const followers = this.followers(nowMs).filter(({ id }) => ids.includes(id) && !this.isCorrupt(id));
     return this.choose("no longer listed", this.placement.rank(followers, nowMs), false);
   }
 
@@ -124,9 +125,12 @@ export class PlaceLeader implements BackgroundTask {
     return this.moving;
   }
 
-  private async transfer(reason: Reason, candidates: readonly MemberId[], isUrgent: boolean): Promise<void> {
+  private async transfer(reason: Reason, ranked: readonly MemberId[], isUrgent: boolean): Promise<void> {
     const { clock, config, logger } = this.environment;
     const { term } = this.replica;
+    const candidates = ranked.filter((id) => !this.isCorrupt(id));
+    if (candidates.length === 0 && ranked.length > 0)
+      return this.logDelay(reason, "the CORRUPT alarm names every candidate");
     const to = await (reason === "stuck writes"
       ? this.chooseWithQuorum(candidates)
       : this.choose(reason, candidates, isUrgent));

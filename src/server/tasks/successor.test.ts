@@ -48,7 +48,15 @@ class Member {
     const wal = Object.defineProperty({ spaceProblem: undefined }, "spaceProblem", { get: problem });
     const leases = { hasOverdue: () => cluster.hasAbandonedLease };
     this.transfers = new TransferLeadership(replica, environment);
-    this.placeLeader = new PlaceLeader(members, leases, replica, this.transfers, ask, environment);
+    this.placeLeader = new PlaceLeader(
+      members,
+      leases,
+      () => false,
+      replica,
+      this.transfers,
+      ask,
+      environment,
+    );
     this.fullDisk = new FullDisk(replica, wal, this.placeLeader, ask, environment);
   }
 
