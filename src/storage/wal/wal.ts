@@ -197,11 +197,12 @@ export class Wal {
   /** Fails if another program has removed a segment that a restart needs, or has replaced the last one. */
   async checkInPlace(): Promise<void> {
     const needed = [...this.held];
-    const [names] = await Promise.all([
-      this.disk.list(this.directory),
+    const [found] = await Promise.all([
+      // Listing the directory would fail when the process has no file descriptor left.
+      Promise.all(needed.map(({ name }) => this.disk.stat(`${this.directory}/${name}`))),
       checkInPlace(() => (this.file.path.endsWith(".tmp") ? undefined : this.file)),
     ]);
-    const lost = needed.find((segment) => !names.includes(segment.name) && this.held.includes(segment));
+    const lost = needed.find((segment, i) => found[i] === undefined && this.held.includes(segment));
     if (lost !== undefined) throw new DiskError("ENOENT", "stat", `${this.directory}/${lost.name}`);
   }
 
