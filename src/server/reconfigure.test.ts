@@ -52,7 +52,13 @@ function beside(
   reportOf3: Partial<PeerStatus>,
   disconnected: MemberId | MemberId[],
   hasAlarm = false,
-  { clock = new ManualClock(), isLeader = false, hasLeader = true, isOneWay = false } = {},
+  {
+    clock = new ManualClock(),
+    isLeader = false,
+    hasLeader = true,
+    isOneWay = false,
+    ownFault = undefined as "full" | undefined,
+  } = {},
 ): Reconfigure {
   const list = [1n, 2n, 3n, 4n].map((id) => ({ id, name: "m", clientUrls: ["url"], isLearner: id === 4n }));
   const members = {
@@ -88,7 +94,7 @@ function beside(
     replica,
     new MaintenanceStatistics(),
     ask,
-    { fault: async () => undefined },
+    { fault: async () => ownFault },
     { isKnown: hasAlarm },
     environment,
   );
@@ -182,10 +188,11 @@ test("a leader that was replaced during a pause does not forward a promotion", a
   expect(await reconfigure.promote(2n)).toEqual({ ok: false, error: ErrNotLeader });
 });
 
-test("a full disk counts as down, except under the NOSPACE alarm", async () => {
+test("a full disk counts as down, unless the quorum already depends on it", async () => {
   expect(await beside({ isDiskFull: true }, 0n).remove(2n)).toEqual({ ok: false, error: ErrUnhealthy });
   expect(await beside({ isDiskFull: true }, 0n).remove(3n)).toEqual({ ok: true });
-  expect(await beside({ isDiskFull: true }, 0n, true).remove(2n)).toEqual({ ok: true });
+  expect(await beside({ isDiskFull: true }, 0n, true).remove(2n)).toEqual({ ok: false, error: ErrUnhealthy });
+  expect(await beside({ isDiskFull: true }, 0n, true, { ownFault: "full" }).remove(2n)).toEqual({ ok: true });
 });
 
 test.each([true, false])(

@@ -258,11 +258,11 @@ export class Reconfigure {
       });
     let rejection = run();
     if (rejection === undefined) {
-      const [behind] = await Promise.all([
+      const [behind, unreliable] = await Promise.all([
         notReplicating(needed, (id) => this.positionOf(id), clock),
-        ...needed.map(async (id) => (await this.isStalled(id, isLeaving ? needed : [])) && stalled.add(id)),
+        this.unreliable(needed, isLeaving ? needed : []),
       ]);
-      for (const id of behind) stalled.add(id);
+      for (const id of [...unreliable, ...behind]) stalled.add(id);
       rejection = run();
     }
     if (rejection === undefined) return undefined;
@@ -287,23 +287,38 @@ export class Reconfigure {
   }
 
   /**
-   * The Go etcd and earlier releases cannot be probed, so their connection has to do. A full disk counts
-   * like a hung one, except under the NOSPACE alarm, for which a change of the members may be the remedy.
-   * @param voters those of which the member must reach a quorum, if any
+   * Returns those of the members on which a quorum cannot rely. That includes one with a full disk, unless the
+   * cluster already depends on full disks. It then has the NOSPACE alarm, and the change may be the remedy.
+   * @param voters those of which each member must reach a quorum, if any
    */
-  private async isStalled(id: MemberId, voters: readonly MemberId[]): Promise<boolean> {
-    const { replica } = this;
-    const needsSpace = !this.noSpace.isKnown;
-    if (id === replica.localId) {
+  private async unreliable(ids: readonly MemberId[], voters: readonly MemberId[]): Promise<MemberId[]> {
+    const faults = await Promise.all(ids.map((id) => this.faultOf(id, voters)));
+    const isExcused = faults.includes("full") && this.noSpace.isKnown && !(await this.hasQuorumWithSpace());
+    return ids.filter((_, i) => faults[i] === "down" || (faults[i] === "full" && !isExcused));
+  }
+
+  private async hasQuorumWithSpace(): Promise<boolean> {
+    const { links, localId } = this.replica;
+    const voters = this.voters();
+    const connected = voters.filter((id) => id === localId || links.activeSince(id) !== undefined);
+    const faults = await Promise.all(connected.map((id) => this.faultOf(id, [])));
+    return faults.filter((fault) => fault === undefined).length >= quorumOf(voters.length);
+  }
+
+  /** The Go etcd and earlier releases cannot be probed, so their connection has to do. */
+  private async faultOf(id: MemberId, voters: readonly MemberId[]): Promise<"down" | "full" | undefined> {
+    const { links, localId } = this.replica;
+    if (id === localId) {
       const fault = await this.diskCheck.fault();
-      return fault === "full" ? needsSpace : fault !== undefined;
+      return fault === undefined || fault === "full" ? fault : "down";
     }
     // A member that is reached only through its own connections cannot be probed.
-    if (replica.links.activeSince(id) === undefined) return replica.links.reaches(id);
+    if (links.activeSince(id) === undefined) return links.reaches(id) ? "down" : undefined;
     const peerStatus = await this.askPeerStatus(id, true);
-    if (peerStatus === "unsupported") return false;
-    if (peerStatus?.hasLostFiles || (needsSpace && peerStatus?.isDiskFull)) return true;
-    return !isElectable(peerStatus, voters, voters.length === 0 ? 0 : quorumOf(voters.length));
+    if (peerStatus === "unsupported") return undefined;
+    const quorum = voters.length === 0 ? 0 : quorumOf(voters.length);
+    if (peerStatus?.hasLostFiles || !isElectable(peerStatus, voters, quorum)) return "down";
+    return peerStatus?.isDiskFull ? "full" : undefined;
   }
 }
 
