@@ -89,6 +89,7 @@ export class Placement {
   constructor(
     private readonly priority: number,
     private readonly leases: Leases,
+    private readonly isCorrupt: (id: MemberId) => boolean = () => false,
   ) {}
 
   /** To be called on every member when the leader, the role or the term has changed. */
@@ -132,14 +133,17 @@ export class Placement {
 
   /**
    * Orders voters as successors, best first: those whose disk keeps up, then those without a backoff, then by
-   * priority, and then by the length of their log.
+   * priority, and then by the length of their log. One that the CORRUPT alarm names is left out.
    */
   rank(followers: readonly Follower[], nowMs: number): MemberId[] {
     const keepsUp = ({ id }: Follower): number => Number(this.keepsUp(id, SLOW_WINDOW_SAMPLES));
     const backsOff = ({ id }: Follower): number => Number(this.backoff.remainingMs(id, nowMs) > 0);
     const compare = (a: Follower, b: Follower): number =>
       keepsUp(b) - keepsUp(a) || backsOff(a) - backsOff(b) || b.priority - a.priority || b.match - a.match;
-    return followers.toSorted(compare).map(({ id }) => id);
+    return followers
+      .filter(({ id }) => !this.isCorrupt(id))
+      .sort(compare)
+      .map(({ id }) => id);
   }
 
   /** Applies the backoffs and the wait for leases to a move that is not urgent. */
@@ -174,13 +178,9 @@ export class Placement {
     const current = followers.filter(
       ({ id, match }) => match >= index && (this.histories.get(id) ?? []).length >= SLOW_WINDOW_SAMPLES,
     );
-    if (current.length === 0) return undefined;
-    return {
-      reason: "stuck writes",
-      candidates: this.rank(current, nowMs),
-      delay: undefined,
-      isUrgent: true,
-    };
+    const candidates = this.rank(current, nowMs);
+    if (candidates.length === 0) return undefined;
+    return { reason: "stuck writes", candidates, delay: undefined, isUrgent: true };
   }
 
   private keepsUp(id: MemberId, window: number): boolean {

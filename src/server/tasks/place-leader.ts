@@ -52,13 +52,13 @@ export class PlaceLeader implements BackgroundTask {
   constructor(
     private readonly members: Pick<Membership, "list">,
     leases: Leases,
-    private readonly isCorrupt: (id: MemberId) => boolean,
+    isCorrupt: (id: MemberId) => boolean,
     private readonly replica: Replica,
     private readonly transfers: Pick<TransferLeadership, "transfer">,
     private readonly askPeerStatus: AskPeerStatus,
     private readonly environment: Pick<Environment, "clock" | "config" | "failure" | "logger">,
   ) {
-    this.placement = new Placement(environment.config.leaderPriority ?? 0, leases);
+    this.placement = new Placement(environment.config.leaderPriority ?? 0, leases, isCorrupt);
   }
 
   onLeadership(): void {
@@ -110,7 +110,7 @@ export class PlaceLeader implements BackgroundTask {
   /** Returns the best of these voters for a leader that is to be removed, or undefined if none can lead. */
   successorAmong(ids: readonly MemberId[]): Promise<MemberId | undefined> {
     const nowMs = this.environment.clock.now();
-    const followers = this.followers(nowMs).filter(({ id }) => ids.includes(id) && !this.isCorrupt(id));
+    const followers = this.followers(nowMs).filter(({ id }) => ids.includes(id));
     return this.choose("no longer listed", this.placement.rank(followers, nowMs), false);
   }
 
@@ -125,12 +125,9 @@ export class PlaceLeader implements BackgroundTask {
     return this.moving;
   }
 
-  private async transfer(reason: Reason, ranked: readonly MemberId[], isUrgent: boolean): Promise<void> {
+  private async transfer(reason: Reason, candidates: readonly MemberId[], isUrgent: boolean): Promise<void> {
     const { clock, config, logger } = this.environment;
     const { term } = this.replica;
-    const candidates = ranked.filter((id) => !this.isCorrupt(id));
-    if (candidates.length === 0 && ranked.length > 0)
-      return this.logDelay(reason, "the CORRUPT alarm names every candidate");
     const to = await (reason === "stuck writes"
       ? this.chooseWithQuorum(candidates)
       : this.choose(reason, candidates, isUrgent));
@@ -178,7 +175,8 @@ export class PlaceLeader implements BackgroundTask {
     if (fallback !== undefined) return fallback;
     if (reason === "shutdown") return candidates.at(0);
     const to = await this.chooseSilent(silent, reason);
-    if (to === undefined) this.logDelay(reason, objections.sort().join("; ") || "no voter is connected");
+    if (to === undefined)
+      this.logDelay(reason, objections.sort().join("; ") || "the other voters are disconnected or corrupt");
     return to;
   }
 
