@@ -282,7 +282,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}the CORRUPT alarm is active, because the members' data differs"
-          risk: the whole cluster rejects reads and writes
+          risk: the whole cluster rejects writes, and reads may return wrong data
           remedy: compare the hashes to confirm which member differs. Keep its data directory for a bug report, remove it (etcdctl member remove {{ if eq $labels.server_id "0" }}ID{{ else }}{{ $labels.server_id }}{{ end }}) and add it again. Then run etcdctl alarm disarm
           command: etcdctl endpoint hashkv --cluster
           guide: docs/troubleshooting.md#data-corruption

@@ -233,7 +233,7 @@ export const CAUSES = {
   })),
   EtcdCorrupt: cause<"id">("alarm", "critical", SECTION.corruption, ({ id }) => ({
     cause: "the CORRUPT alarm is active, because the members' data differs",
-    risk: "the whole cluster rejects reads and writes",
+    risk: "the whole cluster rejects writes, and reads may return wrong data",
     remedy: `compare the hashes to confirm which member differs. Keep its data directory for a bug report, remove it (etcdctl member remove ${id}) and add it again. Then run etcdctl alarm disarm`,
     command: "etcdctl endpoint hashkv --cluster",
   })),
