@@ -433,18 +433,16 @@ test("an alarm that was left active links to the section about its kind", () => 
 
 describe("the metrics of the Go etcd", () => {
   const GO = { 'etcd_build_info{build="0.1.0+a"}': null };
-  const alertsOf = (facts: ClusterFacts) => diagnose(facts).map(({ alert }) => alert);
-
   test("lack a sample for a link that has never worked", () => {
     const facts = all({ ...GO, 'etcd_network_active_peers{Local="3",Remote="2"}': null });
-    expect(alertsOf(facts)).toEqual(["EtcdPeersMissing"]);
+    expect(names(facts)).toEqual(["EtcdPeersMissing"]);
   });
 
   test.each([0, -1])("keep a sample of %d for a disarmed alarm", (value) => {
-    expect(alertsOf(all({ ...GO, [Object.keys(corrupt(3))[0]]: value }))).toEqual([]);
+    expect(names(all({ ...GO, [Object.keys(corrupt(3))[0]]: value }))).toEqual([]);
   });
 
   test("do not count for alarms beside those of this project", () => {
-    expect(alertsOf(third({ ...GO, ...corrupt(3) }))).not.toContain("EtcdCorrupt");
+    expect(names(third({ ...GO, ...corrupt(3) }))).not.toContain("EtcdCorrupt");
   });
 });

@@ -99,7 +99,7 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
   mount: {
     what: "the right to mount",
     get: "run as root",
-    projects: ["main", "diagnosis"],
+    projects: ["main", "diagnosis", "mixed"],
     isThere: canMount,
   },
   freeze: {

@@ -2,14 +2,22 @@
 // write. After every step each member has every acknowledged write. In the end the continuous backup restores
 // the state after every step.
 
+import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { utf8, utf8Text } from "#base";
 import { rpcpb } from "#proto";
-import { runOurUtl } from "../../e2e/cli/in-process.js";
-import { type ProcessMember, TestClient, TestCluster } from "../../support/index.js";
+import { runOurs, runOurUtl } from "../../e2e/cli/in-process.js";
+import {
+  have,
+  newMember,
+  newPlaces,
+  type ProcessMember,
+  TestClient,
+  TestCluster,
+} from "../../support/index.js";
 import { runTool } from "../interop/tool.js";
 import { buildRelease } from "../releases/checkout.js";
 
@@ -66,6 +74,24 @@ test.each([
   for (const member of cluster.members) await member.stop();
   const { code, stderr } = await runOurUtl("snapshot", "verify", location);
   expect(code, stderr).toBe(0);
+});
+
+test.runIf(have("mount"))("before an upgrade, doctor finds the hung disk of an idle member", async () => {
+  const disk = mkdtempSync(join(root, "disk-"));
+  execFileSync("mkfs.ext4", ["-q", `${disk}.img`, "400M"], { stdio: "ignore" });
+  execFileSync("mount", ["-o", "loop", `${disk}.img`, disk]);
+  onTestFinished(() => void execFileSync("umount", [disk]));
+  const places = await newPlaces(["m0", "m1", "m2"]);
+  await using hung = newMember(released, [], join(disk, "data"), places[0]);
+  await using second = newMember(released, [], undefined, places[1]);
+  await using third = newMember(released, [], undefined, places[2]);
+  await Promise.all([hung, second, third].map((member) => member.start()));
+  const doctor = () =>
+    runOurs({ args: ["doctor", "-w", "json", "--patience=0s", `--endpoints=${second.endpoint}`] });
+  expect((await doctor()).stdout).not.toContain("EtcdDiskHung");
+  execFileSync("fsfreeze", ["--freeze", disk]);
+  const { stdout } = await doctor().finally(() => execFileSync("fsfreeze", ["--unfreeze", disk]));
+  expect(stdout).toContain("EtcdDiskHung");
 });
 
 /** Puts new keys with one lease, through every member in turn. */
