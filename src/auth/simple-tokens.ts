@@ -13,8 +13,10 @@ const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const LETTER_COUNT = 16;
 
 export const TOKEN_TTL_SECONDS = 300;
-/** Above this number of tokens, the least recently used one is evicted. */
+/** Above this number of tokens, some are evicted. */
 export const SIMPLE_TOKENS_MAX = 100_000;
+/** An eviction visits all tokens, so it makes room for many logins. */
+const KEPT_PART = 0.98;
 
 interface SimpleToken {
   identity: Identity;
@@ -54,9 +56,10 @@ export class SimpleTokens implements TokenProvider {
     const token = `${login.prefix}.${login.index - 1}`;
     this.tokens.set(token, { identity: new Identity(login.user, login.revision), usedMs: nowMs });
     for (const [oldest, found] of this.tokens) {
-      if (this.tokens.size <= this.tokensMax && !this.hasExpired(found, nowMs)) break;
+      if (!this.hasExpired(found, nowMs)) break;
       this.tokens.delete(oldest);
     }
+    if (this.tokens.size > this.tokensMax) this.evictTo(Math.ceil(KEPT_PART * this.tokensMax));
     return token;
   }
 
@@ -97,6 +100,20 @@ export class SimpleTokens implements TokenProvider {
     // `identify` replaces revision 0 with the current auth revision.
     for (const { token, user, idleMs } of tokens)
       this.tokens.set(token, { identity: new Identity(user, 0), usedMs: savedMs - idleMs });
+  }
+
+  /** Evicts the least recently used tokens of the users who have more than an equal share. */
+  private evictTo(size: number): void {
+    const counts = new Map<string, number>();
+    for (const { identity } of this.tokens.values())
+      counts.set(identity.user, (counts.get(identity.user) ?? 0) + 1);
+    for (const [token, { identity }] of this.tokens) {
+      if (this.tokens.size <= size) return;
+      const count = counts.get(identity.user) ?? 0;
+      if (count <= size / counts.size) continue;
+      counts.set(identity.user, count - 1);
+      this.tokens.delete(token);
+    }
   }
 
   private hasExpired(token: SimpleToken, nowMs: number): boolean {
