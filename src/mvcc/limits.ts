@@ -25,6 +25,8 @@ export const VALUE_SORT_COST = 20;
 export const STEP_BYTES_PER_KEY = 1024;
 /** A put takes about as long as visiting this many keys. Puts do not count toward WRITE_KEYS_MAX. */
 export const PUT_COST = 50;
+/** The same for each key that a delete of a range removes. */
+export const DELETE_COST = 20;
 /**
  * The number of comparisons and operations in a transaction, including nested ones. A put costs about 5 µs.
  */

@@ -161,7 +161,7 @@ export class Store implements History {
 
   /**
    * The estimated cost, in key visits, of applying the write that `writeRefusal` measured last. It is at most
-   * about WRITE_KEYS_MAX, plus the cost of any puts, and 0 if the write was too small to be measured.
+   * about WRITE_KEYS_MAX, plus the cost of any puts and deletes, and 0 if the write was too small to be measured.
    */
   get writeCost(): number {
     return this.size.cost;

@@ -116,16 +116,30 @@ test.each([
   expect(store.writeRefusal(times(20))?.name).toBe("TooManyOps");
 });
 
-test("a delete is charged for the leaves of its range, whether or not their keys are deleted already", () => {
+test.each(["alone", "in a transaction"])(
+  "a delete %s is charged for its keys, and not rejected for them",
+  (where) => {
+    const store = new Store(new TestBackend(), {
+      leases: new TestLeases(),
+      limits: { ...WRITE_LIMITS, keys: 10 * KEYS },
+    });
+    for (let i = 0; i < KEYS; i++) store.applyPut(putOf(`k${i}`), undefined);
+    const op = Object.assign(new DeleteRangeRequest(), { key: LIST.key, rangeEnd: LIST.rangeEnd });
+    expect(
+      store.writeRefusal(where === "alone" ? op : Object.assign(new TxnRequest(), { success: [op] })),
+    ).toBeUndefined();
+    expect(store.writeCost).toBeGreaterThanOrEqual(10 * KEYS);
+    expect(store.writeCost).toBeLessThan(12 * KEYS);
+  },
+);
+
+test("a delete is charged for the leaves of its range, even if their keys are deleted already", () => {
   const request = Object.assign(new DeleteRangeRequest(), { key: LIST.key, rangeEnd: LIST.rangeEnd });
   const store = sparseStore(20_000);
-  expect(store.writeRefusal(request)).toBeUndefined();
-  const cost = store.writeCost;
-  expect(cost).toBeGreaterThan(20);
-  expect(cost).toBeLessThan(2000);
   store.applyDeleteRange(request, undefined);
   expect(store.writeRefusal(request)).toBeUndefined();
-  expect(store.writeCost).toBe(cost);
+  expect(store.writeCost).toBeGreaterThan(20);
+  expect(store.writeCost).toBeLessThan(2000);
 });
 
 test("a range at a revision that does not exist yet is measured at the current one", () => {

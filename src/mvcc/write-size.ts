@@ -25,6 +25,7 @@ import {
 } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
 import {
+  DELETE_COST,
   LARGE_RECORD_BYTES,
   PUT_COST,
   RECORD_COST,
@@ -52,6 +53,8 @@ export class WriteSize {
   /** The keys passed over so far, which do not exist at the revision that is read. */
   private skipped = 0;
   private puts = 0;
+  /** The cost of deleting ranges, up to that of the largest transaction. */
+  private deleteCost = 0;
   /** The stored bytes that the last measured write copies: into its response, and by `ignore_value`. */
   private responseBytes = 0;
   private keptBytes = 0;
@@ -76,7 +79,7 @@ export class WriteSize {
    * small to be measured.
    */
   get cost(): number {
-    return this.keys + this.skipped + this.puts * PUT_COST;
+    return this.keys + this.skipped + this.puts * PUT_COST + this.deleteCost;
   }
 
   get readBytes(): number {
@@ -96,7 +99,7 @@ export class WriteSize {
   rejection(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
     this.reset();
     if (isSmallWrite(req)) {
-      if (req instanceof DeleteRangeRequest && req.rangeEnd.length > 0) this.skipped = this.leavesOf(req);
+      if (req instanceof DeleteRangeRequest) this.chargeDelete(req);
       return undefined;
     }
     const { responseBytes, copyBytes = Number.POSITIVE_INFINITY } = this.limits;
@@ -141,6 +144,7 @@ export class WriteSize {
     this.keys = 0;
     this.skipped = 0;
     this.puts = 0;
+    this.deleteCost = 0;
     this.responseBytes = 0;
     this.keptBytes = 0;
     this.examinedBytes = 0;
@@ -168,7 +172,10 @@ export class WriteSize {
     this.keys++;
     if (op instanceof TxnRequest) return this.txnBytes(op);
     if (op instanceof RangeRequest) return this.isFarBelowLimit(op) ? 0 : this.rangeBytes(op);
-    if (op instanceof DeleteRangeRequest) return this.rangeBytes(rangeOf(op.key, op.rangeEnd, op.prevKv));
+    if (op instanceof DeleteRangeRequest) {
+      this.chargeDelete(op);
+      return this.rangeBytes(rangeOf(op.key, op.rangeEnd, op.prevKv));
+    }
     if (!(op instanceof PutRequest)) return 0;
     this.puts++;
     if (!op.prevKv && !op.ignoreValue) return 0;
@@ -245,11 +252,19 @@ export class WriteSize {
   }
 
   /**
-   * A delete without previous values has no limit. It removes each key only once, but passes over the leaves of
-   * its range every time, until they are compacted. So it is charged for those.
+   * Charges a delete for the keys that it removes, which have no limit, and for the leaves of its range, which it
+   * passes over until they are compacted.
    */
-  private leavesOf(req: DeleteRangeRequest): number {
-    return this.seek(req).leavesLeft;
+  private chargeDelete(req: DeleteRangeRequest): void {
+    if (req.rangeEnd.length === 0) return;
+    const cursor = this.seek(req);
+    let cost = this.deleteCost + cursor.leavesLeft;
+    while (cost < this.limits.keys) {
+      const keys = cursor.countLeaf();
+      if (keys < 0) break;
+      cost += keys * DELETE_COST;
+    }
+    this.deleteCost = Math.min(cost, this.limits.keys);
   }
 
   /** Stops counting when the keys exceed the limit at this cost for each. */
