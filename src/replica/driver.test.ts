@@ -119,6 +119,28 @@ describe("RaftDriver", () => {
     expect(member.applied).toEqual(Array.from({ length: count }, (_, i) => `e${i + 1}`));
   });
 
+  test.each([
+    [DISK_BACKLOG_BYTES_MAX, true],
+    [8 << 20, false],
+  ])(
+    "with 5 MB of slow entries to apply and a bound of %i bytes, yields at once: %s",
+    async (diskBacklogBytes, yields) => {
+      const member = new PlayedReplica([1n, 2n, 3n], new HeldLog(), { diskBacklogBytes });
+      const count = 2500;
+      const entries = Array.from(
+        { length: count },
+        (_, i) => new Entry(2, i + 1, EntryType.Normal, requestOf("e".repeat(2000))),
+      );
+      member.driver.receive(Object.assign(append(1, 0), { entries }));
+      await turn();
+      vi.spyOn(member.clock, "now").mockImplementation(() => member.applied.length * APPLY_TURN_MS);
+      member.driver.receive(append(count + 1, count));
+      await new Promise(setImmediate);
+      expect(member.applied.length === RESPONSES_TOGETHER).toBe(yields);
+      await expect.poll(() => member.applied.length).toBe(count);
+    },
+  );
+
   test("holds back forwarded proposals too, ahead of its own", async () => {
     const { driver, member, propose } = await leader();
     member.committer.keepsUp = false;

@@ -21,7 +21,7 @@ import { CommitUpdates } from "./commit-updates.js";
 import type { Committer } from "./committer.js";
 import { DiskBacklog } from "./disk-backlog.js";
 import { ForwardedProposals } from "./forwarded-proposals.js";
-import { APPLY_TURN_MS, DISK_BACKLOG_BYTES_MAX, RESPONSES_TOGETHER } from "./limits.js";
+import { APPLY_TURN_MS, DISK_BACKLOG_BYTES_MAX, QUEUED_ENTRY_BYTES, RESPONSES_TOGETHER } from "./limits.js";
 import type { Links, ReplicaObserver } from "./ports.js";
 import type { Proposals } from "./proposals.js";
 import type { LinearizableReads } from "./reads.js";
@@ -69,6 +69,7 @@ export class RaftDriver implements AppendListener {
   private hasTurned = false;
   private isApplyingPaused = false;
   private turnBeganMs = 0;
+  private readonly unappliedBytesMax: number;
 
   /** @param storage the durable part of the log */
   constructor(
@@ -81,6 +82,7 @@ export class RaftDriver implements AppendListener {
     const { bounds, clock, logger } = environment;
     const backlogMax =
       bounds?.diskBacklogBytes ?? lowered(DISK_BACKLOG_BYTES_MAX, bounds?.memory?.diskBacklogBytes);
+    this.unappliedBytesMax = backlogMax / 4;
     this.localId = node.basicStatus().id;
     this.rejections = new LimitedLog(logger, clock);
     this.commitUpdates = new CommitUpdates(node, host.links, clock);
@@ -255,10 +257,7 @@ export class RaftDriver implements AppendListener {
   private apply({ entries, responses }: RaftMessage): void {
     const { committer, observer } = this.host;
     const { clock } = this.environment;
-    // A member that lags by more than one batch does not yield, so that it cannot receive entries faster than it
-    // applies them. Nor does one that replays its log at startup.
-    const mayYield = this.hasTurned && entries[entries.length - 1].index === this.node.commitIndex;
-    const untilMs = mayYield ? this.turnBeganMs + APPLY_TURN_MS : Number.POSITIVE_INFINITY;
+    const untilMs = this.mayYield(entries) ? this.turnBeganMs + APPLY_TURN_MS : Number.POSITIVE_INFINITY;
     let count = 0;
     do {
       this.host.applyCommitted(entries.slice(count, count + RESPONSES_TOGETHER), untilMs);
@@ -269,6 +268,18 @@ export class RaftDriver implements AppendListener {
     this.deliver(responses);
     if (committer.isOverfull) this.paceApplying();
     else if (count < entries.length) this.applyInNextTurn();
+  }
+
+  /**
+   * A member whose unapplied entries take much memory does not yield, so that it cannot receive entries faster than
+   * it applies them. Nor does one that replays its log at startup.
+   */
+  private mayYield(batch: readonly Entry[]): boolean {
+    if (!this.hasTurned) return false;
+    if (batch[batch.length - 1].index === this.node.commitIndex) return true;
+    const { storage, unappliedBytesMax } = this;
+    const countMax = Math.floor(unappliedBytesMax / QUEUED_ENTRY_BYTES);
+    return storage.firstWithin(storage.lastIndex(), countMax, unappliedBytesMax) <= batch[0].index;
   }
 
   private applyInNextTurn(): void {
