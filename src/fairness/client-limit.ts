@@ -25,9 +25,9 @@ export function targetOf({ user, address }: Pick<ClientLimit, "user" | "address"
   return user === "" ? `address=${address}` : `user=${user}`;
 }
 
-/** The host of `host:port`, without the brackets of IPv6. */
+/** The host of `host:port`, without the brackets and the zone of IPv6. */
 export function addressOf(remote: string | undefined): string {
-  return /^\[?(.*?)\]?:\d+$/.exec(remote ?? "")?.[1] ?? LOCAL;
+  return /^\[?(.*?)(?:%.*?)?\]?:\d+$/.exec(remote ?? "")?.[1] ?? LOCAL;
 }
 
 /**
@@ -36,11 +36,19 @@ export function addressOf(remote: string | undefined): string {
  */
 export function normalAddress(text: string): string | undefined {
   if (text === ANY_CLIENT || text === LOCAL) return text;
-  const plain = text.replace(/^\[(.*)\]$/, "$1").replace(/^::ffff:(?=\d+\.)/i, "");
+  const plain = text.replace(/^\[(.*)\]$/, "$1");
   const isV4 = /^(?:(?:0|[1-9]\d{0,2})\.){3}(?:0|[1-9]\d{0,2})$/.test(plain);
-  if (!isV4 && !/^[\da-f:]*:[\da-f:]*$/i.test(plain)) return undefined;
+  if (!isV4 && !/^[\da-f:]*:[\da-f:.]*$/i.test(plain)) return undefined;
   const url = isV4 ? `http://${plain}` : `http://[${plain}]`;
-  return URL.canParse(url) ? new URL(url).hostname.replace(/[[\]]/g, "") : undefined;
+  return URL.canParse(url) ? unmapped(new URL(url).hostname.replace(/[[\]]/g, "")) : undefined;
+}
+
+/** A member sees the client of an IPv4-mapped address under its IPv4 address. */
+function unmapped(address: string): string {
+  const groups = /^::ffff:(\w+):(\w+)$/.exec(address)?.slice(1);
+  if (groups === undefined) return address;
+  const words = groups.map((group) => Number.parseInt(group, 16));
+  return words.flatMap((word) => [word >> 8, word & 0xff]).join(".");
 }
 
 /**

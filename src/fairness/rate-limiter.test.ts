@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { seeds } from "#testing";
 import { OWN_ACCOUNT } from "./account.js";
-import { parseLimit } from "./client-limit.js";
+import { addressOf, parseLimit } from "./client-limit.js";
 import { THROTTLE_BACKLOG, THROTTLE_BURST_MS } from "./limits.js";
 import { RateLimiter } from "./rate-limiter.js";
 
@@ -13,9 +13,15 @@ test.each([
   [" address = 10.0.0.7 ; bytes = 1.5 kib ;", { address: "10.0.0.7", bytesPerSecond: 1536 }],
   ["address=[2001:DB8:0::1];requests=0.5", { address: "2001:db8::1", requestsPerSecond: 0.5 }],
   ["address=::ffff:10.0.0.7;requests=1", { address: "10.0.0.7" }],
+  ["address=::FFFF:a00:107;requests=1", { address: "10.0.1.7" }],
+  ["address=0:0:0:0:0:ffff:10.0.0.7;requests=1", { address: "10.0.0.7" }],
   ["user=*;requests=1", { user: "*", address: "" }],
 ])("reads %j", (text, limit) => {
   expect(parseLimit(text)).toMatchObject(limit);
+});
+
+test("a limit matches a link-local client, whose address has a zone", () => {
+  expect(addressOf("[fe80::1%eth0]:4000")).toBe(parseLimit("address=fe80::1;requests=1").address);
 });
 
 test.each([

@@ -148,3 +148,15 @@ test.each([
   const { code, stderr } = await run("root", line);
   expect([code > 0, stderr]).toEqual([true, expect.stringContaining(reason)]);
 });
+
+test.each([
+  ["user Root", true],
+  ["address 0.0.0.0", true],
+  ["user root", false],
+  ["address ::ffff:7f00:1", false],
+  ["user *", false],
+])("throttle %s warns that it matches no client: %s", async (client, warns) => {
+  const { code, stderr } = await run("root", `throttle ${client} --requests 1000`);
+  await run("root", `throttle ${client} --lift`);
+  expect([code, stderr.includes("may apply to nobody")]).toEqual([0, warns]);
+});

@@ -12,6 +12,9 @@ import { failuresText, limitsTable, ratesText } from "../clients/print.js";
 import { MemberReports, type ReportedLimit, UNSUPPORTED } from "../clients/reports.js";
 import type { Context, CtlCommand } from "../context.js";
 
+/** How many of each member's busiest clients are searched for the throttled one. */
+const SEARCHED_CLIENTS = 100;
+
 const FLAGS = [
   flag("requests", 0, "requests per second on each member (0: no limit)", { type: "uint" }),
   flag("bytes", 0, "bytes of requests and responses per second on each member, such as 2MB (0: no limit)", {
@@ -78,7 +81,7 @@ async function throttle(context: Context, kind: "user" | "address"): Promise<und
     streams.out(
       `The ${client} is limited to ${ratesText(limit)} per member for ${formatDuration(durationMs * 1e6)}.\n`,
     );
-  if (!isLifted) await warnOfGaps(context);
+  if (!isLifted) await warnOfGaps(context, client, limit);
 }
 
 /** If the call reaches a member that lacks throttles, the endpoints are tried one by one. */
@@ -118,9 +121,19 @@ async function liftedText(context: Context, client: string, { user, address }: C
   return `The ${client} has no throttle of its own any more, but these limits stay in force:\n${limitsTable(reports)}`;
 }
 
-/** Lists the members on which the client may still be unlimited. */
-async function warnOfGaps(context: Context): Promise<void> {
-  context.streams.err(failuresText(await (await MemberReports.open(context)).fetch(1)));
+/** Lists the members on which the client may still be unlimited, or warns that its name may be mistyped. */
+async function warnOfGaps(context: Context, client: string, { user, address }: ClientLimit): Promise<void> {
+  const reports = await (await MemberReports.open(context)).fetch(SEARCHED_CLIENTS);
+  const clients = reports.flatMap((report) => report.clients);
+  const isSeen = clients.some((one) =>
+    user === "" ? one.address === normalAddress(address) : one.user === user,
+  );
+  context.streams.err(failuresText(reports));
+  if (isSeen || [user, address].includes(ANY_CLIENT) || reports.some(({ failure }) => failure !== undefined))
+    return;
+  context.streams.err(
+    `No member lists the ${client} among its busiest clients, so the limit may apply to nobody. Check the name with "etcdctl top --clients".\n`,
+  );
 }
 
 async function list(context: Context): Promise<undefined> {
