@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { SimpleTokens } from "./simple-tokens.js";
 
-test("a user who logs in over and over loses its own oldest tokens, and nobody else's", () => {
+test("a user who logs in over and over loses only its own oldest tokens", () => {
   const tokens = new SimpleTokens(() => 0, 0, 200);
   const logIn = (user: string, index: number) =>
     String(tokens.issue({ user, index, prefix: tokens.prefix(), revision: 1, isAsked: true }, 0));

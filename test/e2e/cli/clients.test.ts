@@ -158,5 +158,5 @@ test.each([
 ])("throttle %s warns that it matches no client: %s", async (client, warns) => {
   const { code, stderr } = await run("root", `throttle ${client} --requests 1000`);
   await run("root", `throttle ${client} --lift`);
-  expect([code, stderr.includes("may apply to nobody")]).toEqual([0, warns]);
+  expect([code, stderr.includes("may match no client")]).toEqual([0, warns]);
 });

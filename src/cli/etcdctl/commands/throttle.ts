@@ -125,14 +125,13 @@ async function liftedText(context: Context, client: string, { user, address }: C
 async function warnOfGaps(context: Context, client: string, { user, address }: ClientLimit): Promise<void> {
   const reports = await (await MemberReports.open(context)).fetch(SEARCHED_CLIENTS);
   const clients = reports.flatMap((report) => report.clients);
-  const isSeen = clients.some((one) =>
-    user === "" ? one.address === normalAddress(address) : one.user === user,
-  );
+  const normal = normalAddress(address);
+  const isSeen = clients.some((one) => (user === "" ? one.address === normal : one.user === user));
   context.streams.err(failuresText(reports));
   if (isSeen || [user, address].includes(ANY_CLIENT) || reports.some(({ failure }) => failure !== undefined))
     return;
   context.streams.err(
-    `No member lists the ${client} among its busiest clients, so the limit may apply to nobody. Check the name with "etcdctl top --clients".\n`,
+    `No member lists the ${client} among its busiest clients, so the limit may match no client. Check the name with "etcdctl top --clients".\n`,
   );
 }
 
