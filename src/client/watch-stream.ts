@@ -180,7 +180,7 @@ export class WatchStream implements StreamObserver {
   private onEvents(entry: Entry, response: rpcpb.WatchResponse): void {
     const events = response.events.map(eventOf);
     if (response.fragment) {
-      entry.fragments.push(...events);
+      for (const event of events) entry.fragments.push(event);
       return;
     }
     const whole = entry.fragments.length === 0 ? events : entry.fragments.concat(events);

@@ -132,3 +132,29 @@ test.each([
   catchUp();
   expect(pullResponse(streams[599])).toMatchObject(response);
 });
+
+test("watchers that resume together at different revisions read their history about twice", () => {
+  const store = new ModelStore();
+  for (let i = 0; i < 1000; i++) store.apply([{ key: "other", value: "v" }]);
+  store.apply(puts(1));
+  const { hub, streams } = watching(
+    store,
+    Array.from({ length: 50 }, (_, i) => ["l", 2 + 20 * i] as const),
+  );
+  const reads = vi.spyOn(store, "readEventsFrom");
+  // Each slice reads 10 records.
+  while (hub.slowWatchers > 0) for (const stream of streams) hub.syncStep(stream, 20);
+  expect(reads.mock.calls.length).toBeLessThanOrEqual(2 * 101 + streams.length);
+  for (const stream of streams) expect(pullResponse(stream)?.events).toHaveLength(1);
+});
+
+test("a watcher that is almost synced does not wait for a long replay", () => {
+  const store = new ModelStore();
+  for (let i = 0; i < 100; i++) store.apply(puts(1));
+  const { hub, streams } = watching(store, [
+    ["l", 2],
+    ["l", 100],
+  ]);
+  for (let i = 0; i < 2; i++) for (const stream of streams) hub.syncStep(stream, 10);
+  expect(streams.map(({ catchingUp }) => catchingUp)).toEqual([true, false]);
+});

@@ -4,11 +4,12 @@
 // The work is done in slices, so that it does not delay other requests. The caller says which stream is
 // next. A slice starts at the oldest cursor (next revision to send) among that stream's watchers, reads a
 // limited section of the log once, and serves every lagging watcher, on any stream, whose cursor lies in that
-// section. Watchers that replay the same history therefore soon share their reads. A stream whose queue is
-// full is skipped until its client reads, and meanwhile costs only the memory of its cursors.
+// section. Cursors that advance at the same rate would never meet, so a stream gives every other turn to the
+// oldest cursor of all, which takes along the watchers that it reaches. Watchers that resume together therefore
+// read their history about twice. A stream whose queue is full is skipped until its client reads.
 //
-// A slice always ends on a revision boundary, and each watcher receives its events from the slice as one
-// response. Watchers that get the same events share the response, so it is encoded only once.
+// Slices and responses always end on a revision boundary. Watchers that get the same events share their
+// responses, which are encoded only once.
 //
 // One revision can have millions of events, so a slice that takes more than twice its budget is suspended, and
 // the next step continues it. Watchers that arrive meanwhile have missed events, and wait for the next slice.
@@ -19,7 +20,7 @@
 
 import { slotsOf } from "#base";
 import { keyOfRecord } from "../record.js";
-import { eventBytes, SharedEvent } from "./events.js";
+import { eventBytes, SharedEvent, segmentsOf } from "./events.js";
 import type { History } from "./history.js";
 import {
   CATCH_UP_IDLE_PART,
@@ -32,6 +33,12 @@ import { canceledResponse, eventResponse, type Response } from "./response.js";
 import { type BaseStream, VARIANTS, type Watcher, type WatcherGroup } from "./watcher.js";
 import type { WatcherIndex } from "./watcher-index.js";
 
+/** What one watcher gets from one slice. */
+interface Batch {
+  readonly events: readonly SharedEvent[];
+  readonly responses: readonly Response[];
+}
+
 export class CatchUp {
   /** The streams that have lagging watchers and space in their queue. */
   private readonly streams = new Set<BaseStream>();
@@ -40,8 +47,8 @@ export class CatchUp {
   private readonly events: SharedEvent[] = [];
   private readonly groups: WatcherGroup[] = [];
   private readonly touched: Watcher[] = [];
-  /** The most recent response for each watcher variant, so that it can be shared. */
-  private readonly responses: (Response | undefined)[] = slotsOf(VARIANTS, undefined);
+  /** The most recent responses for each watcher variant, so that they can be shared. */
+  private readonly batches: (Batch | undefined)[] = slotsOf(VARIANTS, undefined);
   /** The list that the current event has begun for each variant in the current group. */
   private readonly begun: (SharedEvent[] | undefined)[] = slotsOf(VARIANTS, undefined);
   /** The rest of a suspended slice, and the watchers that take no part in it. */
@@ -74,6 +81,7 @@ export class CatchUp {
     private readonly index: WatcherIndex,
     /** The bytes that one slice reads from history. */
     private readonly sliceBytes: number,
+    private readonly responseBytesMax: number,
     private readonly revisionBytesMax: number,
     private readonly onTooLarge: (revision: number) => void = () => {},
   ) {}
@@ -132,12 +140,21 @@ export class CatchUp {
     if (!stream.catchingUp) return [];
     if (this.suspended !== undefined && this.from < this.history.compactedRevision) this.abandon();
     this.revision = revision;
-    const slice = this.suspended ?? this.slice(oldestCursor(stream), records);
+    const slice = this.suspended ?? this.slice(this.nextStart(stream), records);
     this.suspended = undefined;
     if (slice.next().done) return this.advance();
     this.suspended = slice;
     if (this.streams.size === 0) this.abandon();
     return [];
+  }
+
+  private nextStart(stream: BaseStream): number {
+    const { compactedRevision } = this.history;
+    let oldest = Number.POSITIVE_INFINITY;
+    for (const { lagging } of stream.isTurnOfOldest ? this.streams : [stream])
+      for (const { cursor } of lagging) if (cursor >= compactedRevision) oldest = Math.min(oldest, cursor);
+    stream.isTurnOfOldest = !stream.isTurnOfOldest;
+    return oldest;
   }
 
   private *slice(from: number, records: number): Generator<void> {
@@ -155,10 +172,14 @@ export class CatchUp {
     this.suspended = undefined;
   }
 
-  private pause(stream: BaseStream): void {
+  /** Skips a stream until `resume`. */
+  pause(stream: BaseStream): void {
     stream.catchingUp = false;
     this.streams.delete(stream);
-    if (this.suspended !== undefined && this.streams.size === 0) this.abandon();
+    if (this.suspended === undefined) return;
+    // Its watchers will miss the rest of the suspended slice.
+    for (const watcher of stream.lagging) watcher.pending = undefined;
+    if (this.streams.size === 0) this.abandon();
   }
 
   /**
@@ -206,8 +227,7 @@ export class CatchUp {
         if (this.concerns(main, tombstone, watcher)) this.endAsTooLarge(watcher, main);
       return true;
     }
-    const owned = new Uint8Array(kv);
-    this.events.push(new SharedEvent(main, tombstone, keyOfRecord(owned), owned));
+    this.events.push(new SharedEvent(main, tombstone, Buffer.from(kv)));
     return true;
   }
 
@@ -260,7 +280,7 @@ export class CatchUp {
         yield;
       }
       groups.length = 0;
-      this.index.collect(event.key, groups);
+      this.index.collect(keyOfRecord(event.kv), groups);
       for (const group of groups) {
         visits += group.watchers.length;
         // Canceling a watcher changes its group.
@@ -334,7 +354,7 @@ export class CatchUp {
    */
   private flush(arrived: Watcher[]): void {
     for (const watcher of this.touched) {
-      if (watcher.pending === undefined) continue; // It was canceled.
+      if (watcher.pending === undefined) continue; // It was canceled or paused.
       const events = watcher.takePending();
       const { stream } = watcher;
       if (!stream.hasRoom) {
@@ -342,19 +362,21 @@ export class CatchUp {
         continue;
       }
       watcher.idle = false;
-      stream.push(watcher, this.responseOf(watcher, events));
+      for (const response of this.responsesOf(watcher, events)) stream.push(watcher, response);
       this.moveOn(watcher, arrived);
     }
     this.touched.length = 0;
-    this.responses.fill(undefined);
+    this.batches.fill(undefined);
   }
 
-  private responseOf(watcher: Watcher, events: readonly SharedEvent[]): Response {
-    const last = this.responses[watcher.variant];
-    if (last !== undefined && areSame(last.events, events)) return last;
-    const response = eventResponse(this.history.currentRevision, events, watcher.prevKv);
-    this.responses[watcher.variant] = response;
-    return response;
+  private responsesOf({ variant, prevKv }: Watcher, events: readonly SharedEvent[]): readonly Response[] {
+    const last = this.batches[variant];
+    if (last !== undefined && areSame(last.events, events)) return last.responses;
+    const responses = segmentsOf(events, this.responseBytesMax).map((segment) =>
+      eventResponse(this.history.currentRevision, segment, prevKv),
+    );
+    this.batches[variant] = { events, responses };
+    return responses;
   }
 
   private moveOn(watcher: Watcher, arrived: Watcher[]): void {
@@ -368,10 +390,4 @@ function areSame(a: readonly SharedEvent[], b: readonly SharedEvent[]): boolean 
   if (a.length !== b.length) return false;
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
   return true;
-}
-
-function oldestCursor(stream: BaseStream): number {
-  let oldest = Number.POSITIVE_INFINITY;
-  for (const watcher of stream.lagging) oldest = Math.min(oldest, watcher.cursor);
-  return oldest;
 }

@@ -10,7 +10,7 @@
 
 import { varintSize, type WireWriter } from "#base";
 import { EventType } from "#proto";
-import { createRevisionOfRecord } from "../record.js";
+import { createRevisionOfRecord, keyOfRecord } from "../record.js";
 import type { History } from "./history.js";
 import { EVENT_OVERHEAD_BYTES } from "./limits.js";
 
@@ -54,7 +54,6 @@ export class SharedEvent {
   constructor(
     readonly revision: number,
     readonly isDelete: boolean,
-    readonly key: Uint8Array,
     readonly kv: Uint8Array,
   ) {
     this.kvSize = kv.length + (isDelete ? 1 + varintSize(revision) : 0);
@@ -67,8 +66,8 @@ export class SharedEvent {
     // If a transaction deletes a key and recreates it, the put has no previous value, although the key
     // existed at the previous revision.
     if (createRevisionOfRecord(this.kv) === this.revision) return 0;
-    const prev = history.previousKv(this.key, this.revision);
-    if (prev !== undefined) this.prevKv = new Uint8Array(prev);
+    const prev = history.previousKv(keyOfRecord(this.kv), this.revision);
+    if (prev !== undefined) this.prevKv = Buffer.from(prev);
     return prev?.length ?? 0;
   }
 
@@ -98,4 +97,23 @@ export class SharedEvent {
     if (this.isDelete) out.field(TAG_KV_MOD_REVISION, this.revision);
     if (withPrev && this.prevKv !== undefined) out.bytesField(TAG_EVENT_PREV_KV, this.prevKv);
   }
+}
+
+/** Splits events into those of successive responses: as many whole revisions as fit, but at least one. */
+export function segmentsOf(events: readonly SharedEvent[], bytesMax: number): (readonly SharedEvent[])[] {
+  if (events.length === 0) return [];
+  if (events[0].revision === events[events.length - 1].revision) return [events];
+  const segments: (readonly SharedEvent[])[] = [];
+  let start = 0;
+  for (let end = 0, next = 0, bytes = 0; end < events.length; end = next) {
+    const before = bytes;
+    while (next < events.length && events[next].revision === events[end].revision)
+      bytes += events[next++].bytes;
+    if (end === start || bytes <= bytesMax) continue;
+    segments.push(events.slice(start, end));
+    start = end;
+    bytes -= before;
+  }
+  segments.push(start === 0 ? events : events.slice(start));
+  return segments;
 }

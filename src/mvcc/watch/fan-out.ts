@@ -10,9 +10,14 @@
 
 import { EventType } from "#proto";
 import type { CatchUp } from "./catch-up.js";
-import { SharedEvent, type StoreEvent } from "./events.js";
+import { type EventBatch, SharedEvent, segmentsOf } from "./events.js";
 import type { History } from "./history.js";
-import { FAN_OUT_MATCHES, FAN_OUT_MATCHES_PER_EVENT } from "./limits.js";
+import {
+  FAN_OUT_MATCHES,
+  FAN_OUT_MATCHES_PER_EVENT,
+  FAN_OUT_STEP_EVENTS,
+  GATHERED_BYTES_MAX,
+} from "./limits.js";
 import { eventResponse, type Response } from "./response.js";
 import { VARIANTS, type Watcher, type WatcherGroup } from "./watcher.js";
 import type { WatcherIndex } from "./watcher-index.js";
@@ -22,6 +27,9 @@ export class FanOut {
   private readonly groups: WatcherGroup[] = [];
   /** The total size of the gathered events. */
   bytes = 0;
+  /** Of the revision that is being gathered: the bytes of its previous values, and its matches. */
+  private prevBytes = 0;
+  private matches = 0;
 
   // Scratch arrays, reused to avoid allocations per event.
   private readonly found: WatcherGroup[] = [];
@@ -63,34 +71,38 @@ export class FanOut {
   }
 
   /**
-   * Gathers the changes of one revision for the groups that watch them. Returns false, and gathers none, if
-   * their previous values are too large, or if too many groups watch them.
+   * Gathers one step of a revision's changes, from index `start` on, for the groups that watch them.
+   * @returns the index at which to continue. It is undefined, and none of the changes stays gathered, if their
+   *   previous values are too large, or if too many groups watch them.
    */
-  gather(revision: number, changes: readonly StoreEvent[]): boolean {
+  gather({ revision, events: changes }: EventBatch, start: number): number | undefined {
     const { index, found, groups } = this;
-    let prevBytes = 0;
-    let matchesLeft = FAN_OUT_MATCHES + FAN_OUT_MATCHES_PER_EVENT * changes.length;
-    for (let i = 0; i < changes.length; i++) {
+    if (start === 0) this.prevBytes = this.matches = 0;
+    const matchesMax = FAN_OUT_MATCHES + FAN_OUT_MATCHES_PER_EVENT * changes.length;
+    const end = Math.min(changes.length, start + FAN_OUT_STEP_EVENTS);
+    const bytesMax = this.bytes + GATHERED_BYTES_MAX;
+    for (let i = start; i < end; i++) {
+      if (this.bytes > bytesMax) return i;
       const { type, key, kv } = changes[i];
       found.length = 0;
       index.collect(key, found);
       if (found.length === 0) continue;
-      const event = new SharedEvent(revision, type === EventType.Delete, key, kv);
+      const event = new SharedEvent(revision, type === EventType.Delete, kv);
       for (let j = 0; j < found.length; j++) {
         const group = found[j];
         // Look it up now, because a compaction in the same event-loop iteration could remove the previous
         // value.
-        if (group.prevWatchers > 0) prevBytes += event.resolvePrev(this.history);
+        if (group.prevWatchers > 0) this.prevBytes += event.resolvePrev(this.history);
         if (group.gather(event)) groups.push(group);
       }
       this.bytes += event.bytes;
-      matchesLeft -= found.length;
-      if (prevBytes > this.revisionBytesMax || matchesLeft < 0) {
+      this.matches += found.length;
+      if (this.prevBytes > this.revisionBytesMax || this.matches > matchesMax) {
         for (const group of groups) group.discard(revision);
-        return false;
+        return undefined;
       }
     }
-    return true;
+    return end;
   }
 
   /** Queues all gathered events on the watchers' streams. */
@@ -103,29 +115,8 @@ export class FanOut {
   }
 
   private deliver(group: WatcherGroup): void {
-    const events = group.takeGathered();
-    for (let start = 0; start < events.length; ) {
-      const end = this.segmentEnd(events, start);
-      this.deliverSegment(group.watchers, end - start === events.length ? events : events.slice(start, end));
-      start = end;
-    }
-  }
-
-  /**
-   * Returns the end of the response that starts at `events[start]`: as many whole revisions as fit, but at
-   * least one.
-   */
-  private segmentEnd(events: readonly SharedEvent[], start: number): number {
-    let end = start;
-    let bytes = 0;
-    while (end < events.length) {
-      const { revision } = events[end];
-      let next = end;
-      while (next < events.length && events[next].revision === revision) bytes += events[next++].bytes;
-      if (end > start && bytes > this.responseBytesMax) break;
-      end = next;
-    }
-    return end;
+    for (const events of segmentsOf(group.takeGathered(), this.responseBytesMax))
+      this.deliverSegment(group.watchers, events);
   }
 
   private deliverSegment(watchers: readonly Watcher[], events: readonly SharedEvent[]): void {
@@ -169,6 +160,7 @@ function responseTo(watcher: Watcher, events: readonly SharedEvent[]): Response 
 }
 
 function fromRevision(events: readonly SharedEvent[], revision: number): readonly SharedEvent[] {
+  if (events[events.length - 1].revision < revision) return [];
   let start = 0;
   while (start < events.length && events[start].revision < revision) start++;
   return events.slice(start);

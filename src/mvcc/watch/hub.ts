@@ -9,7 +9,7 @@
 //    revision has been queued or is gathered in its group. For a lagging watcher, every matching event below
 //    its cursor has been queued, and the rest will be read from history (catch-up.ts).
 // 2. Each watcher's responses are queued in revision order. Every operation that responds to a client or
-//    reports a revision flushes first, so a progress notification or cancellation never overtakes an event.
+//    reports a revision flushes first, or waits, so a progress notification never overtakes an event.
 // 3. All of a watcher's events from one revision are in the same response.
 // 4. A watcher whose cursor falls below the compaction revision is canceled with that reason. It never just
 //    stops receiving events. A revision that is too large for the memory limit counts as compacted.
@@ -27,11 +27,14 @@ import type { History } from "./history.js";
 import {
   CATCH_UP_BYTES,
   CATCH_UP_RECORDS,
+  CATCH_UP_RESPONSE_PART,
   GATHERED_BYTES_MAX,
   PROGRESS_INTERVAL_MS_MIN,
   QUEUE_BYTES_MAX,
   QUEUE_RESPONSES_MAX,
   RESPONSE_BYTES_MAX,
+  UNREAD_MS,
+  UNREAD_QUEUES,
 } from "./limits.js";
 import type { BaseStream, Watcher } from "./watcher.js";
 import { WatcherIndex } from "./watcher-index.js";
@@ -70,11 +73,17 @@ export class WatchHub implements EventSink {
   /** The number of events sent since startup, counted once per watcher. */
   eventsTotal = 0;
 
+  /** True between the steps of `onEventsInSteps`, while the groups have only a part of `revision`. */
+  isGathering = false;
+  /** The streams whose progress requests wait for the end of that. */
+  readonly progressRequests = new Set<{ requestProgress(): boolean }>();
+
   readonly streams = new Set<BaseStream>();
   readonly catchUp: CatchUp;
   private readonly fanOut: FanOut;
   private readonly random: Random;
   private readonly progressIntervalMs: number;
+  private nextUnreadMs = 0;
   private nextProgressMs = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -92,6 +101,7 @@ export class WatchHub implements EventSink {
       history,
       new WatcherIndex(options.random),
       Math.min(CATCH_UP_BYTES, this.queueBytesMax / 2),
+      this.queueBytesMax * CATCH_UP_RESPONSE_PART,
       this.revisionBytesMax,
       options.onTooLarge,
     );
@@ -126,17 +136,43 @@ export class WatchHub implements EventSink {
    * applied the revision. The batch may be empty if `wantsEvents` was false.
    */
   onEvents(batch: EventBatch): void {
-    const { revision, events, isPartial } = batch;
-    if (revision <= this.revision) {
-      panic("watch hub was told of an old revision", { revision, current: this.revision });
+    this.begin(batch);
+    for (let next = 0; this.isGathering; ) next = this.gather(batch, next);
+  }
+
+  /**
+   * Like `onEvents`, but yields between the steps of a large revision. The streams may be used in between, but
+   * the store must not change.
+   */
+  *onEventsInSteps(batch: EventBatch): Generator<void> {
+    this.begin(batch);
+    for (let next = this.gather(batch, 0); this.isGathering; next = this.gather(batch, next)) yield;
+  }
+
+  private begin({ revision }: EventBatch): void {
+    if (revision <= this.revision || this.isGathering) {
+      panic("watch hub was told of a revision out of turn", { revision, current: this.revision });
     }
     this.revision = revision;
-    if (this.fanOut.size > 0 && (isPartial === true || !this.fanOut.gather(revision, events))) {
-      // Catch-up finds out which watchers are affected by a revision that is too large.
-      this.flush();
-      this.requeueFrom(revision);
+    this.isGathering = true;
+  }
+
+  /** Gathers one step of the batch, from event `start` on. Returns where to continue if `isGathering` remains. */
+  private gather(batch: EventBatch, start: number): number {
+    const { fanOut, progressRequests } = this;
+    const { length } = batch.events;
+    let next: number | undefined = length;
+    if (fanOut.size > 0) next = batch.isPartial === true ? undefined : fanOut.gather(batch, start);
+    if (next !== undefined && next < length) return next;
+    this.isGathering = false;
+    if (next === undefined || fanOut.bytes > GATHERED_BYTES_MAX) this.flush();
+    // Catch-up finds out which watchers are affected by a revision that is too large.
+    if (next === undefined) this.requeueFrom(batch.revision);
+    if (progressRequests.size > 0) {
+      for (const stream of progressRequests) stream.requestProgress();
+      progressRequests.clear();
     }
-    if (this.fanOut.bytes > GATHERED_BYTES_MAX) this.flush();
+    return length;
   }
 
   /**
@@ -145,12 +181,42 @@ export class WatchHub implements EventSink {
    */
   flush(): void {
     this.beforeDelivery();
-    this.fanOut.flush();
+    if (!this.isGathering) this.fanOut.flush();
   }
 
-  /** Sends the progress notifications that are due. It is cheap when none is. */
+  /**
+   * Frees the events that are queued for blocked streams. Their watchers catch up from history when their
+   * clients read again.
+   * @param sinceMs spares the streams that have been blocked only after this time
+   * @param keptBytes spares streams whose queues together take at most this much
+   */
+  releaseUnread(sinceMs = Number.POSITIVE_INFINITY, keptBytes = 0): void {
+    let bytesLeft = keptBytes;
+    for (const stream of this.streams) {
+      if (stream.isRewound || stream.blockedSinceMs === undefined || stream.blockedSinceMs > sinceMs)
+        continue;
+      if (stream.queuedBytes <= bytesLeft) bytesLeft -= stream.queuedBytes;
+      else this.rewind(stream);
+    }
+  }
+
+  private rewind(stream: BaseStream): void {
+    this.catchUp.pause(stream);
+    for (const [watcher, cursor] of stream.rewind(this.history.compactedRevision)) {
+      if (watcher.group === undefined) continue; // It was canceled.
+      this.removeWatcher(watcher);
+      watcher.cursor = cursor;
+      this.catchUp.add(watcher);
+    }
+  }
+
+  /** Releases unread events, and sends the progress notifications that are due. Most calls are cheap. */
   tick(nowMs: number): void {
-    if (nowMs < this.nextProgressMs) return;
+    if (nowMs >= this.nextUnreadMs) {
+      this.nextUnreadMs = nowMs + UNREAD_MS;
+      this.releaseUnread(nowMs - UNREAD_MS, UNREAD_QUEUES * this.queueBytesMax);
+    }
+    if (nowMs < this.nextProgressMs || this.isGathering) return;
     this.flush();
     let next = Number.POSITIVE_INFINITY;
     for (const stream of this.streams) {

@@ -13,11 +13,24 @@ export const QUEUE_RESPONSES_MAX = 16_384;
  */
 export const QUEUE_BYTES_MAX = 8 * 1024 * 1024;
 
+/** A stream whose transport has accepted nothing for this long counts as unread. */
+export const UNREAD_MS = 1000;
+/**
+ * All unread streams together keep the events of this many full queues. That lets a few paused clients outlast
+ * a compaction, as etcd's buffers do.
+ */
+export const UNREAD_QUEUES = 4;
+
 /**
  * The maximum bytes of events in one response, unless a single revision is larger. Such a response usually
  * fits into one HTTP/2 frame, so neither side has to reassemble it.
  */
 export const RESPONSE_BYTES_MAX = 16_000;
+/**
+ * The same for events from history, as a part of a queue's bytes. Clients in Java, Python and Rust reject a
+ * message above 4 MiB, and the transport holds one message for a client that does not read.
+ */
+export const CATCH_UP_RESPONSE_PART = 1 / 8;
 /**
  * When this many bytes of events have been gathered, they are flushed without waiting for the end of the
  * event-loop iteration.
@@ -53,7 +66,11 @@ export const MATCH_BYTES = 4;
 /** What an event counts in addition to its record. Sending takes about five times as much, as with values. */
 export const EVENT_OVERHEAD_BYTES = 184;
 
-/** A buffer in which responses are encoded is released after a response that has made it larger than this. */
+/** One step of the fan-out of a large revision ends after this many events, or GATHERED_BYTES_MAX. */
+export const FAN_OUT_STEP_EVENTS = 2048;
+/** A response above this size is encoded in steps of this size. */
+export const ENCODE_STEP_BYTES = 256 * 1024;
+/** A buffer in which responses are encoded is released after an event that has made it larger than this. */
 export const SCRATCH_BYTES_MAX = 8 * 1024 * 1024;
 
 /** The minimum interval between progress notifications. */

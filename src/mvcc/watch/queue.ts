@@ -67,6 +67,17 @@ export class ResponseQueue {
     return this.receivers.peek();
   }
 
+  /** Removes the responses that `keeps` rejects. It sees them in order. */
+  filter(keeps: (receiver: Receiver, response: Response, index: number) => boolean): void {
+    this.bytes = 0;
+    this.last = undefined;
+    for (let i = 0, { length } = this; i < length; i++) {
+      const receiver = this.receivers.shift()!;
+      const response = this.responses.shift()!;
+      if (keeps(receiver, response, i)) this.push(receiver, response);
+    }
+  }
+
   /** Removes the oldest response. */
   drop(): void {
     this.receivers.shift();

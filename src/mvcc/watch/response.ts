@@ -5,7 +5,7 @@
 
 import { BytePages, EMPTY_BYTES, WireWriter } from "#base";
 import type { SharedEvent } from "./events.js";
-import { SCRATCH_BYTES_MAX } from "./limits.js";
+import { ENCODE_STEP_BYTES, SCRATCH_BYTES_MAX } from "./limits.js";
 
 const NO_EVENTS: readonly SharedEvent[] = Object.freeze([]);
 
@@ -17,7 +17,9 @@ export class Response {
   readonly size: number;
   /** The number of times that this response has been queued. */
   receivers = 0;
-  private encodedEvents: Uint8Array | undefined = undefined;
+  private encoded: Uint8Array = EMPTY_BYTES;
+  private encodedEvents = 0;
+  private encodedBytes = 0;
 
   constructor(
     /** header.revision */
@@ -34,8 +36,26 @@ export class Response {
 
   /** The encoded events, which are the same for all receivers. The buffer is never modified. */
   get body(): Uint8Array {
-    if (this.encodedEvents === undefined) this.encodedEvents = encode(this.events, this.withPrev);
-    return this.encodedEvents;
+    while (this.encodeStep());
+    return this.encoded;
+  }
+
+  /** Whether encoding it at once would pause the event loop. */
+  get isLarge(): boolean {
+    return this.size > ENCODE_STEP_BYTES && this.events.length > 1;
+  }
+
+  /** Encodes the next part of `body`. Returns true if more remains. */
+  encodeStep(): boolean {
+    const { events, size } = this;
+    if (this.encodedEvents === events.length) return false;
+    if (this.encodedEvents === 0) this.encoded = allocate(size);
+    while (this.encodedEvents < events.length && bodyWriter.length < ENCODE_STEP_BYTES)
+      events[this.encodedEvents++].write(bodyWriter, this.withPrev);
+    this.encoded.set(bodyWriter.view(), this.encodedBytes);
+    this.encodedBytes += bodyWriter.length;
+    bodyWriter.resetWithin(SCRATCH_BYTES_MAX);
+    return this.encodedEvents < events.length;
   }
 
   /** The bytes that this response counts toward a queue's size limit. */
@@ -47,14 +67,10 @@ export class Response {
 const bodies = new BytePages();
 const bodyWriter = new WireWriter(64 * 1024);
 
-function encode(events: readonly SharedEvent[], withPrev: boolean): Uint8Array {
-  if (events.length === 0) return EMPTY_BYTES;
-  bodyWriter.reset();
-  for (let i = 0; i < events.length; i++) events[i].write(bodyWriter, withPrev);
-  const size = bodyWriter.length;
+function allocate(size: number): Uint8Array {
+  // The pages would keep a large body alive until the next one.
+  if (size > ENCODE_STEP_BYTES) return Buffer.allocUnsafeSlow(size);
   const start = bodies.reserve(size);
-  bodies.buf.set(bodyWriter.view(), start);
-  bodyWriter.resetWithin(SCRATCH_BYTES_MAX);
   return bodies.cut(start, start + size);
 }
 

@@ -27,8 +27,6 @@ export class WatchStream extends BaseStream {
    * True once the client has chosen an ID itself. From then on, automatic IDs must be checked for collisions.
    */
   private hasForeignIds = false;
-  /** The number of events of the oldest response that have already been sent in earlier fragments. */
-  private fragmentStart = 0;
 
   /**
    * @param onReady called when a stream that had no output gets some. It must not call `next` synchronously.
@@ -104,6 +102,10 @@ export class WatchStream extends BaseStream {
    */
   requestProgress(): boolean {
     this.hub.flush();
+    if (this.hub.isGathering) {
+      this.hub.progressRequests.add(this);
+      return false;
+    }
     const revision = this.hub.revision;
     if (this.watchers.size === 0 || this.lagging.size > 0) return false;
     for (const watcher of this.watchers.values()) if (watcher.startRevision > revision) return false;
@@ -117,26 +119,38 @@ export class WatchStream extends BaseStream {
     return response === undefined || this.queue.firstReceiver?.fragment ? 0 : response.size;
   }
 
+  /** Encodes a part of the next response if that is large. Returns true until `next` has little left to do. */
+  prepareStep(): boolean {
+    const response = this.queue.first;
+    return response?.isLarge === true && !this.queue.firstReceiver?.fragment && response.encodeStep();
+  }
+
   /**
    * Dequeues the next WatchResponse. Its first part is appended to `out`, and the remainder is left in
    * `body`.
    * @returns false if the queue is empty. `onReady` is then called when there is output again.
    */
   next(out: WireWriter): boolean {
+    this.body = EMPTY_BYTES;
     const response = this.queue.first;
     const receiver = this.queue.firstReceiver;
     if (response === undefined || receiver === undefined) {
       this.announced = false;
+      this.onRead();
       return false;
     }
-    this.body = EMPTY_BYTES;
     const sent = receiver.fragment
       ? this.nextFragment(receiver, response, out)
       : this.whole(receiver, response, out);
     this.pendingEvents -= sent;
     this.hub.eventsTotal += sent;
-    if (this.lagging.size > 0 && !this.catchingUp && this.isDrained) this.hub.catchUp.resume(this);
+    this.onRead();
     return true;
+  }
+
+  private onRead(): void {
+    this.isRewound = false;
+    if (this.lagging.size > 0 && !this.catchingUp && this.isDrained) this.hub.catchUp.resume(this);
   }
 
   /** Removes all watchers and discards the queue. The stream produces no more output. */
@@ -163,7 +177,7 @@ export class WatchStream extends BaseStream {
     receiver.writeId(out);
     out.raw(response.control);
     const events = response.events;
-    if (response.receivers > 1) this.body = response.body;
+    if (response.receivers > 1 || response.isLarge) this.body = response.body;
     else for (let i = 0; i < events.length; i++) events[i].write(out, response.withPrev);
     this.queue.drop();
     return events.length;

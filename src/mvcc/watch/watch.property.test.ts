@@ -75,6 +75,7 @@ const operation = fc.oneof(
       batches: fc.array(changes, { minLength: 1, maxLength: 3 }),
     }),
   },
+  { weight: 3, arbitrary: fc.record({ kind: fc.constant("release" as const), stream }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant("close" as const), stream }) },
 );
 type Operation = typeof operation extends fc.Arbitrary<infer T> ? T : never;
@@ -175,6 +176,9 @@ class Run {
         this.hub.requeueAll();
         for (const each of this.expectations.values()) for (const it of each.values()) it.live = false;
         break;
+      case "release":
+        this.release(this.streams[operation.stream]);
+        break;
       case "close":
         this.open(operation.stream);
     }
@@ -229,6 +233,12 @@ class Run {
   private write(batch: { key: string; value: string | undefined }[]): void {
     const events = this.store.apply(batch);
     if (events !== undefined) this.hub.onEvents(events);
+  }
+
+  private release(target: WatchStream): void {
+    target.blockedSinceMs = this.nowMs;
+    this.hub.releaseUnread();
+    target.blockedSinceMs = undefined;
   }
 
   private compact(revision: number): void {

@@ -185,6 +185,8 @@ export class BaseStream {
   readonly lagging = new Set<Watcher>();
   /** True while catch-up may queue responses on this stream. Maintained by catch-up.ts. */
   catchingUp = false;
+  /** Whether its next slice of history starts at the oldest cursor of all streams. */
+  isTurnOfOldest = false;
   /** Called when `catchingUp` becomes true. It must not call the hub. */
   onCatchingUp: () => void = () => {};
   closed = false;
@@ -193,6 +195,12 @@ export class BaseStream {
   nextProgressMs: number;
   /** The number of events that are queued but not yet sent. */
   pendingEvents = 0;
+  /** When the transport stopped accepting responses, or undefined while it accepts them. The server sets it. */
+  blockedSinceMs: number | undefined = undefined;
+  /** True from `rewind` until the client reads again. */
+  isRewound = false;
+  /** The number of events of the oldest response that have already been sent in earlier fragments. */
+  protected fragmentStart = 0;
   /** True if `onReady` has been called and the queue has not been drained since. */
   protected announced = false;
   protected readonly queue = new ResponseQueue();
@@ -210,13 +218,14 @@ export class BaseStream {
   /** True if events may be queued. Control responses may always be queued. */
   get hasRoom(): boolean {
     const { queue, queueResponsesMax } = this;
+    if (this.isRewound) return false;
     return queue.length === 0 || (queue.length < queueResponsesMax && queue.bytes < this.queueBytesMax);
   }
 
   /** Whether the queue has drained far enough for catch-up to continue. */
   get isDrained(): boolean {
     const { queue, queueResponsesMax } = this;
-    return queue.length * 2 <= queueResponsesMax && queue.bytes * 2 <= this.queueBytesMax;
+    return !this.isRewound && queue.length * 2 <= queueResponsesMax && queue.bytes * 2 <= this.queueBytesMax;
   }
 
   /**
@@ -237,6 +246,25 @@ export class BaseStream {
     this.queue.push(receiver, response);
     this.pendingEvents += response.events.length;
     if (!this.announced) this.announce();
+  }
+
+  /**
+   * Drops the queued events that can be read from history again, and the progress notifications that would
+   * overtake them. No event is queued until the client reads.
+   * @returns the first dropped revision of each watcher, from which it must catch up
+   */
+  rewind(compactedRevision: number): Map<Watcher, number> {
+    const cursors = new Map<Watcher, number>();
+    this.isRewound = true;
+    this.queue.filter((receiver, { events, control }, index) => {
+      if (events.length === 0) return control.length > 0 || cursors.size === 0;
+      const { revision } = events[0];
+      if (revision <= compactedRevision || (index === 0 && this.fragmentStart > 0)) return true;
+      if (receiver instanceof Watcher && !cursors.has(receiver)) cursors.set(receiver, revision);
+      this.pendingEvents -= events.length;
+      return false;
+    });
+    return cursors;
   }
 
   /** Removes a watcher, which must already be out of every index, and queues its final response. */

@@ -9,7 +9,7 @@ import { ErrCompacted, type ResponseHeader } from "#proto";
 
 /** The events of one response, with a cache of their encodings that all watchers share. */
 export class Update {
-  readonly encoded = new Map<boolean, Uint8Array>();
+  readonly encoded = new Map<boolean, readonly Uint8Array[]>();
 
   constructor(
     readonly header: ResponseHeader,

@@ -32,6 +32,10 @@ const FILTER = rpcpb.WatchCreateRequest_FilterType;
 const NO_ID = -1n;
 const FIRST_KEY = Uint8Array.of(0);
 const NO_BODY = new Uint8Array(0);
+/** Several revisions share a response only up to this size, because many clients reject more than 4 MiB. */
+const RESPONSE_BYTES_MAX = 1024 * 1024;
+/** About what the numbers and tags of a key-value pair take. */
+const KEY_VALUE_OVERHEAD_BYTES = 32;
 
 export class WatchProxy {
   /** The number of watchers across all callers. */
@@ -278,10 +282,12 @@ export class ProxyWatcher implements Listener {
     proxy.coalescedEvents += wanted.length;
     const { prevKv } = this.request;
     // Watchers that need all events of a response share its encoding. Only the watch ID differs.
-    let body = wanted.length === events.length ? update.encoded.get(prevKv) : undefined;
-    body ??= encodeEvents(header, wanted, prevKv, proxy.namespace);
-    if (wanted.length === events.length) update.encoded.set(prevKv, body);
-    if (this.stream.send(response({ watchId: this.id }), body)) return;
+    let bodies = wanted.length === events.length ? update.encoded.get(prevKv) : undefined;
+    bodies ??= segmentsOf(wanted).map((segment) => encodeEvents(header, segment, prevKv, proxy.namespace));
+    if (wanted.length === events.length) update.encoded.set(prevKv, bodies);
+    let hasRoom = true;
+    for (const body of bodies) hasRoom = this.stream.send(response({ watchId: this.id }), body);
+    if (hasRoom) return;
     this.close();
     this.stream.wait(this);
   }
@@ -302,6 +308,29 @@ export class ProxyWatcher implements Listener {
 
 function response(init: MessageInitShape<typeof rpcpb.WatchResponseSchema>): rpcpb.WatchResponse {
   return create(rpcpb.WatchResponseSchema, init);
+}
+
+/**
+ * Splits events on revision boundaries. A watcher that rejoins reads history, of which etcd sends a thousand
+ * revisions in one response, however large they are.
+ */
+function segmentsOf(events: readonly WatchEvent[]): WatchEvent[][] {
+  const segments: WatchEvent[][] = [];
+  let start = 0;
+  for (let end = 0, next = 0, bytes = 0; end < events.length; end = next) {
+    const before = bytes;
+    for (; events[next]?.kv.modRevision === events[end].kv.modRevision; next++)
+      bytes += bytesOf(events[next].kv) + bytesOf(events[next].prevKv);
+    if (end === start || bytes <= RESPONSE_BYTES_MAX) continue;
+    segments.push(events.slice(start, end));
+    start = end;
+    bytes -= before;
+  }
+  return [...segments, events.slice(start)];
+}
+
+function bytesOf(kv: WatchEvent["prevKv"]): number {
+  return kv === undefined ? 0 : KEY_VALUE_OVERHEAD_BYTES + kv.key.length + kv.value.length;
 }
 
 function encodeEvents(

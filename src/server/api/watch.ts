@@ -125,7 +125,7 @@ export class WatchService {
     for (let beganMs = clock.now(); this.budget > 0 && ready.length > 0; ) {
       const session = ready.shift();
       session.isReady = false;
-      const cost = session.pump(WATCH_QUANTUM);
+      const cost = session.pump(WATCH_QUANTUM, beganMs);
       ready.charge(session.account, ((WATCH_STREAM_COST + cost) / WATCH_QUANTUM) * QUANTUM);
       if (cost >= WATCH_QUANTUM) this.onReady(session);
       this.budget -= WATCH_STREAM_COST + cost;
@@ -160,7 +160,6 @@ class WatchSession implements CallObserver, Task {
   readonly stream: WatchStream;
   /** Whether the session is in the service's queue. */
   isReady = false;
-  private blocked = false;
   /** The user who created the watchers. */
   private identity: Identity = ANONYMOUS;
 
@@ -217,7 +216,7 @@ class WatchSession implements CallObserver, Task {
   }
 
   onDrain(): void {
-    this.blocked = false;
+    this.stream.blockedSinceMs = undefined;
     this.service.onReady(this);
     this.service.pump();
   }
@@ -226,19 +225,20 @@ class WatchSession implements CallObserver, Task {
    * Sends responses until they have cost `costMax`, none is left, or the transport is full.
    * @returns their cost
    */
-  pump(costMax: number): number {
+  pump(costMax: number, nowMs: number): number {
     const { call, stream } = this;
     const bytesPerCost = stream.isReplaying ? REPLAY_BYTES_PER_COST : WATCH_BYTES_PER_COST;
     let cost = 0;
-    while (cost < costMax && !this.blocked && !stream.closed) {
+    while (cost < costMax && stream.blockedSinceMs === undefined && !stream.closed) {
       if (stream.wholeBytes > WATCH_RESPONSE_BYTES_MAX) {
         this.end(messageTooLarge(stream.wholeBytes, WATCH_RESPONSE_BYTES_MAX));
         break;
       }
+      if (stream.prepareStep()) return costMax;
       scratch.reset();
       if (!stream.next(scratch)) break;
       cost += 1 + (scratch.length + stream.body.length) / bytesPerCost;
-      if (!call.sendWithBody(scratch.buf, 0, scratch.length, stream.body)) this.blocked = true;
+      if (!call.sendWithBody(scratch.buf, 0, scratch.length, stream.body)) stream.blockedSinceMs = nowMs;
       scratch.resetWithin(SCRATCH_BYTES_MAX);
     }
     return cost;

@@ -137,3 +137,19 @@ test("a response in flight does not bring back a watcher that has left its broad
   await new Promise(setImmediate);
   expect(seen).toEqual(["slow 9", "fast 10", "slow 10", "fast 11"]);
 });
+
+test("many large revisions in one response of the cluster reach the caller apart, each of them whole", async () => {
+  const watcher = caller.watch.create("k");
+  await until(() => starts().length === 1);
+  const kv = { key: Buffer.from("k"), value: Buffer.alloc(400_000) };
+  const expected = [[61, 62], [63, 63, 63], [64], [65, 65]];
+  const events = expected.flat().map((main) => ({ kv: { ...kv, modRevision: BigInt(main) } }));
+  cluster.streams[0].respond({ created: true, watchId: 0n, header: { revision } });
+  cluster.streams[0].respond({ watchId: 0n, header: { revision: 65n }, events });
+  const seen: number[][] = [];
+  for await (const response of watcher) {
+    seen.push(response.events.map((event) => event.kv.modRevision));
+    if (seen.flat().length === events.length) break;
+  }
+  expect(seen).toEqual(expected);
+});

@@ -1,0 +1,107 @@
+// Tests what the hub holds for clients that do not read, and that it handles a large revision in steps.
+
+import { expect, test } from "vitest";
+import { SeededRandom, utf8 } from "#base";
+import { WatchHub } from "./hub.js";
+import {
+  ENCODE_STEP_BYTES,
+  FAN_OUT_STEP_EVENTS,
+  QUEUE_BYTES_MAX,
+  UNREAD_MS,
+  UNREAD_QUEUES,
+} from "./limits.js";
+import { WatchStream } from "./stream.js";
+import { type DecodedResponse, ModelStore, pullResponse } from "./testkit.js";
+
+const FLAGS = { noPut: false, noDelete: false, prevKv: false, progressNotify: false, fragment: false };
+
+function setUp(queueBytesMax = QUEUE_BYTES_MAX) {
+  const store = new ModelStore();
+  const options = { random: new SeededRandom(1), fragmentBytes: 1 << 20, progressIntervalMs: 1000 };
+  const hub = new WatchHub(store, { ...options, queueBytesMax });
+  const watch = (startRevision = 0): WatchStream => {
+    const stream = new WatchStream(hub, () => {}, 0);
+    stream.create({ key: utf8("k"), rangeEnd: utf8("l"), startRevision, watchId: 0n, ...FLAGS });
+    pullResponse(stream);
+    return stream;
+  };
+  /** Returns the revisions. */
+  const put = (count: number, bytes: number): number[] =>
+    Array.from({ length: count }, () => {
+      hub.onEvents(store.apply([{ key: "k", value: "v".repeat(bytes) }])!);
+      hub.flush();
+      return hub.revision;
+    });
+  const read = (stream: WatchStream): DecodedResponse[] => {
+    const responses: DecodedResponse[] = [];
+    stream.blockedSinceMs = undefined;
+    for (hub.flush(); ; hub.syncStep(stream)) {
+      for (let next = pullResponse(stream); next !== undefined; next = pullResponse(stream))
+        responses.push(next);
+      if (!stream.catchingUp) return responses;
+    }
+  };
+  return { store, hub, watch, put, read };
+}
+
+function revisionsOf(responses: DecodedResponse[]): number[] {
+  return responses.flatMap(({ events }) => events.map(({ kv }) => kv.mod));
+}
+
+test("a live watcher that falls behind gets no response above 4 MiB", () => {
+  const { hub, watch, put, read } = setUp();
+  const stream = Object.assign(watch(), { blockedSinceMs: 0 });
+  hub.releaseUnread();
+  const revisions = put(72, 60_000);
+  const responses = read(stream);
+  expect(revisionsOf(responses)).toEqual(revisions);
+  expect(Math.max(...responses.map(({ size }) => size))).toBeLessThan(4 << 20);
+});
+
+test("unread streams hold a fixed amount together, and lose no event", () => {
+  const { hub, watch, put, read } = setUp(10_000);
+  const streams = Array.from({ length: 50 }, () => Object.assign(watch(), { blockedSinceMs: 0 }));
+  const held = (): number => streams.reduce((sum, { queuedBytes }) => sum + queuedBytes, 0);
+  const revisions = put(20, 1000);
+  hub.tick(0);
+  expect(held()).toBeGreaterThan(50 * 10_000);
+  hub.tick(UNREAD_MS);
+  expect(held()).toBeLessThanOrEqual(UNREAD_QUEUES * 10_000);
+  hub.releaseUnread();
+  revisions.push(...put(5, 1000));
+  expect([held(), hub.pendingEvents]).toEqual([0, 0]);
+  for (const stream of streams) expect(revisionsOf(read(stream))).toEqual(revisions);
+});
+
+test("a paused client outlasts a compaction of its queued events", () => {
+  const { store, hub, watch, put, read } = setUp();
+  const stream = Object.assign(watch(), { blockedSinceMs: 0 });
+  const revisions = put(20, 1000);
+  hub.tick(100 * UNREAD_MS);
+  store.compact(10);
+  hub.compacted();
+  hub.releaseUnread();
+  expect(revisionsOf(read(stream))).toEqual(revisions);
+});
+
+test("a large revision is gathered and encoded in steps, and nobody sees a part of it", () => {
+  const { store, hub, watch, read } = setUp();
+  const length = 3 * FAN_OUT_STEP_EVENTS;
+  const live = watch();
+  const batch = store.apply(Array.from({ length }, (_, i) => ({ key: `k${i}`, value: "v".repeat(100) })))!;
+  const latecomers: WatchStream[] = [];
+  for (const _ of hub.onEventsInSteps(batch)) {
+    live.requestProgress();
+    expect(read(live)).toEqual([]);
+    const resumed = watch(batch.revision);
+    expect(read(resumed)).toMatchObject([{ events: { length } }]);
+    latecomers.push(resumed, watch());
+  }
+  expect(latecomers.map(read)).toEqual([[], [], [], []]);
+  let steps = 1;
+  while (live.prepareStep()) steps++;
+  const [{ events, size }, ...rest] = read(live);
+  expect(steps).toBe(Math.ceil(size / ENCODE_STEP_BYTES));
+  expect(events.map(({ kv }) => kv.key)).toEqual(store.log.map(({ key }) => key));
+  expect(rest).toMatchObject([{ watchId: -1n, revision: batch.revision }]);
+});
