@@ -72,8 +72,8 @@ export class FanOut {
 
   /**
    * Gathers one step of a revision's changes, from index `start` on, for the groups that watch them.
-   * @returns the index at which to continue. It is undefined, and none of the changes stays gathered, if their
-   *   previous values are too large, or if too many groups watch them.
+   * @returns the index at which to continue, or undefined if their previous values are too large, or if too
+   *   many groups watch them
    */
   gather({ revision, events: changes }: EventBatch, start: number): number | undefined {
     const { index, found, groups } = this;
@@ -97,12 +97,14 @@ export class FanOut {
       }
       this.bytes += event.bytes;
       this.matches += found.length;
-      if (this.prevBytes > this.revisionBytesMax || this.matches > matchesMax) {
-        for (const group of groups) group.discard(revision);
-        return undefined;
-      }
+      if (this.prevBytes > this.revisionBytesMax || this.matches > matchesMax) return undefined;
     }
     return end;
+  }
+
+  /** Drops what has been gathered of the newest revision. */
+  discard(revision: number): void {
+    for (const group of this.groups) group.discard(revision);
   }
 
   /** Queues all gathered events on the watchers' streams. */

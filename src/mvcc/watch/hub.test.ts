@@ -93,15 +93,28 @@ test("a large revision is gathered and encoded in steps, and nobody sees a part 
   for (const _ of hub.onEventsInSteps(batch)) {
     live.requestProgress();
     expect(read(live)).toEqual([]);
-    const resumed = watch(batch.revision);
-    expect(read(resumed)).toMatchObject([{ events: { length } }]);
-    latecomers.push(resumed, watch());
+    latecomers.push(watch(batch.revision), watch(1));
+    expect(latecomers.flatMap(read)).toEqual([]);
   }
-  expect(latecomers.map(read)).toEqual([[], [], [], []]);
+  expect(latecomers.map(read)).toMatchObject(Array(4).fill([{ events: { length } }]));
   let steps = 1;
   while (live.prepareStep()) steps++;
   const [{ events, size }, ...rest] = read(live);
   expect(steps).toBe(Math.ceil(size / ENCODE_STEP_BYTES));
   expect(events.map(({ kv }) => kv.key)).toEqual(store.log.map(({ key }) => key));
   expect(rest).toMatchObject([{ watchId: -1n, revision: batch.revision }]);
+});
+
+test("a revision that is abandoned for a snapshot reaches its watchers once, from history", () => {
+  const { store, hub, watch, read } = setUp();
+  const length = FAN_OUT_STEP_EVENTS + 1;
+  const live = watch();
+  const steps = hub.onEventsInSteps(
+    store.apply(Array.from({ length }, (_, i) => ({ key: `k${i}`, value: "" })))!,
+  );
+  expect(steps.next().done).toBe(false);
+  steps.return(undefined);
+  expect(read(live)).toEqual([]);
+  hub.requeueAll();
+  expect(read(live)).toMatchObject([{ events: { length } }]);
 });

@@ -73,10 +73,12 @@ export class WatchHub implements EventSink {
   /** The number of events sent since startup, counted once per watcher. */
   eventsTotal = 0;
 
-  /** True between the steps of `onEventsInSteps`, while the groups have only a part of `revision`. */
+  /** True between the steps of `onEventsInSteps`, while the groups have only a part of the next revision. */
   isGathering = false;
   /** The streams whose progress requests wait for the end of that. */
   readonly progressRequests = new Set<{ requestProgress(): boolean }>();
+  /** The watchers that have become synced meanwhile. They have missed a part, and must read it from history. */
+  private readonly latecomers = new Set<Watcher>();
 
   readonly streams = new Set<BaseStream>();
   readonly catchUp: CatchUp;
@@ -141,38 +143,62 @@ export class WatchHub implements EventSink {
   }
 
   /**
-   * Like `onEvents`, but yields between the steps of a large revision. The streams may be used in between, but
-   * the store must not change.
+   * Like `onEvents`, but yields between the steps of a large revision. The streams may be used in between, and
+   * see nothing of it. The store publishes the revision right after the last step, or abandons it by `return`.
    */
   *onEventsInSteps(batch: EventBatch): Generator<void> {
     this.begin(batch);
-    for (let next = this.gather(batch, 0); this.isGathering; next = this.gather(batch, next)) yield;
+    try {
+      for (let next = this.gather(batch, 0); this.isGathering; next = this.gather(batch, next)) yield;
+    } finally {
+      if (this.isGathering) {
+        this.fanOut.discard(batch.revision);
+        this.endGathering();
+      }
+    }
   }
 
   private begin({ revision }: EventBatch): void {
     if (revision <= this.revision || this.isGathering) {
       panic("watch hub was told of a revision out of turn", { revision, current: this.revision });
     }
-    this.revision = revision;
     this.isGathering = true;
   }
 
   /** Gathers one step of the batch, from event `start` on. Returns where to continue if `isGathering` remains. */
   private gather(batch: EventBatch, start: number): number {
-    const { fanOut, progressRequests } = this;
+    const { fanOut } = this;
     const { length } = batch.events;
     let next: number | undefined = length;
     if (fanOut.size > 0) next = batch.isPartial === true ? undefined : fanOut.gather(batch, start);
     if (next !== undefined && next < length) return next;
+    this.revision = batch.revision;
+    if (next === undefined) {
+      // Catch-up finds out which watchers are affected by a revision that is too large.
+      fanOut.discard(batch.revision);
+      this.isGathering = false;
+      this.flush();
+      this.requeueFrom(batch.revision);
+    }
+    this.endGathering();
+    return length;
+  }
+
+  private endGathering(): void {
+    const { fanOut, latecomers, progressRequests } = this;
     this.isGathering = false;
-    if (next === undefined || fanOut.bytes > GATHERED_BYTES_MAX) this.flush();
-    // Catch-up finds out which watchers are affected by a revision that is too large.
-    if (next === undefined) this.requeueFrom(batch.revision);
-    if (progressRequests.size > 0) {
+    if (latecomers.size + progressRequests.size > 0) {
+      for (const late of latecomers) if (late.synced && late.cursor <= this.revision) fanOut.fallBehind(late);
       for (const stream of progressRequests) stream.requestProgress();
+      latecomers.clear();
       progressRequests.clear();
     }
-    return length;
+    if (fanOut.bytes > GATHERED_BYTES_MAX) this.flush();
+  }
+
+  private addSynced(watcher: Watcher): void {
+    this.fanOut.add(watcher);
+    if (this.isGathering) this.latecomers.add(watcher);
   }
 
   /**
@@ -237,7 +263,7 @@ export class WatchHub implements EventSink {
    */
   syncStep(stream: BaseStream, records = CATCH_UP_RECORDS): boolean {
     this.flush();
-    for (const watcher of this.catchUp.step(records, this.revision, stream)) this.fanOut.add(watcher);
+    for (const watcher of this.catchUp.step(records, this.revision, stream)) this.addSynced(watcher);
     return stream.catchingUp;
   }
 
@@ -301,7 +327,7 @@ export class WatchHub implements EventSink {
       stream.progressWatchers.add(watcher);
       this.nextProgressMs = Math.min(this.nextProgressMs, stream.nextProgressMs);
     }
-    if (watcher.cursor > this.revision) this.fanOut.add(watcher);
+    if (watcher.cursor > this.revision) this.addSynced(watcher);
     else this.catchUp.add(watcher);
   }
 
