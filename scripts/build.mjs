@@ -2,9 +2,10 @@
 // Builds the package if anything has changed since the last build: it compiles src into dist, and then runs
 // bundle.mjs and commonjs.mjs.
 //
-// usage: scripts/build.mjs [--precompile] [--publish]
+// usage: scripts/build.mjs [--precompile] [--prepare] [--publish]
 //
 //   --precompile   also writes V8's code cache (precompile.mjs), so that the programs start fast
+//   --prepare      for npm's script of that name: does nothing under `npm ci`, which only installs
 //   --publish      builds from scratch, writes the cache, and omits source maps, whose sources are not published
 
 import { spawnSync } from "node:child_process";
@@ -64,6 +65,7 @@ function run(script, ...args) {
   if (spawnSync(process.execPath, [join(root, script), ...args], options).status !== 0) process.exit(1);
 }
 
+if (process.argv.includes("--prepare") && process.env.npm_command === "ci") process.exit(0);
 if (isPublished) rmSync(dist, { recursive: true, force: true });
 const name = nameOfBuild();
 if (timeOf(built) <= newestInput() || readFileSync(built, "utf8") !== name) {

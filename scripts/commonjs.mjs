@@ -5,7 +5,7 @@
 // of Node 22, and TypeScript with the module resolution `node16` or `node10`.
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
+import { dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
 import { ownUrl } from "./own-url.mjs";
@@ -26,7 +26,7 @@ async function writeModules() {
     input: Object.fromEntries(entries.map(([name, module]) => [name, join(root, module)])),
     platform: "node",
     plugins: [ownUrl(directory, "import.meta.url")],
-    external: (id) => !/^[#./]/.test(id),
+    external: (id) => !/^[#.]/.test(id) && !isAbsolute(id),
   });
   await made.write({
     dir: directory,
@@ -53,7 +53,7 @@ function copyTypes() {
         ? join(root, imports[specifier].default)
         : resolve(dirname(path), specifier);
       waiting.push(target.replace(/\.js$/, ".d.ts"));
-      const between = relative(dirname(path), target);
+      const between = relative(dirname(path), target).replaceAll("\\", "/");
       return quote + (between.startsWith(".") ? between : `./${between}`) + quote;
     });
     const copy = join(directory, "types", relative(dist, path));

@@ -40,7 +40,8 @@ function lockIsInSync() {
 
 if (!lockIsInSync() || !isInstalled()) {
   const command = lockIsInSync() ? "ci" : "install";
-  const done = spawnSync("npm", [command, "--no-audit", "--no-fund"], { cwd: root, stdio: "inherit" });
+  // On Windows, npm is a batch file, which only a shell can run.
+  const done = spawnSync(`npm ${command} --no-audit --no-fund`, { cwd: root, stdio: "inherit", shell: true });
   if (done.status !== 0) {
     console.error(`setup: npm ${command} failed; see its output above. It needs a package registry.`);
     process.exit(done.status ?? 1);
