@@ -49,3 +49,14 @@ test("a directory leaves inodes to the data, which an open file does not need", 
     await reserve.check(1);
   }
 });
+
+test("on virtiofs, the reserve is counted in fragments", async () => {
+  const space = { blocks: 256_000, bavail: 25_600, bsize: 1 << 20, frsize: 4096 };
+  const reserve = new DataReserve(tmpdir(), {
+    dataDirectories: [tmpdir()],
+    remedy: "",
+    spaceOf: async () => space,
+  });
+  await reserve.check(0);
+  await expect(reserve.check(1)).rejects.toThrow("its last 100 MiB");
+});

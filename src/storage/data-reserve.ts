@@ -3,13 +3,15 @@
 
 import { stat, statfs } from "node:fs/promises";
 import { errorCode } from "#base";
+import { type DiskSpace, diskSpace, type FileSystemStats } from "./disk/free-space.js";
 
 const MIB = 1024 ** 2;
 /** The reserve is a tenth of the file system, but no more than this. */
 const RESERVE_BYTES_MAX = 1024 * MIB;
 const RESERVE_INODES_MAX = 10_000;
 
-type Space = Record<"bavail" | "blocks" | "bsize", number> & Partial<Record<"ffree" | "files", number>>;
+type Inodes = Partial<Record<"ffree" | "files", number>>;
+type Space = DiskSpace & Inodes;
 
 export interface ReserveOptions {
   /** The data and WAL directories. Those that do not exist are ignored. */
@@ -18,7 +20,7 @@ export interface ReserveOptions {
   readonly remedy: string;
   /** The least reserve on a small file system. */
   readonly bytesMin?: number;
-  readonly spaceOf?: (path: string) => Promise<Space>;
+  readonly spaceOf?: (path: string) => Promise<FileSystemStats & Inodes>;
 }
 
 export class DataReserve {
@@ -40,10 +42,9 @@ export class DataReserve {
     const onDevice = await (device === undefined ? this.spaceOfDirectory() : this.spaceOfFile(device));
     const space = onDevice ?? (await this.spaceIfKnown(this.path));
     if (space === undefined) return;
-    const { bavail, blocks, bsize, files = 0, ffree = 0 } = space;
-    const reserve = Math.min(RESERVE_BYTES_MAX, Math.max(bytesMin, (blocks * bsize) / 10));
-    // Some FUSE file systems report no size at all.
-    const lacksBytes = blocks > 0 && bavail * bsize - bytes < reserve;
+    const { freeBytes, totalBytes, files = 0, ffree = 0 } = space;
+    const reserve = Math.min(RESERVE_BYTES_MAX, Math.max(bytesMin, totalBytes / 10));
+    const lacksBytes = freeBytes - bytes < reserve;
     // The small files of an archive use up the inodes long before the bytes. An open file needs no further one.
     const inodes = device === undefined ? Math.min(RESERVE_INODES_MAX, Math.floor(files / 10)) : 0;
     if (!lacksBytes && ffree >= inodes) return;
@@ -83,7 +84,7 @@ export class DataReserve {
     const paths = [this.path, ...this.options.dataDirectories];
     const [after, ...ofData] = await Promise.all(paths.map((path) => this.spaceIfKnown(path)));
     const isSame = (a: Space | undefined, b: Space): boolean =>
-      a !== undefined && a.bavail * a.bsize === b.bavail * b.bsize && a.ffree === b.ffree;
+      a !== undefined && a.freeBytes === b.freeBytes && a.ffree === b.ffree;
     return ofData.some((space) => space !== undefined && (isSame(before, space) || isSame(after, space)));
   }
 
@@ -92,8 +93,9 @@ export class DataReserve {
     return this.spaceOf(path).catch(() => undefined);
   }
 
-  private spaceOf(path: string): Promise<Space> {
-    return (this.options.spaceOf ?? statfs)(path);
+  private async spaceOf(path: string): Promise<Space> {
+    const stats = await (this.options.spaceOf ?? statfs)(path);
+    return { ...stats, ...diskSpace(path, stats) };
   }
 
   private async dataDirectoryOn(device: number): Promise<string | undefined> {

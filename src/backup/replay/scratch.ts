@@ -4,9 +4,10 @@
 import { accessSync, constants, mkdtempSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { allOrNothing } from "#storage";
+import { allOrNothing, diskSpace } from "#storage";
 
-const TMPFS_MAGIC = 0x01021994;
+/** The `f_type` values of tmpfs and ramfs. */
+const IN_MEMORY = [0x01021994, 0x858458f6];
 /** By convention this directory is on a disk, even where /tmp is in memory. */
 const LARGE_TMP = "/var/tmp";
 
@@ -52,8 +53,8 @@ export function temporaryDirectory(): string {
 export function freeDiskBytes(directory: string): number {
   try {
     accessSync(directory, constants.W_OK);
-    const { type, bavail, bsize } = statfsSync(directory);
-    return type === TMPFS_MAGIC ? 0 : bavail * bsize;
+    const stats = statfsSync(directory);
+    return IN_MEMORY.includes(stats.type) ? 0 : diskSpace(directory, stats).freeBytes;
   } catch {
     return -1;
   }

@@ -5,6 +5,7 @@ export { allOrNothing, temporaryName } from "./all-or-nothing.js";
 export { anonymousMemory, cgroupMemoryLimit } from "./cgroup-limit.js";
 export { DirectFile } from "./direct-file.js";
 export { parentOf, syncAncestors, syncName } from "./directories.js";
+export { diskSpace } from "./free-space.js";
 export { writeInChunks, writeLong } from "./long-write.js";
 export { MemoryDisk } from "./memory-disk.js";
 export { useNativeCrc32c } from "./native-crc.js";

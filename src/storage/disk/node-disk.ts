@@ -22,7 +22,7 @@ import { allocate } from "./allocate.js";
 import { lockDatabase } from "./database-lock.js";
 import { DirectFile } from "./direct-file.js";
 import { honorsDsync } from "./dsync.js";
-import { availableBytes } from "./free-space.js";
+import { diskSpace } from "./free-space.js";
 import { diskError, NodeFile, settle } from "./node-file.js";
 import { PinnedDirectory, ReplacedDirectoryError } from "./pinned-directory.js";
 import { lockPath } from "./process-lock.js";
@@ -94,7 +94,7 @@ export class NodeDisk implements Disk {
   }
 
   async freeBytes(path: string): Promise<number> {
-    return availableBytes(path, await settle("statfs", path, statfs(path)));
+    return diskSpace(path, await settle("statfs", path, statfs(path))).freeBytes;
   }
 
   async checkWritable(directory: string): Promise<void> {
