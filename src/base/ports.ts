@@ -125,6 +125,10 @@ export interface Disk {
   /** Names (not paths) in the directory, sorted. */
   list(path: string): Promise<string[]>;
   stat(path: string): Promise<FileStat | undefined>;
+  /**
+   * Close `from`, and all files in it, first. On a Windows drive under WSL or Docker Desktop, a directory with
+   * open files cannot be renamed, and a file that is renamed while open is missing until it is closed.
+   */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file. A missing file is not an error. */
   remove(path: string): Promise<void>;

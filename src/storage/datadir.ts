@@ -49,6 +49,8 @@ export class DataDir {
     /** Whether a WAL exists. If so, the member restarts, whatever its flags say about a new cluster. */
     readonly hasWal: boolean,
     private readonly locks: DiskLock[],
+    /** Those that keep the directory `snap`, or a file in it, open. */
+    private readonly snapLocks: DiskLock[],
   ) {
     this.memberDirectory = paths.member;
     this.walDirectory = paths.wal;
@@ -60,8 +62,14 @@ export class DataDir {
     return pin(this.disk, this.walDirectory, this.locks);
   }
 
+  /** Allows renaming the directory `snap`. The data directory itself stays locked. */
+  async releaseSnap(): Promise<void> {
+    for (const lock of this.snapLocks.splice(0)) await lock.release();
+  }
+
   /** Releases the locks. Close the WAL and the backend first. */
   async release(): Promise<void> {
+    await this.releaseSnap();
     for (const lock of this.locks.splice(0)) await lock.release();
   }
 }
@@ -86,23 +94,25 @@ export async function openDataDir(disk: Disk, options: DataDirOptions): Promise<
   await warnOfUnknownFiles(disk, dataDir, logger);
   await prepare(disk, paths.member, "cannot access member directory", logger);
   const locks: DiskLock[] = [];
+  const snapLocks: DiskLock[] = [];
   try {
     await acquireLocks(disk, dataDir, paths, locks);
     // The entries may exist without being durable, if an earlier start crashed before its fsync.
     await attempt("cannot access data directory", () => disk.syncDirectory(dataDir));
     await prepare(disk, paths.snap, "failed to create snapshot directory", logger);
-    await lockDatabase(disk, dataDir, paths, locks);
+    await lockDatabase(disk, dataDir, paths, snapLocks);
     // Each directory may be a volume of its own.
-    for (const directory of [paths.member, paths.snap]) await pin(disk, directory, locks);
+    await pin(disk, paths.member, locks);
+    await pin(disk, paths.snap, snapLocks);
     const complaint = "cannot write to WAL directory";
     const hasWal = (await attempt(complaint, () => listSegments(disk, paths.wal))).length > 0;
     if (hasWal) await checkWritable(disk, paths.wal, complaint);
     else if (existed)
       for (const path of [paths.snap, paths.wal])
         await attempt("cannot access data directory", () => syncAncestors(disk, path));
-    return new DataDir(disk, paths, hasWal, locks);
+    return new DataDir(disk, paths, hasWal, locks, snapLocks);
   } catch (error) {
-    for (const lock of locks) await lock.release();
+    for (const lock of [...snapLocks, ...locks]) await lock.release();
     throw error;
   }
 }

@@ -134,12 +134,11 @@ async function compress(path: string, warn: (problem: string) => void): Promise<
     });
     await pipeline(createReadStream(path), createGzip(), copy);
     await file.datasync();
+    await file.close();
     await rename(draft, path + COMPRESSED);
   } catch (error) {
-    await rm(draft, { force: true });
+    await file.close().finally(() => rm(draft, { force: true }));
     throw error;
-  } finally {
-    await file.close();
   }
   await rm(path, { force: true });
 }

@@ -117,6 +117,7 @@ export class JoinFile {
       await this.write(record);
       await disk.makeDirectory(aside, 0o700);
       await disk.syncDirectory(member);
+      await dataDir.releaseSnap();
       for (const name of await this.dataNames()) await this.move(`${member}/${name}`, `${aside}/${name}`);
       await this.moveWal(record.movingTo);
       const moved = { ...record, movingTo: "" };

@@ -22,7 +22,7 @@ import { parentOf } from "../disk/directories.js";
 import { checkInPlace } from "../disk/in-place.js";
 import { type BackendView, REVISION_BUCKET, type StorageBackend } from "./backend.js";
 import { exchangeMain, exchangeSub } from "./exchange.js";
-import { lockFile, OpenTree, type TreeOptions } from "./open-tree.js";
+import { OpenTree, type TreeOptions } from "./open-tree.js";
 import { PendingWrites } from "./pending-writes.js";
 import { RecordCache } from "./record-cache.js";
 import { openCommitter, startCommitter, type TreeCommitter } from "./tree-committer.js";
@@ -246,8 +246,6 @@ export class BboltBackend implements StorageBackend {
     const { disk, path } = this.options;
     await this.transactions.run(async () => {
       const old = this.tree;
-      // Lock the file before it gets the database's name.
-      const lock = await lockFile(disk, snapshotPath);
       this.isReplacing = true;
       try {
         await this.stopCommitter();
@@ -263,7 +261,6 @@ export class BboltBackend implements StorageBackend {
         throw this.broken;
       } finally {
         this.isReplacing = false;
-        await lock?.release();
       }
       this.pending.dropAll();
       this.cache = undefined;

@@ -26,7 +26,7 @@ export interface TreeOptions {
  * Locks the database file, creating it if necessary. This must precede opening it, which writes to it.
  * @throws DiskError if another process holds the lock
  */
-export async function lockFile(disk: Disk, path: string): Promise<DiskLock | undefined> {
+async function lockFile(disk: Disk, path: string): Promise<DiskLock | undefined> {
   if (!(disk instanceof NodeDisk)) return undefined;
   for (;;) {
     const lock = await disk.lockDatabase(path);

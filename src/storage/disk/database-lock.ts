@@ -2,7 +2,7 @@
 // cannot write to it while this process has it open. The lock is shared, so read-only tools still work.
 //
 // The lock belongs to the inode and not to the name, so a file that replaces the database must be locked
-// before it is renamed.
+// again. As in etcd, that happens after the rename, because a lock keeps the file open.
 
 import * as fs from "node:fs";
 import type { DiskLock } from "#base";

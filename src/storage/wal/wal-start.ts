@@ -88,24 +88,23 @@ export async function buildFirstSegment(
   await disk.remove(`${directory}/${HISTORY_FILE}`);
   const fullAt = Math.min(FIRST_SEGMENT_BYTES, options.segmentBytes ?? SEGMENT_BYTES);
   const built = await createFilled(disk, building, fullAt, sync);
+  const encoder = new RecordEncoder(0);
   try {
-    const encoder = new RecordEncoder(0);
     encoder.carryCrc();
     encoder.metadata(metadata);
     encoder.snapshot(new WalSnapshot());
     await built.write(0, encoder.out.view());
     if (sync) await built.datasync();
-    await disk.rename(building, `${directory}/${name}`);
-    if (sync) for (const path of [directory, parentOf(directory)]) await disk.syncDirectory(path);
-    const segments = [{ name, sequence: 0, firstIndex: 0 }];
-    const { crc, out } = encoder;
-    const state = new HardState();
-    // Reopen it under its final name, because errors report the path that a file was opened with.
-    const file = await openSegment(disk, `${directory}/${name}`, sync);
-    return { metadata, segments, file, offset: out.length, fullAt, crc, state, lastIndex: 0 };
   } finally {
     await built.close();
   }
+  await disk.rename(building, `${directory}/${name}`);
+  if (sync) for (const path of [directory, parentOf(directory)]) await disk.syncDirectory(path);
+  const segments = [{ name, sequence: 0, firstIndex: 0 }];
+  const { crc, out } = encoder;
+  const state = new HardState();
+  const file = await openSegment(disk, `${directory}/${name}`, sync);
+  return { metadata, segments, file, offset: out.length, fullAt, crc, state, lastIndex: 0 };
 }
 
 export async function readAndRepair(

@@ -447,14 +447,15 @@ export class Wal {
     try {
       await this.flush();
     } finally {
-      await old.close();
+      // If a later step fails, `close` must find a file that is still open.
+      this.file = old;
+      await file.close();
     }
     const path = `${this.directory}/${name}`;
     await this.disk.rename(file.path, path);
     if (!this.unsafeNoFsync) await this.disk.syncDirectory(this.directory);
-    // Reopen it under its final name, because errors report the path that a file was opened with.
     this.file = await openSegment(this.disk, path, !this.unsafeNoFsync);
-    await file.close();
+    await old.close();
     this.held.push({ name, sequence, firstIndex });
     this.logger.info("created a new WAL segment", { path });
   }
