@@ -40,8 +40,12 @@ function lockIsInSync() {
 
 if (!lockIsInSync() || !isInstalled()) {
   const command = lockIsInSync() ? "ci" : "install";
-  // On Windows, npm is a batch file, which only a shell can run.
-  const done = spawnSync(`npm ${command} --no-audit --no-fund`, { cwd: root, stdio: "inherit", shell: true });
+  // On Windows, npm is a batch file, which only a shell can run. It would inherit --silent, which hides errors.
+  const done = spawnSync(`npm ${command} --no-audit --no-fund --loglevel=error`, {
+    cwd: root,
+    stdio: "inherit",
+    shell: true,
+  });
   if (done.status !== 0) {
     console.error(`setup: npm ${command} failed; see its output above. It needs a package registry.`);
     process.exit(done.status ?? 1);
