@@ -17,7 +17,7 @@ export function completionBody<C extends Needs>(name: string): CommandBody<C> {
     args: "[bash|zsh|fish|powershell]",
     long: `Prints a script that completes the command lines of ${name}. To load it:
 
-bash:        source <(${name} completion bash)
+bash:        eval "$(${name} completion bash)"
 zsh:         source <(${name} completion zsh)
 fish:        ${name} completion fish | source
 PowerShell:  ${name} completion powershell | Out-String | Invoke-Expression
@@ -77,8 +77,10 @@ function lines(begun: string, rows: readonly (readonly [candidate: string, about
 const SCRIPTS: Readonly<Record<string, (name: string) => string>> = {
   bash: (name) => `# Completes the command lines of ${name}.
 _${name}() {
+  # bash 3.2 joins a slice into one word unless IFS contains a space.
+  local words=("\${COMP_WORDS[@]:1:COMP_CWORD}")
   local IFS=$'\\n' word="\${COMP_WORDS[COMP_CWORD]}"
-  COMPREPLY=($(compgen -W "$(${name} __complete "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null | cut -f1)" -- "$word"))
+  COMPREPLY=($(compgen -W "$(${name} __complete "\${words[@]}" 2>/dev/null | cut -f1)" -- "$word"))
 }
 complete -o default -F _${name} ${name}
 `,

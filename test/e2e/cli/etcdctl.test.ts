@@ -162,7 +162,7 @@ describe("completion", () => {
   test.runIf(have("bash"))("bash completes with the candidates that the tool prints", () => {
     const script = `
       etcdctl() { '${process.execPath}' '${join(ownBin(), "etcdctl")}' "$@"; }
-      source <(etcdctl completion bash)
+      eval "$(etcdctl completion bash)"
       COMP_WORDS=(etcdctl member pro); COMP_CWORD=2; _etcdctl; echo "\${COMPREPLY[@]}"`;
     expect(execFileSync("bash", ["-c", script], { encoding: "utf8" })).toBe("promote\n");
   });
