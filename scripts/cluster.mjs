@@ -89,7 +89,9 @@ function start(member) {
 function log(member, line) {
   const { level, ts, msg, caller: _caller, ...fields } = parse(line);
   if (fields["local-member-id"] !== undefined) names.set(fields["local-member-id"], member.name);
-  const pairs = Object.entries(fields).map(([name, value]) => ` ${name}=${short(value)}`);
+  const pairs = Object.entries(fields).map(
+    ([name, value]) => ` ${name}=${name === "data-dir" ? value : short(value)}`,
+  );
   const time = typeof ts === "string" ? ts.slice(11, 23) : "";
   say(member, `${time} ${paint(LEVEL_COLOURS[level] ?? "", msg)}${paint("\x1b[2m", pairs.join(""))}`);
   if (msg !== "ready to serve client requests") return;

@@ -6,6 +6,7 @@
 // - I/O, timers or randomness in a pure module
 // - a default import of one of Node's modules, which is empty in the bundle if bin/launch.js loads it lazily
 // - test code that published code imports, and tests that sleep
+// - a test file that needs Linux, but never skips a test
 // - an object that is spread into a constructor's argument
 // - a file that is too long, a public option without a doc comment, or a leftover note to self
 // - a lock file that lacks the binaries of other platforms
@@ -180,6 +181,10 @@ function sleeps(code) {
   return [...code.matchAll(SLEEP)].map(({ index }) => lineOf(code, index));
 }
 
+/** Matches uses of what macOS lacks: /proc, /sys, further loopback addresses, and Linux's commands. */
+const NEEDS_LINUX =
+  /Sync\(["`]\/(?:proc|sys)\/|listen\([^)]*"127\.0\.0\.[2-9]|(?:spawn|execFile)(?:Sync)?\("(?:flock|timeout|setsid|unshare|ip)"/;
+
 function lineOf(code, at) {
   return code.slice(0, at).split("\n").length;
 }
@@ -313,6 +318,13 @@ for (const path of tests)
     problems.push(
       `${relative(root, path)}:${line}: a test sleeps; \`until\` and \`turns\` of #testing wait for what happens`,
     );
+
+for (const path of tests) {
+  const code = codeOf(readFileSync(path, "utf8"));
+  const at = code.search(NEEDS_LINUX);
+  if (at >= 0 && !/\.(?:runIf|skipIf)\(/.test(code))
+    problems.push(`${relative(root, path)}:${lineOf(code, at)}: this fails on macOS; use test.runIf`);
+}
 
 for (const files of cyclesOf(loads)) problems.push(`import cycle at run time: ${files}`);
 for (const graph of inside.values())

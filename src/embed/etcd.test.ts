@@ -246,7 +246,11 @@ describe("metrics", () => {
   /** What etcd 3.7 exposes on one member without peers, beside the families of Go's runtime. */
   const names = readFileSync(new URL("./testdata/metrics.txt", import.meta.url), "utf8")
     .split("\n")
-    .filter((line) => line !== "" && !line.startsWith("#"));
+    .filter((line) => line !== "" && !line.startsWith("#"))
+    // These are read from /proc.
+    .filter(
+      (line) => process.platform === "linux" || !/^(os_fd|process_(\w+_fds|virtual|network))/.test(line),
+    );
 
   test("have etcd's names, types and labels", async () => {
     const etcd = await start(configFor("a", { metrics: "extensive" }), {

@@ -11,6 +11,7 @@ import type { TLSSocket } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ADDRESSES } from "#rpc";
 import { Authority } from "../../test/e2e/client/certificates.js";
+import { have } from "../../test/support/needs.js";
 import { PeerHttpClient } from "./http-client.js";
 import { ADDRESS_CHECK_MS } from "./limits.js";
 
@@ -31,7 +32,7 @@ async function get(client: PeerHttpClient, url: string): Promise<string> {
   return text.split("\r\n\r\n")[1];
 }
 
-test.each(["http", "https"])(
+test.runIf(have("loopback")).each(["http", "https"])(
   "over %s a member is reached at the second address of its name",
   async (scheme) => {
     const found = ["127.0.0.2", "127.0.0.1"].map((address) => ({ address, family: 4 }));
@@ -64,7 +65,7 @@ test("an invalid port is a connection error", async () => {
     await expect(get(new PeerHttpClient(), `${scheme}://127.0.0.1:99999`)).rejects.toThrow("99999");
 });
 
-test.each(["http", "https"])(
+test.runIf(have("loopback")).each(["http", "https"])(
   "over %s a busy connection follows its name, and outlasts a DNS failure",
   async (scheme) => {
     const find = vi.spyOn(ADDRESSES, "find").mockResolvedValue([{ address: "127.0.0.2", family: 4 }]);

@@ -8,6 +8,7 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import { EMPTY_BYTES, NODE_CLOCK, SILENT } from "#base";
 import { Entry, ErrLeaseNotFound, ErrMemberNotLearner, ErrTimeout, MessageType, RaftMessage } from "#proto";
 import { ManualClock, until } from "#testing";
+import { have } from "../../test/support/needs.js";
 import { Ask } from "./ask.js";
 import { PeerHttpClient } from "./http-client.js";
 import { LINK_HEARTBEAT_MS } from "./limits.js";
@@ -483,7 +484,7 @@ test.each([
   other.close();
 });
 
-test("connections come from the configured local address", async () => {
+test.runIf(have("loopback"))("connections come from the configured local address", async () => {
   const sources: string[] = [];
   const server = createServer((request, response) => {
     sources.push(request.socket.remoteAddress ?? "");
@@ -491,7 +492,7 @@ test("connections come from the configured local address", async () => {
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const { port } = server.address() as AddressInfo;
-  for (const address of [undefined, "127.0.0.9"]) {
+  for (const address of [undefined, "127.0.0.2"]) {
     const client = new PeerHttpClient(undefined, address);
     const request = { method: "GET", path: "/", silenceMs: 5000 } as const;
     const url = `http://127.0.0.1:${port}`;
@@ -501,7 +502,7 @@ test("connections come from the configured local address", async () => {
     await once(raw, "close");
     client.close();
   }
-  expect(sources).toEqual([...Array(3).fill("127.0.0.1"), ...Array(3).fill("127.0.0.9")]);
+  expect(sources).toEqual([...Array(3).fill("127.0.0.1"), ...Array(3).fill("127.0.0.2")]);
   server.close();
 });
 

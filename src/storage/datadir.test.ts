@@ -122,22 +122,25 @@ describe("on real files", () => {
     await second.release();
   });
 
-  test("an etcd that holds its own lock on the database is noticed", async () => {
-    const dataDir = path.join(temporary, "foreign");
-    fs.mkdirSync(path.join(dataDir, "member/snap"), { recursive: true });
-    const database = path.join(dataDir, "member/snap/db");
-    fs.writeFileSync(database, "");
-    const child = spawn("flock", [database, "sleep", "30"], { stdio: "ignore" });
-    const isThere = await new Promise((resolve) => {
-      child.once("spawn", () => resolve(true));
-      child.once("error", () => resolve(false));
-    });
-    if (!isThere) return;
-    const { ino } = fs.statSync(database);
-    await until(() => fs.readFileSync("/proc/locks", "latin1").includes(`:${ino} `));
-    expect(await refusal(openDataDir(disk, { dataDir }))).toContain(`it is in use by process ${child.pid}`);
-    child.kill();
-  });
+  test.runIf(process.platform === "linux")(
+    "an etcd that holds its own lock on the database is noticed",
+    async () => {
+      const dataDir = path.join(temporary, "foreign");
+      fs.mkdirSync(path.join(dataDir, "member/snap"), { recursive: true });
+      const database = path.join(dataDir, "member/snap/db");
+      fs.writeFileSync(database, "");
+      const child = spawn("flock", [database, "sleep", "30"], { stdio: "ignore" });
+      const isThere = await new Promise((resolve) => {
+        child.once("spawn", () => resolve(true));
+        child.once("error", () => resolve(false));
+      });
+      if (!isThere) return;
+      const { ino } = fs.statSync(database);
+      await until(() => fs.readFileSync("/proc/locks", "latin1").includes(`:${ino} `));
+      expect(await refusal(openDataDir(disk, { dataDir }))).toContain(`it is in use by process ${child.pid}`);
+      child.kill();
+    },
+  );
 });
 
 describe("in memory", () => {

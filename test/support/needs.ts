@@ -26,6 +26,7 @@ export type NeedName =
   | "python"
   | "pythonGateway"
   | "bash"
+  | "loopback"
   | "age"
   | "openssl"
   | "patchelf"
@@ -67,10 +68,11 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
     isThere: () => runs(PYTHON, ["-c", "import etcd3gw"]),
   },
   openssl: {
-    what: "openssl",
-    get: "apt install openssl",
+    what: "OpenSSL",
+    get: "apt install openssl, or brew install openssl",
     projects: ["main"],
-    isThere: () => runs("openssl", ["version"]),
+    // The command of macOS is LibreSSL, which has other options and messages.
+    isThere: () => /^OpenSSL/.test(spawnSync("openssl", ["version"], { encoding: "utf8" }).stdout),
   },
   age: {
     what: "age and gzip",
@@ -82,7 +84,7 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
     what: "patchelf",
     get: "apt install patchelf",
     projects: ["main"],
-    isThere: () => runs("patchelf", ["--version"]),
+    isThere: () => process.platform === "linux" && runs("patchelf", ["--version"]),
   },
   helm: {
     what: "Helm",
@@ -95,6 +97,12 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
     get: "apt install bash",
     projects: ["main"],
     isThere: () => runs("bash", ["--version"]),
+  },
+  loopback: {
+    what: "the address 127.0.0.2",
+    get: "sudo ifconfig lo0 alias 127.0.0.2",
+    projects: ["main"],
+    isThere: () => runs(process.execPath, ["-e", "net.createServer().listen(0, '127.0.0.2', process.exit)"]),
   },
   mount: {
     what: "the right to mount",

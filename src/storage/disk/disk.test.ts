@@ -228,7 +228,7 @@ describe("the lock of a process", () => {
     if (fs.existsSync("/proc/self")) expect(await codeOf(disk.makeDirectory("/proc/none/a"))).toBe("ENOENT");
   });
 
-  test("the holder of an flock, which etcd uses, is identified", async () => {
+  test.runIf(isLinux)("the holder of an flock, which etcd uses, is identified", async () => {
     const file = path.join(temporary, "flocked");
     fs.writeFileSync(file, "");
     expect(await flockOwner([file, path.join(temporary, "none")])).toBeUndefined();

@@ -36,7 +36,10 @@ test("a large value reaches a slow reader complete, and a command exits when its
   const env = { ETCDCTL_ENDPOINTS: etcd.endpoint };
   const large = "head -c 1000000 /dev/zero | tr '\\0' x";
   const [whole] = [
-    await sh(`${large} | etcdctl put k && etcdctl get k --print-value-only | (sleep 0.3; wc -c)`, env),
+    await sh(
+      `${large} | etcdctl put k && etcdctl get k --print-value-only | (sleep 0.3; wc -c | tr -d ' ')`,
+      env,
+    ),
   ];
   expect(whole).toEqual({ code: 0, stdout: "OK\n1000001\n", stderr: "" });
   const cut = await sh('etcdctl get k | head -c 1; echo "$PIPESTATUS"', env);
@@ -46,7 +49,7 @@ test("a large value reaches a slow reader complete, and a command exits when its
 test("other programs can still write to the same pipe", async () => {
   await using etcd = await newMember("embedded").start();
   const line =
-    "(etcdctl top --interval=1s --count=4 & sleep 3; head -c 300000 /dev/zero; wait) | (sleep 5; tr -dc '\\0' | wc -c)";
+    "(etcdctl top --interval=1s --count=4 & sleep 3; head -c 300000 /dev/zero; wait) | (sleep 5; LC_ALL=C tr -dc '\\0' | wc -c | tr -d ' ')";
   const outcome = await sh(line, { ETCDCTL_ENDPOINTS: etcd.endpoint });
   expect(outcome).toEqual({ code: 0, stdout: "300000\n", stderr: "" });
 });
@@ -65,13 +68,17 @@ test("each command of a script reads its own line of the passwords", async () =>
   expect(stdout.match(/Status: true/g)).toHaveLength(3);
 });
 
-test("variables and arguments keep bytes that are not UTF-8", async () => {
-  await using etcd = await newMember("embedded").start();
-  const words = String.raw`'' "it's" 'a\c%s' $'\x817\x88\n'`;
-  const line = String.raw`export DIR=$'M\xfcller'; etcdctl lock l printenv DIR; etcdctl lock l printf '[%s]' ${words}`;
-  const outcome = await sh(line, { ETCDCTL_ENDPOINTS: etcd.endpoint });
-  expect(outcome).toEqual({ code: 0, stdout: "M\xfcller\n[][it's][a\\c%s][\x817\x88\n]", stderr: "" });
-});
+// Node decodes them as UTF-8, and only /proc has the original bytes.
+test.runIf(process.platform === "linux")(
+  "variables and arguments keep bytes that are not UTF-8",
+  async () => {
+    await using etcd = await newMember("embedded").start();
+    const words = String.raw`'' "it's" 'a\c%s' $'\x817\x88\n'`;
+    const line = String.raw`export DIR=$'M\xfcller'; etcdctl lock l printenv DIR; etcdctl lock l printf '[%s]' ${words}`;
+    const outcome = await sh(line, { ETCDCTL_ENDPOINTS: etcd.endpoint });
+    expect(outcome).toEqual({ code: 0, stdout: "M\xfcller\n[][it's][a\\c%s][\x817\x88\n]", stderr: "" });
+  },
+);
 
 test("help texts and errors end quietly on a closed pipe too, and keep the exit code", async () => {
   const line =
