@@ -4,10 +4,12 @@
 //
 // There are two proofs. The archiver finds that a directory has an entry that its log lacks. And the only
 // member of a cluster has created every entry after its start, so no other process can have saved one of them.
+//
+// After a recovery, the same holds for the files of the parent history that have entries which the survivor lacked.
 
 import type { Server } from "#server";
 import { stemOf } from "./backup-files.js";
-import { isNamedAfter, lineageOfArchive } from "./labels.js";
+import { isNamedAfter, lineageOfArchive, type Origin } from "./labels.js";
 import type { Holdings, Owner } from "./ownership.js";
 
 export interface Evidence {
@@ -22,12 +24,13 @@ export interface Evidence {
  * @param run begins the nonce of every label that this process has written
  */
 export function newlyDiverged(
-  { labels, directories }: Holdings,
+  holdings: Holdings,
   { clusterId, history }: Owner,
   { aloneAfter = Number.POSITIVE_INFINITY, foreign }: Evidence,
   run: string,
 ): string[] {
   if (history === null) return [];
+  const { labels, directories } = holdings;
   const backups = labels.backups
     .filter(({ id, index = 0, nonce }) => id === history.id && index > aloneAfter && !nonce.startsWith(run))
     .map(({ backup }) => stemOf(backup));
@@ -37,7 +40,21 @@ export function newlyDiverged(
     .map(({ name }) => name)
     .filter((name) => foreign.includes(name) && hasOwnId(name));
   const labeled = new Set(labels.diverged.map(({ name }) => name));
-  return [...backups, ...archives].filter((name) => !labeled.has(name));
+  return [...backups, ...archives, ...beyondRecovery(holdings, clusterId, history)].filter(
+    (name) => !labeled.has(name),
+  );
+}
+
+function beyondRecovery({ labels, directories }: Holdings, clusterId: string, history: Origin): string[] {
+  const { ancestors, parentIndex } = history;
+  if (parentIndex === undefined || ancestors.length === 0) return [];
+  const isBeyond = (id: string | undefined, index = 0): boolean => id === ancestors[0] && index > parentIndex;
+  return [
+    ...labels.backups.filter(({ id, index }) => isBeyond(id, index)).map(({ backup }) => stemOf(backup)),
+    ...directories
+      .filter(({ name, tip }) => isBeyond(lineageOfArchive(labels, clusterId, name)?.id, tip?.last))
+      .map(({ name }) => name),
+  ];
 }
 
 /** Returns a function that gives `Evidence.aloneAfter`. Call it before the member has applied new entries. */

@@ -211,7 +211,7 @@ export class Keeper {
         location: store.location,
         names: names.slice(0, NAMES_IN_LOG_MAX).join(" "),
         remedy:
-          "if this member runs on an old disk, these files have the writes that it lacks; otherwise give each copy of the data its own backup location",
+          "if this member was recovered or runs on an old disk, these files have the writes that it lacks; otherwise give each copy of the data its own backup location",
       });
     }
     try {

@@ -36,6 +36,8 @@ export interface Lineage {
 export interface Origin extends Lineage {
   readonly cause: string;
   readonly createdMs: number;
+  /** Only the members of a history know this. Its label does not have it. */
+  readonly parentIndex?: number | undefined;
 }
 
 interface Label {

@@ -250,7 +250,7 @@ async function writeDatabase(
 }
 
 /** @throws OfflineError if a member could not start on the restored revision, or would fail at a write */
-function checkRevision(revision: number, bumpRevision: number): void {
+export function checkRevision(revision: number, bumpRevision: number): void {
   if (revision >= Number.MAX_SAFE_INTEGER)
     throw new OfflineError("the snapshot has a revision of 2^53 or more, which only the Go etcd supports");
   if (bumpRevision > 0 && revision + bumpRevision > BUMPED_REVISION_MAX)

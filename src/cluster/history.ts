@@ -13,9 +13,11 @@ export interface History {
   readonly id: string;
   /** The histories whose data this one began with, the parent first. */
   readonly ancestors: readonly string[];
-  /** "upgrade" means that the data already existed when it got its ID. */
+  /** "upgrade" means that the data already existed when it got its ID. `etcdutl recover` counts as a force. */
   readonly cause: (typeof HISTORY_CAUSES)[number];
   readonly createdMs: number;
+  /** After a recovery, the last entry that this history is known to share with its parent. */
+  readonly parentIndex?: number | undefined;
 }
 
 /** Returns the `ancestors` of a history that begins with the data of `parent`. */

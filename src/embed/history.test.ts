@@ -379,6 +379,63 @@ test("a former member still learns that --force-new-cluster has removed it", asy
   const alone = await start("d", 0, { forceNewCluster: true });
   expect(await historyOf([alone])).toMatchObject({ cause: "force-new-cluster", ancestors: [old.id] });
   await expect(start("d", 1)).rejects.toThrow(RemovedError);
+
+  // It remembers that, until the operator abandons the recovery.
+  await stop([alone]);
+  await expect(start("d", 1)).rejects.toThrow(RemovedError);
+  rmSync(join(root, "d1/member/removed"));
+  expect(await historyOf(await startAll("d", [1, 2]))).toEqual(old);
+});
+
+test.each(["after", "before"])(
+  "a majority that bootstraps on empty disks %s the force stops for good",
+  async (when) => {
+    const members = await startAll("d");
+    await historyOf(members);
+    await members[2].client().kv.put("real", "v");
+    await stop(members);
+    const force = { forceNewCluster: true, forceNewClusterBesideOthers: true };
+    if (when === "after") await stop([await start("d", 2, force)]);
+    await startAll("empty", [0, 1]);
+    const survivor = await start("d", 2, when === "after" ? {} : force);
+    await until(() => fatal.has(0) && fatal.has(1));
+    expect(await keysOf(survivor)).toEqual(["real"]);
+    await stop([...running]);
+    await Promise.all([0, 1].map((i) => expect(start("empty", i)).rejects.toThrow(RemovedError)));
+  },
+);
+
+test("a follower from before a restore does not stop the restored member, but stops an empty one", async () => {
+  const [alone, both] = [`m0=${urls[0]}`, `m0=${urls[0]},m1=${urls[1]}`];
+  initialCluster = alone;
+  const first = await start("d", 0);
+  await historyOf([first]);
+  await first.client().cluster.add([urls[1]]);
+  await historyOf([first, await start("d", 1, { initialCluster: both, initialClusterState: "existing" })]);
+  await restore(await save(first, "backup.db"), "restored", 0);
+  await stop([first]);
+  const restored = await start("restored", 0);
+  const hasReplaced = vi.spyOn(restored["server"].history, "hasReplaced");
+  await until(() => hasReplaced.mock.calls.length > 0 || fatal.size > 0);
+  await restored.client().kv.put("k", "v");
+  expect(fatal.size).toBe(0);
+
+  await stop([restored]);
+  await Promise.allSettled([start("empty", 0)]);
+  await until(() => fatal.has(0));
+  expect(fatal.get(0).message).toContain("its disk was lost");
+});
+
+test("a running learner does not block --force-new-cluster, and learns of its removal", async () => {
+  initialCluster = `m0=${urls[0]}`;
+  const first = await start("d", 0);
+  await first.client().cluster.add([urls[1]], { learner: true });
+  initialCluster += `,m1=${urls[1]}`;
+  await start("d", 1, { initialClusterState: "existing" });
+  await stop([first]);
+  await start("d", 0, { forceNewCluster: true });
+  await until(() => fatal.has(1));
+  expect(fatal.get(1)).toBeInstanceOf(RemovedError);
 });
 
 /** Makes every write of a history file fail with `error`, until the returned function is called. */
@@ -510,7 +567,7 @@ test("a leftover --force-new-cluster that was rejected does not remove the other
   initialCluster = `m0=${urls[0]}`;
   await stop([await start("d", 0)]);
   const forced = await force();
-  await forced.client().cluster.add([urls[1]], { learner: true });
+  await forced.client().cluster.add([urls[1]]);
   initialCluster += `,m1=${urls[1]}`;
   const added = await start("d", 1, { initialClusterState: "existing" });
   await stop([forced]);
@@ -518,7 +575,7 @@ test("a leftover --force-new-cluster that was rejected does not remove the other
   await stop([added]);
   for (let starts = 0; starts < 2; starts++) await expect(force()).rejects.toThrow("is left over");
 
-  await stop([await start("d", 0)]);
+  await stop(await startAll("d", [0, 1]));
   expect((await (await force()).client().cluster.list()).members).toHaveLength(1);
 });
 

@@ -78,14 +78,14 @@ export class Ask {
   /** Fetches a member's --auto-join report. It is polled, so failures are returned instead of logged. */
   async autoJoinReport(urls: readonly string[]): Promise<ReportResponse> {
     const request = { method: "GET", path: AUTO_JOIN_PATH, silenceMs: PEER_STATUS_MS_MAX } as const;
-    let reason = "it has no URL";
+    let failure: ReportResponse = { state: "unreachable", reason: "it has no URL" };
     for (const url of this.workingFirst(urls)) {
-      const { status, body, text } = await this.client.exchange(url, request, EMPTY_BYTES);
+      const { status, body, text, cause } = await this.client.exchange(url, request, EMPTY_BYTES);
       if (status === 200) return { state: "received", json: utf8Text(body) };
       if (status === 404) return { state: "unsupported" };
-      reason = text;
+      failure = { state: "unreachable", reason: text, cause };
     }
-    return { state: "unreachable", reason };
+    return failure;
   }
 
   version(urls: readonly string[], timeoutMs = ASK_MS_MAX): Promise<Outcome<PeerVersions>> {

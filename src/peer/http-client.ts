@@ -17,6 +17,7 @@ import { bracketed, EMPTY_BYTES, errorCode, errorText, splitUrl } from "#base";
 import { ADDRESSES, type DialOptions, explainTlsError } from "#rpc";
 import { HISTORY_HEADER } from "./identity.js";
 import { BODY_BYTES_MAX, IDLE_CONNECTION_MS } from "./limits.js";
+import type { NoResponseCause } from "./ports.js";
 import { closingStaleConnections } from "./stale-connections.js";
 import { TlsAgent } from "./tls-agent.js";
 
@@ -37,6 +38,7 @@ export interface PeerResponse {
   readonly clusterId: string;
   readonly body: Uint8Array;
   readonly text: string;
+  readonly cause?: NoResponseCause;
 }
 
 export const FELL_SILENT = "the connection fell silent";
@@ -182,12 +184,22 @@ function fail(error: unknown): never {
 /** Waits for the complete response to a request. It never rejects. */
 export function responseTo(request: ClientRequest): Promise<PeerResponse> {
   return new Promise((resolve) => {
-    const fail = (error: Error): void => resolve(noResponse(reasonOf(error)));
+    const fail = (error: Error): void => resolve({ ...noResponse(reasonOf(error)), cause: causeOf(error) });
     request.on("error", fail);
     request.once("response", (response) => {
       readBody(response, BODY_BYTES_MAX).then((body) => resolve(peerResponseOf(response, body)), fail);
     });
   });
+}
+
+function causeOf(error: Error): NoResponseCause {
+  const code = errorCode(error) ?? "";
+  if (["ECONNREFUSED", "ENOTFOUND", "ENOENT"].includes(code)) return "absent";
+  const isUnconnected =
+    "syscall" in error && (error.syscall === "connect" || error.syscall === "getaddrinfo");
+  return isUnconnected || error instanceof AggregateError || error.message === FELL_SILENT
+    ? "silent"
+    : "rejected";
 }
 
 export function noResponse(text: string): PeerResponse {

@@ -214,8 +214,8 @@ export class Peer {
   }
 
   /** Called when the peer reports that this member has been removed from the cluster. */
-  onRemoved(): void {
-    if (!this.isClosed) this.parts.host.onRemoved();
+  onRemoved(isCertain = true): void {
+    if (!this.isClosed) this.parts.host.onRemoved(isCertain);
   }
 
   /** Counts and logs a rejected message. */
@@ -235,7 +235,7 @@ export class Peer {
       this.activity.begin();
       return;
     }
-    if (response.status === 403) return this.onRemoved();
+    if (response.status === 403) return this.onRemoved(response.text.includes("removed member"));
     this.activity.onFailure(response.text);
     this.onLoss();
   }

@@ -11,7 +11,10 @@ export const AUTO_JOIN_PATH = "/members/auto-join";
 export type ReportResponse =
   | { readonly state: "received"; readonly json: string }
   | { readonly state: "unsupported" }
-  | { readonly state: "unreachable"; readonly reason: string };
+  | { readonly state: "unreachable"; readonly reason: string; readonly cause?: NoResponseCause | undefined };
+
+/** "absent": nothing listens at the address. "rejected": something does, but the exchange failed, as in TLS. */
+export type NoResponseCause = "absent" | "silent" | "rejected";
 
 /** Where a member can be reached. */
 export interface PeerAddress {
@@ -110,8 +113,11 @@ export interface PeerHost {
   /** Reports that a message to a member was lost. */
   onUnreachable(id: MemberId): void;
   onSnapshotSent(to: MemberId, delivered: boolean): void;
-  /** Reports that a peer says that the local member has been removed from the cluster, so it must stop. */
-  onRemoved(): void;
+  /**
+   * Reports that a peer says that the local member has been removed from the cluster, so it must stop.
+   * @param isCertain false for a bare 403, which a proxy may have sent
+   */
+  onRemoved(isCertain: boolean): void;
   /** Reports a fatal error that occurred while serving a peer's request. */
   onPanic(panic: Panic): void;
 

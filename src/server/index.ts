@@ -13,12 +13,24 @@ export { type Identity, Joiner } from "./auto-join/joiner.js";
 export { RivalError } from "./auto-join/rival-error.js";
 export { waitText } from "./auto-join/wait-texts.js";
 export { type Booted, type BootOptions, boot } from "./boot/boot.js";
+export { completeDatabase } from "./boot/complete-database.js";
 export { MismatchedFilesError } from "./boot/data-matches-log.js";
 export type { FirstCluster } from "./boot/first-start.js";
 export { checkInitialCluster } from "./boot/initial-cluster.js";
+export { installRecovered, RECOVERED_DATABASE } from "./boot/recovered-database.js";
 export { resolveUrl } from "./boot/resolve-url.js";
 export { ownerOf } from "./boot/restart.js";
-export { HISTORY_KEY, historyBytes, historyOfDatabase, parseHistory } from "./history/record.js";
+export { type StoppedMember, withStoppedMember } from "./boot/stopped-member.js";
+export { conflictOf } from "./history/decide.js";
+export {
+  HISTORY_KEY,
+  type HistoryRecord,
+  historyBytes,
+  historyOfDatabase,
+  parseHistory,
+  parseRecord,
+  writeHistoryToDatabase,
+} from "./history/record.js";
 export { OtherHistoryError } from "./history/texts.js";
 export { type Exchange, type Route, respond, respondWithError } from "./http/exchange.js";
 export { HealthChecks } from "./http/health.js";

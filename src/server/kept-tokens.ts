@@ -10,6 +10,8 @@ import type { Auth, KeptToken } from "#auth";
 import { type Clock, errorText, type Logger, utf8, utf8Text } from "#base";
 import type { KeptFile } from "#storage";
 
+export const TOKENS_FILE = "tokens.json";
+
 interface Content {
   readonly authRevision: number;
   /** Milliseconds since 1970. */

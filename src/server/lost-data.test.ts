@@ -27,7 +27,7 @@ function reported(error: unknown, name = "m1"): unknown {
 test("data loss that raft detects is reported with the recovery commands", () => {
   for (const [error, further] of [
     [new LostEntries(7, 3), "the log up to entry 7, but its log ends at 3"],
-    [new ForgottenEntries(7, 2, 3), "start this one with --force-new-cluster"],
+    [new ForgottenEntries(7, 2, 3), "run `etcdutl recover` on this one"],
   ] as const) {
     const text = errorText(reported(error));
     expect(text).toContain(further);
@@ -53,7 +53,7 @@ test("the recovery commands are those that the member's cluster can carry out", 
     "`etcdctl member remove a1`, then `etcdctl member add m1 --peer-urls=http://10.0.0.1:2380 --learner`",
   );
   const text = new LostDataError("Lost", MEMBER, [MEMBER, OTHERS[0]]).message;
-  expect(text).toContain("start it once with --force-new-cluster");
+  expect(text).toContain("run `etcdutl recover` on it");
   expect(text).not.toContain("member remove");
   const beside = new LostDataError("Lost", MEMBER, [MEMBER, { ...OTHERS[0], isLearner: true }]).message;
   expect(beside).toContain(

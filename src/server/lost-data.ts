@@ -28,7 +28,7 @@ export function replacementOf(member: Named, members: readonly Member[]): string
   const isNeeded = members.length > 1 && voters.length <= 2 && voters.some(({ id }) => id === member.id);
   const other = voters.length === 1 ? "learner" : "other voter";
   const removal = isNeeded
-    ? `stop the ${other}, which has no majority alone, and start it once with --force-new-cluster, then again without; then`
+    ? `stop the ${other}, which has no majority alone, run \`etcdutl recover\` on it, and start it again; then`
     : `while the other members run: \`${remove}\`, then`;
   return (
     `${removal} \`${add}\`, then start this member with an empty data directory, --initial-cluster-state=existing and the ` +
@@ -112,7 +112,7 @@ function forgottenWrites(reason: string, member: Named, fields?: Panic["fields"]
   const { remove, add } = commandsFor(member);
   return new Panic(
     `${reason}. This member still has those writes, so keep a copy of its data directory. Remedy: to continue without them, replace this ` +
-      `member (\`${remove}\`, then \`${add}\`); to get them back, stop the others, start this one with --force-new-cluster, and add the ` +
+      `member (\`${remove}\`, then \`${add}\`); to get them back, stop the others, run \`etcdutl recover\` on this one, and add the ` +
       "others again as new members",
     fields,
   );

@@ -21,7 +21,10 @@ import { peerStatusOf } from "./voting/peer-status.js";
 export function createPeerHost(
   state: State,
   replica: Replica,
-  tasks: Pick<BackgroundTasks, "archive" | "diskCheck" | "fullDisk" | "hashKv" | "history" | "votingRight">,
+  tasks: Pick<
+    BackgroundTasks,
+    "archive" | "diskCheck" | "fullDisk" | "hashKv" | "history" | "removal" | "votingRight"
+  >,
   { cluster, lease }: Pick<Services, "cluster" | "lease">,
   { auditLog, clock, config, failure }: Pick<Environment, "clock" | "config" | "failure"> & Audited,
   reconciler?: Pick<Reconciler, "report">,
@@ -54,7 +57,7 @@ export function createPeerHost(
     onGone: (id) => replica.onGone(id),
     onUnreachable: (id) => replica.onUnreachable(id),
     onSnapshotSent: (to, delivered) => replica.onSnapshotSent(to, delivered),
-    onRemoved: () => failure.report(new RemovedError()),
+    onRemoved: (isCertain) => (isCertain ? tasks.removal.onReported() : failure.report(new RemovedError())),
     onPanic: (panic) => failure.report(panic),
 
     members: () => tasks.votingRight.known,

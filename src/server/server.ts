@@ -138,6 +138,7 @@ export class Server {
         reconfigure,
         leadership,
         placeLeader: tasks.placeLeader,
+        removal: tasks.removal,
         ask,
       },
       environment,

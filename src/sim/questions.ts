@@ -60,7 +60,8 @@ export function questionsOf(world: World, network: Network, life: Life, hosts: r
     autoJoinReport: async (urls) => {
       const to = hosts.find((host) => host.peerUrl === urls[0]);
       if (to !== undefined && (await pass(life, to))) {
-        if (to.life === undefined) return { state: "unreachable", reason: "connection refused" };
+        if (to.life === undefined)
+          return { state: "unreachable", reason: "connection refused", cause: "absent" };
         const json = to.autoJoinReport();
         if (json !== undefined && (await pass(to, life))) return { state: "received", json };
       }

@@ -95,12 +95,17 @@ export function decodeSegment(content: Uint8Array, { path }: Pick<SegmentFile, "
  * @throws ArchiveError
  */
 export function checkContinues(segment: Segment, before: SegmentFile): void {
-  const shared = segment.entries[before.last - segment.entries[0].index];
-  if ((shared === undefined ? segment.previous : entryChecksum(shared)) !== before.checksum)
+  if (checksumAt(segment, before.last) !== before.checksum)
     throw new ArchiveError(
       segment.path,
       `does not continue ${before.path}: it is from another cluster's log`,
     );
+}
+
+/** @param index that of an entry in the segment, or of the one before its first */
+export function checksumAt({ entries, previous }: Segment, index: number): string {
+  const entry = entries[index - entries[0].index];
+  return entry === undefined ? previous : entryChecksum(entry);
 }
 
 /** Verifies the frame, and returns where the message ends. */

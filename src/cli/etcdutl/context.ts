@@ -32,9 +32,9 @@ export class Context {
     throw new CommandLineError(`accepts 1 arg(s), received ${this.args.length}`, this.path);
   }
 
-  async logger(): Promise<Logger> {
+  async logger(level: "info" | "warn" = "info"): Promise<Logger> {
     const { ZapShapedLogger } = await import("#observability");
-    return new ZapShapedLogger("info", "console", { write: (line) => this.streams.err(line) });
+    return new ZapShapedLogger(level, "console", { write: (line) => this.streams.err(line) });
   }
 
   /** How long to wait for a data directory that is in use. */

@@ -35,5 +35,6 @@ async function run({ path, args, flags }: Found<Context>, streams: Streams): Pro
 /** The flags that each command requires. */
 const REQUIRED: Readonly<Record<string, readonly string[]>> = {
   defrag: ["data-dir"],
+  recover: ["data-dir"],
   migrate: ["data-dir", "target-version"],
 };

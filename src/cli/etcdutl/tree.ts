@@ -1,5 +1,5 @@
-// The commands of etcdutl, which work on files without a running member: defrag, hashkv, migrate and
-// snapshot. This file has their flags and output. The work is done in #offline and #backup, which are loaded
+// The commands of etcdutl, which work on files without a running member: defrag, hashkv, migrate, recover
+// and snapshot. This file has their flags and output. The work is done in #offline and #backup, which are loaded
 // on demand.
 
 import { systemErrorText } from "#base";
@@ -72,6 +72,11 @@ export const ROOT: Command<Context> = {
         flag("force", false, "set the storage version even if the migration fails; that etcd may then misread the data"),
       ],
       run: migrate,
+    },
+    {
+      name: "recover",
+      short: "Makes a stopped member a cluster of one, after the quorum is lost",
+      load: async () => (await import("./recover.js")).RECOVER,
     },
     { name: "help", args: "[command]", short: "Explains a command and its flags" },
   ],

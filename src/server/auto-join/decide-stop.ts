@@ -4,7 +4,7 @@
 // The report of another history proves only that this history exists and which addresses it claims. That
 // never stops a member that has a quorum of several voters.
 
-import { EMPTY_BASE } from "../history/record.js";
+import { isChosen } from "../history/decide.js";
 import { descendsFrom, isKin, isSameHistory } from "./lineage.js";
 import type { Response } from "./poll.js";
 import { type Address, entryOf, type RunningReport, sharesUrl } from "./report.js";
@@ -100,7 +100,5 @@ function hasAddress(addresses: readonly Address[], own: RunningReport): boolean 
  * bootstrapped without --auto-join, as when a package starts etcd with its default settings.
  */
 function hasStartedAlone({ removed, claim }: RunningReport): boolean {
-  const isRestored = !["", EMPTY_BASE].includes(claim?.base ?? "");
-  const isChosen = isRestored || ["restore", "force-new-cluster"].includes(claim?.history?.cause ?? "");
-  return removed.length === 0 && !isChosen;
+  return removed.length === 0 && (claim === null || !isChosen(claim));
 }

@@ -3,7 +3,7 @@
 
 import type { Environment } from "#config";
 import type { Replica } from "#replica";
-import { RemovedError } from "../tasks/removal.js";
+import type { Removal } from "../tasks/removal.js";
 import { decideStop } from "./decide-stop.js";
 import type { Joined } from "./joined.js";
 import { mayBePartitioned, type Response } from "./poll.js";
@@ -27,7 +27,8 @@ export class Guard {
   constructor(
     private readonly joined: Joined,
     private readonly replica: Replica,
-    private readonly environment: Pick<Environment, "clock" | "config" | "failure" | "logger">,
+    private readonly removal: Pick<Removal, "onReported">,
+    private readonly environment: Pick<Environment, "clock" | "failure" | "logger">,
   ) {
     this.startedAt = environment.clock.now();
   }
@@ -63,7 +64,7 @@ export class Guard {
       isServing,
       isOnProbation,
     });
-    if (decision.do === "removed") failure.report(new RemovedError());
+    if (decision.do === "removed") this.removal.onReported();
     else if (decision.do !== "continue") {
       const { rival } = decision;
       // The next start must find these members before it serves, although it may not list them.
@@ -80,9 +81,8 @@ export class Guard {
 
   /** A sole voter that lists others is either about to grow, or an old copy from before it has grown. */
   private mustWait(own: RunningReport, responses: ReadonlyMap<string, Response>, uptimeMs: number): boolean {
-    const { config, logger } = this.environment;
-    // With --force-new-cluster, the operator has declared the others lost.
-    const listed = config.forceNewCluster ? [] : own.list;
+    const { logger } = this.environment;
+    const listed = this.joined.isSurvivor ? [] : own.list;
     const expected = new Set([...listed, ...this.joined.rivals].map(({ peerUrls }) => peerUrls.join()));
     const silent = [...expected].filter((address) => mayBePartitioned(responses.get(address)));
     if (silent.length === 0) return false;

@@ -8,6 +8,8 @@ export interface Joined {
   readonly founders: readonly Founder[];
   /** True if this start has bootstrapped the cluster. */
   readonly isNew: boolean;
+  /** True if the operator has just declared the other members lost. */
+  readonly isSurvivor: boolean;
   /** If this start has joined a cluster that has a history ID, the record of one of its members. */
   readonly clusterRecord: HistoryRecord | null;
   /** True if the data has another address for this member. */

@@ -9,6 +9,7 @@ import { BOOTSTRAP_TERM } from "#raft";
 import { type Booted, type BootOptions, boot } from "../boot/boot.js";
 import { type FirstCluster, newCluster } from "../boot/first-start.js";
 import { closeAll } from "../boot/open-files.js";
+import { isJustRecovered } from "../boot/recovered-database.js";
 import { LostDataError } from "../lost-data.js";
 import { sha1 } from "../sha1.js";
 import { RemovedError } from "../tasks/removal.js";
@@ -164,8 +165,8 @@ export class Joiner {
     const identity = { clusterId: booted.clusterId, id: booted.localId };
     const owner = ownerOf(booted, this.record.owner);
     const ownership = ownershipOf(owner, this.self, this.list);
-    const isChosen = this.isTakingOver || this.environment.config.forceNewCluster;
-    if (ownership === "foreign" && !isChosen) {
+    const isSurvivor = this.environment.config.forceNewCluster || isJustRecovered(booted.origin);
+    if (ownership === "foreign" && !this.isTakingOver && !isSurvivor) {
       this.outdated = identity;
       this.owner = owner;
       this.claim = await this.file.claimOf(identity);
@@ -177,6 +178,7 @@ export class Joiner {
     return {
       founders: this.record.founders,
       isNew: booted.origin.peers.length > 0,
+      isSurvivor,
       clusterRecord: this.clusterRecord,
       hasMoved: ownership !== "own",
       rivals: this.record.rivals,

@@ -2,6 +2,7 @@
 
 import { byBytes } from "#cluster";
 import { type EtcdConfig, parseInitialCluster } from "#config";
+import type { ReportResponse } from "#peer";
 import type { Questions } from "../peers.js";
 import { type Address, entryOf, type Listed, parseReport, type Report, sharesUrl } from "./report.js";
 
@@ -9,7 +10,7 @@ import { type Address, entryOf, type Listed, parseReport, type Report, sharesUrl
 export type Response =
   | Report
   /** Nothing responded, the name did not resolve, or the response was not usable. */
-  | { readonly state: "unreachable"; readonly reason: string }
+  | Extract<ReportResponse, { state: "unreachable" }>
   /** A member without --auto-join responded. It may be a Go etcd. */
   | { readonly state: "unsupported" };
 
@@ -42,7 +43,7 @@ export async function pollListed(ask: AskReport, entry: Listed, list: readonly L
 
 /** Returns true if a member may be running there: the address has neither responded nor denied that. */
 export function mayBePartitioned(response: Response | undefined): boolean {
-  return response?.state === "unreachable" && !/refused|ENOTFOUND|ENOENT/i.test(response.reason);
+  return response?.state === "unreachable" && response.cause !== "absent";
 }
 
 export function isReport(response: Response): response is Report {

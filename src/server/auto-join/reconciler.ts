@@ -15,6 +15,7 @@ import type { MemberHistory } from "../history/member-history.js";
 import { parseRecord } from "../history/record.js";
 import type { Reconfigure } from "../reconfigure.js";
 import type { PlaceLeader } from "../tasks/place-leader.js";
+import type { Removal } from "../tasks/removal.js";
 import type { TransferLeadership } from "../tasks/transfer-leadership.js";
 import { awaitPromotion } from "./await-promotion.js";
 import { type Change, decideChange } from "./decide-change.js";
@@ -57,6 +58,7 @@ export interface ReconcilerParts {
   readonly reconfigure: Pick<Reconfigure, "add" | "promote" | "remove" | "update">;
   readonly leadership: Pick<TransferLeadership, "transfer">;
   readonly placeLeader: Pick<PlaceLeader, "successorAmong">;
+  readonly removal: Pick<Removal, "onReported">;
   readonly ask: AskReport;
 }
 
@@ -84,7 +86,7 @@ export class Reconciler {
   ) {
     this.list = listOf(environment.config);
     this.nextWarningAt = environment.clock.now() + ROUND_MS;
-    this.guard = new Guard(parts.joined, parts.replica, environment);
+    this.guard = new Guard(parts.joined, parts.replica, parts.removal, environment);
   }
 
   /** Runs until the replica stops. */
@@ -168,8 +170,8 @@ export class Reconciler {
     logger.warn("auto-join: waiting", {
       reason: `this member needs the vote of ${other.name}, which is no longer listed and is not connected`,
       remedy:
-        `start ${other.name}; if it has exited because it was removed, keep it stopped, and start this member once with ` +
-        "--force-new-cluster and again without it",
+        `start ${other.name}; if it has exited because it was removed, keep it stopped, stop this member, and run ` +
+        "`etcdutl recover` on it",
     });
   }
 

@@ -23,15 +23,15 @@ const TEXTS: Readonly<Record<WaitCause, WaitText>> = {
     reason:
       "a cluster exists, but it has no leader, and this member may only join while the others have a quorum",
     remedy:
-      "start the members that have data; if most disks are lost for good, start the member with the most recent data once with " +
-      "--force-new-cluster, or restore a backup",
+      "start the members that have data; if most disks are lost for good, stop the member with the most recent data and run " +
+      "`etcdutl recover` on it, or restore a backup",
   },
   "foreign data": {
     reason:
       "the data directory belongs to another member, and it is moved aside only while that member's cluster has a quorum",
     remedy:
       "start that member on its own data directory, and swap the volumes back if they were swapped; to continue with this " +
-      "copy instead, stop the other members, and start this one once with --force-new-cluster",
+      "copy instead, stop all members, and run `etcdutl recover` on this one",
   },
   "other history": {
     reason:

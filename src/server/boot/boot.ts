@@ -18,9 +18,17 @@ import {
 } from "#storage";
 import type { Joined } from "../auto-join/joined.js";
 import { HistoryFile } from "../history/history-file.js";
-import { KeptTokens } from "../kept-tokens.js";
-import { type BootContext, type BootQuestions, closeAll, type OpenFiles } from "./open-files.js";
+import { KeptTokens, TOKENS_FILE } from "../kept-tokens.js";
+import {
+  type BootContext,
+  type BootQuestions,
+  closeAll,
+  type LocalMember,
+  type MemberFiles,
+  type OpenFiles,
+} from "./open-files.js";
 import { type ClusterSources, openOrCreateLog } from "./plan.js";
+import { RemovalMark } from "./removal-mark.js";
 
 const MEBIBYTE = 1024 * 1024;
 
@@ -34,7 +42,7 @@ export interface BootOptions
 }
 
 /** A member whose files are open, from which `openServer` creates a running server. */
-export interface Booted {
+export interface Booted extends Pick<LocalMember, "parentIndex"> {
   readonly clusterId: bigint;
   readonly localId: MemberId;
   /** The members of the running cluster that this member has just joined; otherwise empty. */
@@ -46,6 +54,7 @@ export interface Booted {
   readonly keptIndex: KeptIndex;
   readonly keptTokens: KeptTokens;
   readonly historyFile: HistoryFile;
+  readonly removalMark: RemovalMark;
 }
 
 export async function boot(options: BootOptions): Promise<Booted> {
@@ -61,17 +70,35 @@ export async function boot(options: BootOptions): Promise<Booted> {
   }
 }
 
-async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<Booted> {
-  const { config, disk, logger, clock, failure } = options;
-  const statistics = new ReplicaStatistics(clock);
+export type FileOptions = Pick<
+  BootOptions,
+  "clock" | "config" | "disk" | "logger" | "openBackend" | "random"
+>;
+
+/** Locks the data directory, and opens everything but the WAL. */
+export async function openFiles(
+  { clock, config, disk, logger, openBackend, random }: FileOptions,
+  files: OpenFiles,
+  walOptions: MemberFiles["walOptions"],
+): Promise<MemberFiles> {
   const dataDir = await openDataDir(disk, { dataDir: dataDirOf(config), walDir: config.walDir, logger });
   files.push(() => dataDir.release());
-  const snapshotter = new Snapshotter(disk, dataDir.snapDirectory, logger);
+  const { memberDirectory, walDirectory, snapDirectory } = dataDir;
+  const snapshotter = new Snapshotter(disk, snapDirectory, logger);
   await snapshotter.removeLeftovers();
-  const backend = await options.openBackend(dataDir.snapDirectory);
+  const backend = await openBackend(snapDirectory);
   files.push(() => backend.close());
-  await defragmentIfWorthwhile(backend, config.bootstrapDefragThresholdMegabytes, logger);
-  const walOptions = {
+  const historyFile = new HistoryFile(disk, { member: memberDirectory, wal: walDirectory }, logger);
+  const removalMark = new RemovalMark(disk, memberDirectory);
+  await removalMark.load();
+  const opened = { dataDir, snapshotter, backend, historyFile, removalMark };
+  return { ...opened, config, clock, disk, files, walOptions, logger, random };
+}
+
+async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<Booted> {
+  const { ask, config, disk, logger, clock, failure, onForcing } = options;
+  const statistics = new ReplicaStatistics(clock);
+  const parts = await openFiles(options, files, {
     segmentBytes: options.bounds?.walSegmentBytes,
     unsafeNoFsync: config.unsafeNoFsync,
     logger,
@@ -79,14 +106,13 @@ async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<
     syncTimes: statistics.walFsync,
     writeTimes: statistics.walWrite,
     onFailure: (panic: Panic) => failure.report(panic),
-  };
-  const { ask, onForcing, random } = options;
-  const { memberDirectory, walDirectory, snapDirectory } = dataDir;
-  const historyFile = new HistoryFile(disk, { member: memberDirectory, wal: walDirectory }, logger);
-  const parts = { config, clock, disk, files, dataDir, snapshotter, backend, walOptions, logger, ask };
-  const log = await openOrCreateLog({ ...parts, historyFile, onForcing, random }, options);
+  });
+  const { backend, dataDir, historyFile, removalMark, snapshotter } = parts;
+  const { memberDirectory, snapDirectory } = dataDir;
+  await defragmentIfWorthwhile(backend, config.bootstrapDefragThresholdMegabytes, logger);
+  const log = await openOrCreateLog({ ...parts, ask, onForcing }, options);
   await dataDir.pinWal();
-  const { clusterId, localId, learned } = log;
+  const { clusterId, localId, learned, parentIndex } = log;
   const { bbolt } = databasePaths(snapDirectory);
   const keptIndex = new KeptIndex(disk, `${memberDirectory}/keys.index`, bbolt, logger);
   const leafCache = new LeafCache(
@@ -96,9 +122,20 @@ async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<
     options.bounds?.leafCacheBytes,
   );
   const origin = { ...log, disk, backend, leafCache, snapshotter, statistics };
-  const tokensFile = new KeptFile(disk, `${memberDirectory}/tokens.json`, logger);
+  const tokensFile = new KeptFile(disk, `${memberDirectory}/${TOKENS_FILE}`, logger);
   const keptTokens = new KeptTokens(tokensFile, clock, logger);
-  return { clusterId, localId, learned, files, origin, keptIndex, keptTokens, historyFile };
+  return {
+    clusterId,
+    localId,
+    learned,
+    files,
+    origin,
+    keptIndex,
+    keptTokens,
+    historyFile,
+    removalMark,
+    parentIndex,
+  };
 }
 
 /** Implements --bootstrap-defrag-threshold-megabytes. */

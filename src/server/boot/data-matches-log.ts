@@ -19,7 +19,7 @@ import { type HistoryRecord, historyOfDatabase } from "../history/record.js";
 import { describeHistory, describeRecord } from "../history/texts.js";
 import { type Named, replacementOf } from "../lost-data.js";
 import { mayBeOf34, termAt } from "./complete-database.js";
-import type { BootContext } from "./open-files.js";
+import type { MemberFiles } from "./open-files.js";
 
 /** The term of a database that has not followed a leader since it was restored. */
 const RESTORED_TERM = 1;
@@ -61,7 +61,7 @@ export function checkNoDataWithoutLog(backend: StorageBackend, dataDir: DataDir,
  * the old entries in that directory would modify the restored keys.
  */
 export async function checkRestoredLog(
-  { disk, dataDir, backend }: Pick<BootContext, "disk" | "dataDir" | "backend">,
+  { disk, dataDir, backend }: Pick<MemberFiles, "disk" | "dataDir" | "backend">,
   { hardState }: WalContents,
 ): Promise<void> {
   const { memberDirectory, snapDirectory, walDirectory } = dataDir;
@@ -83,7 +83,7 @@ export async function checkRestoredLog(
  * a WAL from another time. A WAL without a record is never rejected here.
  */
 export async function checkHistoryOfLog(
-  { dataDir, backend, historyFile }: BootContext,
+  { dataDir, backend, historyFile }: MemberFiles,
   { entries, hardState }: WalContents,
 ): Promise<void> {
   const copy = await historyFile.readCopy();

@@ -11,8 +11,7 @@ import type { Questions } from "../peers.js";
 import { sha1 } from "../sha1.js";
 import { type Beginning, judgeFirstStart } from "../voting/judge-first-start.js";
 import { MismatchedFilesError } from "./data-matches-log.js";
-import type { BootContext, LocalMember } from "./open-files.js";
-import type { MemberLog } from "./restart.js";
+import type { BootContext, LocalMember, MemberLog } from "./open-files.js";
 
 /** The cluster that a member without data creates or joins. */
 export interface FirstCluster {

@@ -24,17 +24,17 @@ import { readApplied, readConfState } from "#replica";
 import { listOf } from "../auto-join/poll.js";
 import { type Address, sharesUrl } from "../auto-join/report.js";
 import { ForceMark } from "./force-mark.js";
-import type { BootContext, LocalMember } from "./open-files.js";
-import type { MemberLog } from "./restart.js";
+import type { BootContext, LocalMember, MemberLog } from "./open-files.js";
 
 /** A member that is starting accepts the connection, and responds once it has loaded its data. */
 const RESPONSE_TIMEOUT_MS = 3000;
 /** If a running quorum has rejected the flag before, one lost request must not pass for the loss of that quorum. */
 const REPEATED_POLLS = 3;
 const POLL_PAUSE_MS = 1000;
+const NONCE = '"nonce":';
 
 /**
- * Rejects the flag if another member responds, because two clusters would continue with the same data, or if
+ * Rejects the flag if another voter responds, because two clusters would continue with the same data, or if
  * it is known to be left over from an earlier recovery.
  * @throws ConfigError
  */
@@ -51,13 +51,16 @@ async function rejectBesideOthers(
   );
   // Another member's address leads to this process if the data has moved to that member's machine. The process
   // recognizes its own response by a random field, which others ignore. A clone would have the same member ID.
-  const ownJson = membersJson(members).replace("{", `{"nonce":${random.uint32()},`);
+  const ownJson = membersJson(members).replace("{", `{${NONCE}${random.uint32()},`);
   // Each member responds before it asks. Of two that start with the flag, at least one therefore finds the other.
   onForcing?.({ clusterId, json: ownJson });
   const poll = async (address: Member | Address) => {
     const response = await ask.members(address.peerUrls, RESPONSE_TIMEOUT_MS);
     if (!response.ok || response.value.clusterId !== clusterId || response.value.json === ownJson) return [];
     const list = parseMembers(response.value.json) ?? [];
+    // A learner cannot continue the cluster, unless it is being forced too.
+    const isLearner = list.some((one) => one.isLearner && sharesUrl(one, address));
+    if (isLearner && !response.value.json.includes(NONCE)) return [];
     if ("id" in address) return [{ ...address, list }];
     // A member that an earlier force has removed stops when it reaches this one.
     return list
@@ -121,6 +124,7 @@ export async function forceNewCluster(
   });
   const hardState = new HardState(term, vote, last + added.length);
   await mark.onForced();
+  await parts.removalMark.clear();
   await parts.historyFile.withdraw();
   await wal.save(hardState, added);
   logger.warn("forcing a new cluster of one member", {
@@ -128,7 +132,9 @@ export async function forceNewCluster(
     "discarded-entries": contents.entries.length - kept.length,
     removed: changes.filter(({ nodeId }) => nodeId !== localId).map(({ nodeId }) => nodeId.toString(16)),
   });
-  return { ...log, contents: { ...contents, hardState, entries: [...kept, ...added] } };
+  // Other members may have committed different entries after `committed`.
+  const parentIndex = ids.size === 1 ? last : committed;
+  return { ...log, parentIndex, contents: { ...contents, hardState, entries: [...kept, ...added] } };
 }
 
 interface Replayed {

@@ -7,9 +7,10 @@ import type { Member } from "#cluster";
 import type { EtcdConfig } from "#config";
 import type { MembersResponse } from "#peer";
 import type { Origin } from "#replica";
-import type { DataDir, Snapshotter, StorageBackend, Wal } from "#storage";
+import type { DataDir, Snapshotter, StorageBackend, Wal, WalContents } from "#storage";
 import type { HistoryFile } from "../history/history-file.js";
 import type { Questions } from "../peers.js";
+import type { RemovalMark } from "./removal-mark.js";
 
 /** The functions that close each file, in the order in which the files were opened. */
 export type OpenFiles = (() => Promise<void>)[];
@@ -34,7 +35,7 @@ export async function inTurn(steps: readonly (() => Promise<void>)[]): Promise<v
 
 export type BootQuestions = Pick<Questions, "members" | "version" | "isDowngradeEnabled">;
 
-export interface BootContext {
+export interface MemberFiles {
   readonly config: EtcdConfig;
   readonly clock: Clock;
   readonly random: Random;
@@ -45,8 +46,12 @@ export interface BootContext {
   readonly snapshotter: Snapshotter;
   readonly backend: StorageBackend;
   readonly historyFile: HistoryFile;
+  readonly removalMark: RemovalMark;
   readonly walOptions: Parameters<typeof Wal.create>[3];
   readonly logger: Logger;
+}
+
+export interface BootContext extends MemberFiles {
   /** Queries other members, before a first start and before a new cluster is forced. */
   readonly ask: BootQuestions;
   /** Called before a new cluster is forced. From then on, the peer port must give this response to `ask.members`. */
@@ -58,4 +63,11 @@ export interface LocalMember
   extends Pick<Origin, "clusterId" | "localId" | "wal" | "contents" | "snapshot" | "peers"> {
   /** The members of a running cluster that this one joins. */
   readonly learned: readonly Member[];
+  /** After --force-new-cluster, the `parentIndex` of the new history. */
+  readonly parentIndex?: number | undefined;
+}
+
+/** An open WAL and the IDs of its owner. Without a snapshot, it contains all entries from the first one. */
+export interface MemberLog extends Omit<LocalMember, "peers" | "learned"> {
+  readonly contents: WalContents;
 }

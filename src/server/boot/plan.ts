@@ -33,6 +33,7 @@ export async function openOrCreateLog(parts: BootContext, sources: ClusterSource
   const mark = new ForceMark(disk, dataDir.memberDirectory);
   if (log === undefined || isEmpty(log)) {
     checkNoDataWithoutLog(backend, dataDir, config.name);
+    await parts.removalMark.clear();
     const cluster = await clusterOf(parts, sources);
     // The flag has no effect without data, but it is left over at the next start, as on a member that was forced.
     await (config.forceNewCluster ? mark.onForced() : mark.clear());

@@ -5,18 +5,14 @@
 import { WireReader } from "#base";
 import { Snapshot } from "#proto";
 import { installDatabaseSnapshot, readApplied, readConfState } from "#replica";
-import { validSnapshots, Wal, type WalContents, WalSnapshot } from "#storage";
+import { validSnapshots, Wal, WalSnapshot } from "#storage";
 import { completeDatabase } from "./complete-database.js";
 import { checkDataMatchesLog, checkHistoryOfLog, checkRestoredLog } from "./data-matches-log.js";
-import type { BootContext, LocalMember } from "./open-files.js";
+import type { LocalMember, MemberFiles, MemberLog } from "./open-files.js";
+import { installRecovered } from "./recovered-database.js";
 import { checkNoV2Keys } from "./v2-data.js";
 
-/** An open WAL and the IDs of its owner. Without a snapshot, it contains all entries from the first one. */
-export interface MemberLog extends Omit<LocalMember, "peers" | "learned"> {
-  readonly contents: WalContents;
-}
-
-export async function openLog(parts: BootContext): Promise<MemberLog> {
+export async function openLog(parts: MemberFiles): Promise<MemberLog> {
   const { disk, dataDir, files, snapshotter, walOptions } = parts;
   const snapshot = (await snapshotter.findNewest(dataDir.walDirectory)) ?? (await snapshotInDatabase(parts));
   const at = snapshot === undefined ? new WalSnapshot() : new WalSnapshot(snapshot.index, snapshot.term);
@@ -46,7 +42,8 @@ export function isEmpty({ snapshot, contents }: MemberLog): boolean {
   return snapshot === undefined && contents.hardState.term === 0;
 }
 
-export async function restart(parts: BootContext, log: MemberLog): Promise<LocalMember & MemberLog> {
+export async function restart(parts: MemberFiles, found: MemberLog): Promise<LocalMember & MemberLog> {
+  const log = await installRecovered(parts, found);
   const { backend, config, dataDir, logger } = parts;
   const { snapshot, contents, localId, clusterId } = log;
   await checkRestoredLog(parts, contents);
@@ -69,7 +66,7 @@ export async function restart(parts: BootContext, log: MemberLog): Promise<Local
  * may be corrupt. The database then serves as the snapshot, at the newest snapshot record in the WAL that it
  * has reached.
  */
-async function snapshotInDatabase({ disk, dataDir, backend }: BootContext): Promise<Snapshot | undefined> {
+async function snapshotInDatabase({ disk, dataDir, backend }: MemberFiles): Promise<Snapshot | undefined> {
   const applied = readApplied(backend);
   const marks = await validSnapshots(disk, dataDir.walDirectory);
   const mark = marks.filter(({ index }) => index > 0 && index <= applied.index).at(-1);
@@ -82,7 +79,7 @@ async function snapshotInDatabase({ disk, dataDir, backend }: BootContext): Prom
  * replacing the database.
  */
 async function finishSnapshotInstall(
-  { disk, snapshotter, backend }: BootContext,
+  { disk, snapshotter, backend }: MemberFiles,
   index: number,
 ): Promise<void> {
   if (readApplied(backend).index >= index) await snapshotter.removeOrphanDatabases(index + 1);

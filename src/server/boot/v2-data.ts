@@ -7,11 +7,11 @@ import { ConfigError, dataDirOf } from "#config";
 import type { Snapshot } from "#proto";
 import type { WalContents } from "#storage";
 import { findV2Keys, mayServeV2, v2KeysProblem } from "../v2-keys.js";
-import type { BootContext } from "./open-files.js";
+import type { MemberFiles } from "./open-files.js";
 
 /** @throws ConfigError if there are such keys, unless --discard-v2-keys is set */
 export function checkNoV2Keys(
-  { backend, clock, config, logger }: BootContext,
+  { backend, clock, config, logger }: MemberFiles,
   { snapshot, contents }: { readonly snapshot: Snapshot | undefined; readonly contents: WalContents },
 ): void {
   const membership = new Membership(backend);

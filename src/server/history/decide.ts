@@ -2,6 +2,7 @@
 // another one, and when one is created or adopted. DESIGN.md explains the rules.
 
 import { ancestorsAfter, type History } from "#cluster";
+import type { Environment } from "#config";
 import type { MemberId } from "#proto";
 import { EMPTY_BASE, type HistoryRecord, UPGRADED } from "./record.js";
 
@@ -10,6 +11,11 @@ export interface Fresh {
   /** Returns 16 random hexadecimal digits. */
   randomId(): string;
   readonly nowMs: number;
+}
+
+export function freshOf({ clock, random }: Pick<Environment, "clock" | "random">): Fresh {
+  const half = (): string => random.uint32().toString(16).padStart(8, "0");
+  return { randomId: () => half() + half(), nowMs: Math.floor(clock.wallTime()) };
 }
 
 export interface StartFacts {
@@ -22,6 +28,7 @@ export interface StartFacts {
   /** The `base` of a log that has not seen an election yet. Null for every other log. */
   readonly blankBase: string | null;
   readonly isForced: boolean;
+  readonly parentIndex?: number | undefined;
   /** The record of a member of the cluster that this start has joined with --auto-join. */
   readonly joined?: HistoryRecord | null | undefined;
 }
@@ -35,7 +42,8 @@ export function decideAtStart(facts: StartFacts, fresh: Fresh): { record: Histor
     // An ID that only the database has may be that of a restored backup. The restore then gets an ID of its own,
     // because retention deletes the backups of a forced history's parent.
     const parent = own?.history ?? (inDatabase && newHistory("restore", inDatabase, fresh));
-    const history = descendingFrom(inDatabase, newHistory("force-new-cluster", parent, fresh));
+    const forced = { ...newHistory("force-new-cluster", parent, fresh), parentIndex: facts.parentIndex };
+    const history = descendingFrom(inDatabase, forced);
     // The log continues, so what told its members from those of other logs still does.
     // Members that were restored with this one must not look like another log, or they would never
     // learn of their removal.
@@ -52,6 +60,16 @@ export function decideAtStart(facts: StartFacts, fresh: Fresh): { record: Histor
   // A directory that may have lost its file proves nothing about itself.
   const isUpgraded = stored === "missing" && inDatabase === null;
   return { record: { ...none, directory: isUpgraded ? UPGRADED : "" }, isNew: false };
+}
+
+/** Returns the record after `etcdutl recover`. It is the same if `stored` is that record already. */
+export function recoveredRecord(
+  { clusterId, memberId, stored }: Pick<StartFacts, "clusterId" | "memberId" | "stored">,
+  history: History,
+): HistoryRecord {
+  const isOwn = typeof stored === "object" && stored.clusterId === clusterId && stored.memberId === memberId;
+  const { base, directories } = isOwn ? stored : { base: "", directories: [] };
+  return { clusterId, memberId, directory: history.id, base, history, directories };
 }
 
 /**
@@ -94,6 +112,19 @@ export function conflictOf(own: HistoryRecord, peer: HistoryRecord): string | un
   if (basesDiffer || isOtherFounder(own, peer) || isOtherFounder(peer, own))
     return "their logs began with different data";
   return undefined;
+}
+
+/** Returns true if an operator has chosen this data, by a restore or a recovery. */
+export function isChosen({ base, history }: HistoryRecord): boolean {
+  return (
+    !["", EMPTY_BASE].includes(base) || history?.cause === "restore" || history?.cause === "force-new-cluster"
+  );
+}
+
+/** Returns true if an operator has chosen the own data, and the peer has other data that was not made from it. */
+export function hasReplaced(own: HistoryRecord, peer: HistoryRecord): boolean {
+  const isSuccessor = peer.history?.ancestors.includes(own.history?.id ?? "") === true;
+  return isChosen(own) && !isSuccessor && conflictOf(own, peer) !== undefined;
 }
 
 /**

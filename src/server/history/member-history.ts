@@ -13,7 +13,7 @@ import type { State } from "#state";
 import type { Booted } from "../boot/boot.js";
 import type { Questions } from "../peers.js";
 import type { BackgroundTask } from "../tasks/background-task.js";
-import { conflictOf, decideAtStart, decideHistory, type Fresh } from "./decide.js";
+import { conflictOf, decideAtStart, decideHistory, freshOf, hasReplaced } from "./decide.js";
 import {
   EMPTY_BASE,
   type HistoryRecord,
@@ -48,7 +48,10 @@ export class MemberHistory implements BackgroundTask {
   private readonly members: Membership;
 
   constructor(
-    private readonly booted: Pick<Booted, "clusterId" | "localId" | "historyFile" | "joined" | "origin">,
+    private readonly booted: Pick<
+      Booted,
+      "clusterId" | "localId" | "historyFile" | "joined" | "origin" | "parentIndex"
+    >,
     private readonly state: Pick<State, "alarms" | "auth" | "leases" | "members" | "store">,
     private readonly replica: Replica,
     private readonly ask: Pick<Questions, "peerStatus">,
@@ -76,9 +79,10 @@ export class MemberHistory implements BackgroundTask {
       inDatabase: historyOfDatabase(origin.backend),
       blankBase: this.blankBase(),
       isForced: this.environment.config.forceNewCluster && origin.contents !== undefined,
+      parentIndex: this.booted.parentIndex,
       joined: this.booted.joined?.clusterRecord,
     };
-    const { record, isNew } = decideAtStart(facts, this.fresh());
+    const { record, isNew } = decideAtStart(facts, freshOf(this.environment));
     const isSaved = [file, copy].every(
       (one) => typeof one === "object" && recordJson(one) === recordJson(record),
     );
@@ -106,11 +110,17 @@ export class MemberHistory implements BackgroundTask {
     if (this.isFormerMember(peer)) {
       if (streamTo === undefined) return true;
       // Its stream gets through, because the response tells it that it was removed.
-      if (this.mayStopFormerMember(streamTo)) return false;
+      if (peer.history === null || this.mayStopFormerMember(streamTo)) return false;
     }
     this.hasSeenConflict = true;
     this.logConflict(peer, proof);
     return true;
+  }
+
+  /** Returns true if the sender of this claim is left over from before a restore or a recovery of this member. */
+  hasReplaced(claim = ""): boolean {
+    const peer = parseRecord(claim);
+    return peer !== undefined && hasReplaced(this.record, peer);
   }
 
   /** Returns the part of the response to a peer's poll that concerns the history. */
@@ -178,7 +188,7 @@ export class MemberHistory implements BackgroundTask {
     const isForeign = (id: MemberId): boolean => foreign.some(({ member }) => member.id === id);
     const others = new Map(asked.map(({ id }, i) => [id, isForeign(id) ? undefined : responses[i]]));
     const inDatabase = historyOfDatabase(this.booted.origin.backend);
-    const record = decideHistory({ own, inDatabase, term, leader, others }, this.fresh());
+    const record = decideHistory({ own, inDatabase, term, leader, others }, freshOf(this.environment));
     if (record !== undefined) this.persist(record);
   }
 
@@ -198,10 +208,14 @@ export class MemberHistory implements BackgroundTask {
     this.environment.failure.report(new OtherHistoryError(this.record, foreign));
   }
 
-  /** Returns true for a member of an ancestor that this history has removed, as --force-new-cluster does. */
-  private isFormerMember({ history, memberId }: HistoryRecord): boolean {
-    const isOfAncestor = history !== null && this.current?.ancestors.includes(history.id) === true;
-    return isOfAncestor && this.members.isRemoved(memberId);
+  /**
+   * Returns true for a member whose ID this history has removed. It either has an ancestor's data, or has
+   * bootstrapped again on an empty disk, and lacks a history ID because this member has not taken part.
+   */
+  private isFormerMember({ base, history, memberId }: HistoryRecord): boolean {
+    if (!this.members.isRemoved(memberId)) return false;
+    if (history === null) return base === EMPTY_BASE && this.replica.hasLeader;
+    return this.current?.ancestors.includes(history.id) === true;
   }
 
   /**
@@ -261,12 +275,6 @@ export class MemberHistory implements BackgroundTask {
     // A transaction that reads a compacted revision fails with all its writes.
     const compactionText = store.compactedRevision > 0 ? `, compacted at ${store.compactedRevision}` : "";
     return `a backup of revision ${store.currentRevision} (auth ${auth.enabled ? "on" : "off"} at revision ${auth.revision}, lease checksum ${leaseSum}${compactionText}${alarmText})`;
-  }
-
-  private fresh(): Fresh {
-    const { clock, random } = this.environment;
-    const half = (): string => random.uint32().toString(16).padStart(8, "0");
-    return { randomId: () => half() + half(), nowMs: Math.floor(clock.wallTime()) };
   }
 
   private logConflict(peer: HistoryRecord, proof: string): void {

@@ -3,7 +3,7 @@
 // a poll. The database has a copy of the history alone, so that every backup carries it.
 
 import { utf8, utf8Text } from "#base";
-import { HISTORY_CAUSES, type History } from "#cluster";
+import { HISTORY_CAUSES, type History, isObject } from "#cluster";
 import type { Backend, MemberId } from "#proto";
 import { arrayOf, decode, encode, id, objectOf, oneOf, type Reader, text } from "../auto-join/json.js";
 
@@ -31,12 +31,18 @@ export interface HistoryRecord {
 const historyId: Reader<string> = (value) =>
   typeof value === "string" && /^[0-9a-f]{16}$/.test(value) ? value : undefined;
 
-const history = objectOf<History>({
+const requiredFields = objectOf<Omit<History, "parentIndex">>({
   id: historyId,
   ancestors: arrayOf(historyId),
   cause: oneOf(...HISTORY_CAUSES),
   createdMs: (value) => (typeof value === "number" ? value : undefined),
 });
+
+const history: Reader<History> = (value) => {
+  const required = requiredFields(value);
+  const parentIndex = isObject(value) ? value["parentIndex"] : undefined;
+  return required && typeof parentIndex === "number" ? { ...required, parentIndex } : required;
+};
 
 const record = objectOf<HistoryRecord>({
   clusterId: id,

@@ -9,7 +9,7 @@ export const REMEDY =
   "keep a copy of every data directory, and decide which history the cluster should have (`etcdutl snapshot " +
   "status DATA_DIR/member/snap/db` shows the revision and the keys of a stopped member). Stop the members " +
   "that have the other one, and give them their right volumes, or replace them as new members. If fewer than " +
-  "a quorum have the right history, first start one of those once with --force-new-cluster";
+  "a quorum have the right history, first stop one of those and run `etcdutl recover` on it";
 
 export function describeRecord({ history, base }: HistoryRecord): string {
   if (history === null) return `no history ID yet${base === "" ? "" : `, and began with ${base}`}`;

@@ -25,7 +25,7 @@ import { FullDisk } from "./full-disk.js";
 import { NoSpace } from "./no-space.js";
 import { PlaceLeader } from "./place-leader.js";
 import { Readiness } from "./readiness.js";
-import { stopWhenRemoved } from "./removal.js";
+import { Removal } from "./removal.js";
 import { reportStalls } from "./report-stalls.js";
 import { RevokeLeases } from "./revoke-leases.js";
 import { SaveLeafCache } from "./save-leaf-cache.js";
@@ -49,6 +49,7 @@ export interface BackgroundTasks {
   readonly noSpace: NoSpace;
   readonly placeLeader: PlaceLeader;
   readonly readiness: Readiness;
+  readonly removal: Removal;
   readonly revokeLeases: RevokeLeases;
   readonly statistics: MaintenanceStatistics;
   readonly stuckWrites: StuckWrites;
@@ -88,7 +89,8 @@ export function createBackgroundTasks(
   const defragment = new Defragment(store, backend, noSpace, statistics, environment);
   const revokeLeases = new RevokeLeases(leases, store, alarms, auth, replica, environment);
   const history = new MemberHistory(booted, state, replica, ask, environment);
-  const votingRight = new VotingRight(booted, members, replica, ask, environment);
+  const votingRight = new VotingRight(booted, members, replica, history, ask, environment);
+  const removal = new Removal(members, replica.localId, booted.removalMark, environment);
   const readiness = new Readiness(members, replica, ask, votingRight, corruptionCheck, environment);
   const applied = () =>
     replica.statistics.isInstalling
@@ -111,7 +113,7 @@ export function createBackgroundTasks(
     history,
     new ClusterVersion(members, replica, ask, environment),
     revokeLeases,
-    stopWhenRemoved(members, replica.localId, environment),
+    removal,
     compact,
     autoCompact(store, alarms, replica, environment),
     defragment,
@@ -139,6 +141,7 @@ export function createBackgroundTasks(
     noSpace,
     placeLeader,
     readiness,
+    removal,
     revokeLeases,
     statistics,
     stuckWrites: new StuckWrites(replica, askPeerStatus, environment.clock),

@@ -1,10 +1,12 @@
 // Tests that a member stops after its own removal. Otherwise a removed leader would continue to lead.
 
 import { expect, test, vi } from "vitest";
-import { Failure } from "#base";
+import { Failure, SILENT } from "#base";
 import type { Membership } from "#cluster";
 import { ManualClock } from "#testing";
-import { RemovedError, stopWhenRemoved } from "./removal.js";
+import { Removal, RemovedError } from "./removal.js";
+
+const HUNG_MARK = { isSet: false, path: "removed", set: () => new Promise<void>(() => {}) };
 
 test("a member stops one second after it applies its own removal, but not after another member's", () => {
   const clock = new ManualClock();
@@ -13,7 +15,7 @@ test("a member stops one second after it applies its own removal, but not after 
   failure.listen(onFailure);
   const removed = new Set([2n]);
   const members = { isRemoved: (id: bigint) => removed.has(id) } as Membership;
-  const task = stopWhenRemoved(members, 1n, { clock, failure });
+  const task = new Removal(members, 1n, HUNG_MARK, { clock, failure, logger: SILENT });
   task.onApplied?.();
   clock.advance(5000);
   removed.add(1n);
@@ -22,4 +24,12 @@ test("a member stops one second after it applies its own removal, but not after 
   expect(onFailure).not.toHaveBeenCalled();
   clock.advance(1);
   expect(onFailure).toHaveBeenCalledExactlyOnceWith(expect.any(RemovedError));
+});
+
+test("a member that is told of its removal stops even if its disk hangs", () => {
+  const [clock, failure] = [new ManualClock(), new Failure()];
+  new Removal({} as Membership, 1n, HUNG_MARK, { clock, failure, logger: SILENT }).onReported();
+  expect(failure.error).toBeUndefined();
+  clock.advance(1000);
+  expect(failure.error).toBeInstanceOf(RemovedError);
 });

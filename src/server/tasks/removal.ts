@@ -6,6 +6,7 @@ import type { Timer } from "#base";
 import type { Membership } from "#cluster";
 import type { Environment } from "#config";
 import type { MemberId } from "#proto";
+import type { RemovalMark } from "../boot/removal-mark.js";
 import type { BackgroundTask } from "./background-task.js";
 
 const DELAY_MS = 1000;
@@ -19,15 +20,52 @@ export class RemovedError extends Error {
   }
 }
 
-export function stopWhenRemoved(
-  members: Membership,
-  localId: MemberId,
-  { clock, failure }: Pick<Environment, "clock" | "failure">,
-): BackgroundTask {
-  let timer: Timer | undefined;
-  const check = (): void => {
-    if (members.isRemoved(localId))
-      timer ??= clock.setTimer(DELAY_MS, () => failure.report(new RemovedError()));
-  };
-  return { start: check, onApplied: check, stop: () => clock.clearTimer(timer) };
+export class Removal implements BackgroundTask {
+  private timer: Timer | undefined;
+  private isStopped = false;
+
+  constructor(
+    private readonly members: Membership,
+    private readonly localId: MemberId,
+    private readonly mark: Pick<RemovalMark, "isSet" | "path" | "set">,
+    private readonly environment: Pick<Environment, "clock" | "failure" | "logger">,
+  ) {}
+
+  start(): void {
+    if (!this.mark.isSet) return this.onApplied();
+    this.environment.logger.warn("this member has learned earlier that it was removed", {
+      remedy: `join the cluster as a new member; only to abandon a recovery, stop the recovered cluster permanently, and delete ${this.mark.path}`,
+    });
+    this.exitAfter(0);
+  }
+
+  onApplied(): void {
+    if (this.members.isRemoved(this.localId)) this.exitAfter(DELAY_MS);
+  }
+
+  /** Stops the member because a peer reports its removal, and keeps it from starting again. */
+  onReported(): void {
+    if (this.isStopped || this.mark.isSet) return;
+    // The disk may hang.
+    this.exitAfter(DELAY_MS);
+    this.mark
+      .set()
+      .catch((error: unknown) =>
+        this.environment.logger.warn("failed to record this member's removal", { error }),
+      )
+      .finally(() => this.exit());
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.environment.clock.clearTimer(this.timer);
+  }
+
+  private exitAfter(ms: number): void {
+    this.timer ??= this.environment.clock.setTimer(ms, () => this.exit());
+  }
+
+  private exit(): void {
+    if (!this.isStopped) this.environment.failure.report(new RemovedError());
+  }
 }

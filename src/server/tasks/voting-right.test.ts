@@ -97,6 +97,7 @@ class PlayedMember {
       { clusterId: 7n, learned: [], joined: { recordRivals } as unknown as Joined, origin: { snapshot } },
       members as unknown as Membership,
       replica,
+      { hasReplaced: () => false },
       ask as unknown as Questions,
       environmentOf(this.clock, { electionTimeoutMs: ELECTION_TIMEOUT_MS }, { failure }),
     );
@@ -209,7 +210,7 @@ test("a member with data does not join others that bootstrapped again under the 
   expect(member.failures).toEqual([
     expect.stringContaining("restored from a snapshot, or have lost their disks"),
   ]);
-  expect(member.failures[0]).toContain("--force-new-cluster");
+  expect(member.failures[0]).toContain("etcdutl recover");
   expect(member.required).toBeUndefined();
 });
 

@@ -9,6 +9,7 @@ import { EntryType, type MemberId } from "#proto";
 import { BOOTSTRAP_TERM, type LogPosition } from "#raft";
 import type { Replica } from "#replica";
 import type { Booted } from "../boot/boot.js";
+import type { MemberHistory } from "../history/member-history.js";
 import { rejectionError } from "../lost-data.js";
 import { knownMembers, type Questions } from "../peers.js";
 import { askPeerStatus } from "../voting/ask-peer-status.js";
@@ -63,6 +64,7 @@ export class VotingRight implements BackgroundTask {
     },
     private readonly members: Membership,
     private readonly replica: Replica,
+    private readonly history: Pick<MemberHistory, "hasReplaced">,
     private readonly ask: Questions,
     private readonly environment: Pick<Environment, "clock" | "config" | "failure" | "logger">,
   ) {}
@@ -153,6 +155,7 @@ export class VotingRight implements BackgroundTask {
       ask.members(peerUrls),
     ]);
     if (peerStatus === undefined || peerStatus === "unsupported" || !this.isStranger(id)) return;
+    if (this.history.hasReplaced(peerStatus.history)) return;
     const decision = judge(this.evidence, new Map([[id, peerStatus]]), this.timeouts);
     if (decision.do !== "refuse") return;
     const all = list.ok ? (parseMembers(list.value.json) ?? []) : [];
@@ -248,7 +251,7 @@ export class VotingRight implements BackgroundTask {
       "local-member-id": hexId(this.replica.localId),
       waiting: silent.map(({ id, peerUrls }) => `${hexId(id)}=${peerUrls.join(",")}`),
       remedy:
-        "start them, or check why they are unreachable; only if the quorum is permanently lost, continue with one member: --force-new-cluster",
+        "start them, or check why they are unreachable; only if the quorum is permanently lost, continue with one member: `etcdutl recover`",
     });
   }
 }

@@ -120,7 +120,7 @@ export class Transport implements PeerLinks {
     const to = this.request(peer.url, peer.id);
     if (to === undefined) return;
     if (to.life.server?.peerHost.isRemoved(memberId) === true) {
-      server?.peerHost.onRemoved();
+      server?.peerHost.onRemoved(true);
       return;
     }
     const known = to.peers.get(memberId);

@@ -7,7 +7,7 @@ import { takeOverOldDatabase } from "../legacy/take-over.js";
 import { BboltBackend, type BboltBackendOptions } from "./bbolt-backend.js";
 
 export interface MemberDatabaseOptions
-  extends Pick<BboltBackendOptions, "unsafeNoFsync" | "lockPages" | "cacheBytes"> {
+  extends Pick<BboltBackendOptions, "unsafeNoFsync" | "lockPages" | "cacheBytes" | "inProcess"> {
   readonly logger?: Logger;
   /** The instance with which the data directory was opened. */
   readonly disk?: Disk;

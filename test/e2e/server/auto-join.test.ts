@@ -224,7 +224,7 @@ test("with two disks lost the members wait, and with all lost they print a comma
     await expect
       .poll(() => machines.probe(n, "/readyz"))
       .toMatch(/^503 .*it has no leader.*empty; m2: running/);
-  await expect.poll(() => processes[0].stderr).toContain("--force-new-cluster, or restore a backup");
+  await expect.poll(() => processes[0].stderr).toContain("`etcdutl recover` on it, or restore a backup");
 
   await machines.wipe(2);
   start(2);
@@ -258,7 +258,7 @@ test("a survivor that has lost the commit of the last removal logs a remedy that
   await wal.close();
 
   const stranded = machines.start(0, [0]);
-  await expect.poll(() => stranded.stderr).toMatch(/needs the vote of m1.*--force-new-cluster/);
+  await expect.poll(() => stranded.stderr).toMatch(/needs the vote of m1.*etcdutl recover/);
   await stranded.stop();
   await machines.start(0, [0], "--force-new-cluster").ready();
   await machines.restart(0, [0]);
