@@ -28,6 +28,7 @@ export * from "./ring.js";
 export * from "./room-ahead.js";
 export * from "./secret.js";
 export * from "./sleep.js";
+export * from "./steps.js";
 export * from "./text-files.js";
 export * from "./thrown.js";
 export * from "./ticks.js";

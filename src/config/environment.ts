@@ -28,6 +28,10 @@ export interface Bounds {
   readonly diskBacklogBytes?: number;
   /** The uncommitted changes at which applying pauses, as it does under a memory limit. */
   readonly overfullBytes?: number;
+  /** Returns how many keys the next step of a write handles. */
+  readonly stepKeys?: () => number;
+  /** For how long the steps of one entry, or of indexing a snapshot, run before the event loop does. */
+  readonly sliceMs?: number;
   /** The total cost of the writes, and of the reads, that may be in flight. */
   readonly windowMax?: number;
   readonly watchQueueResponses?: number;

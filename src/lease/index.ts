@@ -1,7 +1,7 @@
 // The lease module: tracks leases, their expiry and their attached keys. Start reading at lessor.ts.
 
 export type { LeaseCheckpoint } from "./checkpoints.js";
-export { FOREVER, type Lease } from "./lease.js";
+export { FOREVER, type Lease, LeaseKeys } from "./lease.js";
 export {
   type LeaseBackend,
   Lessor,

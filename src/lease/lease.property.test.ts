@@ -159,7 +159,10 @@ class Run {
     const known = this.model.get(id);
     this.model.delete(id);
     for (const lessor of this.lessors) {
-      const keys = lessor.revoke(id)?.map((key) => Buffer.from(key).toString());
+      const keys = lessor
+        .revoke(id)
+        ?.sortedKeys()
+        .map((key) => Buffer.from(key).toString());
       expect(keys).toEqual(known === undefined ? undefined : [...known.keys].sort());
     }
   }

@@ -18,15 +18,13 @@ export class Lease {
    * is the time at which this member next becomes the primary.
    */
   renewedMs = FOREVER;
-  /** Primary only: how long it has waited for silent followers since its TTL was last restarted. */
-  waitedMs = 0;
   /** Primary only: the expiry has been detected, and the revocation is proposed or queued. */
   isExpired = false;
   /** Primary only: when the next checkpoint is due. */
   checkpointMs = FOREVER;
   /** Counts the leases of the client that asked this member for the lease. Not replicated, and not stored. */
   grantee: { leases: number } | undefined = undefined;
-  private keySet: Set<string> | undefined = undefined;
+  keySet: Set<string> | undefined = undefined;
 
   constructor(
     readonly id: LeaseId,
@@ -68,6 +66,11 @@ export class Lease {
     return this.keySet === undefined ? [] : Array.from(this.keySet, bytesOf);
   }
 
+  /** Like `keys`, without building a list. */
+  *eachKey(): Generator<Uint8Array> {
+    for (const key of this.keySet ?? []) yield bytesOf(key);
+  }
+
   sortedKeys(): Uint8Array[] {
     return this.keySet === undefined ? [] : Array.from(this.keySet).sort().map(bytesOf);
   }
@@ -78,6 +81,15 @@ export class Lease {
     const checkpointed = this.remainingTtl > 0 ? ` remaining=${this.remainingTtl}` : "";
     const keys = this.sortedKeys().map(printable).join(",");
     return `${this.id} ttl=${this.ttl}${checkpointed} ends=${left}${keys === "" ? "" : ` keys=${keys}`}`;
+  }
+}
+
+/** Collects the keys of a snapshot's leases before those leases are loaded. */
+export class LeaseKeys {
+  readonly byLease = new Map<LeaseId, Set<string>>();
+
+  attach(id: LeaseId, key: Uint8Array): void {
+    this.byLease.set(id, (this.byLease.get(id) ?? new Set<string>()).add(latin1Text(key)));
   }
 }
 

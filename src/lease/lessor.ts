@@ -21,7 +21,7 @@ import {
 } from "#proto";
 import { Checkpoints, type LeaseCheckpoint } from "./checkpoints.js";
 import { Expiry } from "./expiry.js";
-import { FOREVER, Lease } from "./lease.js";
+import { FOREVER, Lease, type LeaseKeys } from "./lease.js";
 import {
   CHECKPOINT_INTERVAL_MS,
   EXPIRED_PER_PASS_MAX,
@@ -113,15 +113,16 @@ export class Lessor {
   }
 
   /**
-   * Reloads all leases from the backend. Afterwards their keys must be reattached, and the member is not the
-   * primary.
+   * Reloads all leases from the backend. Afterwards the member is not the primary.
+   * @param keys without it, the keys must be reattached
    */
-  restore(): void {
+  restore(keys?: LeaseKeys): void {
     this.demote();
     for (const { grantee } of this.leases.values()) if (grantee !== undefined) grantee.leases--;
     this.leases.clear();
     this.backend.scan("lease", (_key, value) => {
       const lease = decodeLease(value, this.options.ttlMin);
+      lease.keySet = keys?.byLease.get(lease.id);
       this.leases.set(lease.id, lease);
       return true;
     });
@@ -147,11 +148,8 @@ export class Lessor {
     return { ok: true, value: lease.ttl };
   }
 
-  /**
-   * Removes a lease and returns its keys in sorted order, for the store to delete in one revision. Returns
-   * undefined if the lease does not exist.
-   */
-  revoke(id: LeaseId): readonly Uint8Array[] | undefined {
+  /** Removes a lease, once the store has deleted its keys. Returns it, or undefined if it does not exist. */
+  revoke(id: LeaseId): Lease | undefined {
     const lease = this.leases.get(id);
     if (lease === undefined) return undefined;
     this.leases.delete(id);
@@ -159,7 +157,7 @@ export class Lessor {
     this.expiry.forget(lease);
     this.backend.delete("lease", leaseKey(id));
     this.revokedTotal++;
-    return lease.sortedKeys();
+    return lease;
   }
 
   /**
@@ -186,7 +184,6 @@ export class Lessor {
     this.leases.get(id)?.attach(key);
   }
 
-  /** Ignores an unknown lease, because a revoked lease is removed before the store deletes its keys. */
   detach(id: LeaseId, key: Uint8Array): void {
     this.leases.get(id)?.detach(key);
   }
@@ -282,19 +279,6 @@ export class Lessor {
   }
 
   /**
-   * Like `discountPause`, for a follower that may hold renewals. A lease gets at most `msMax` between two
-   * renewals, because a follower that flaps would otherwise keep an abandoned lease alive forever.
-   */
-  discountSilence(fromMs: number, nowMs: number, msMax: number): void {
-    if (!this.isPrimary) return;
-    for (const lease of this.leases.values()) {
-      if (lease.waitedMs >= msMax) continue;
-      lease.waitedMs += Math.round(nowMs - fromMs);
-      this.giveBack(lease, fromMs, nowMs);
-    }
-  }
-
-  /**
    * Returns the leases whose revocation should be proposed now. Call it on every tick, and again after a
    * revocation was applied. A returned lease counts as in flight until `revoke` is called or the retry
    * timeout passes.
@@ -330,7 +314,6 @@ export class Lessor {
   }
 
   private refresh(lease: Lease, extendMs: number, nowMs: number): void {
-    lease.waitedMs = 0;
     this.expiry.schedule(lease, nowMs + extendMs + lease.effectiveTtl * 1000);
     if (this.options.checkpoints) this.checkpoints.schedule(lease, nowMs);
   }

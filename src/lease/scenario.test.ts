@@ -12,7 +12,7 @@ class Session {
     lessor: (args) => this.configure(args),
     grant: ([id, ttl]) => this.grant(BigInt(id), Number(ttl)),
     "grant-many": ([count, ttl]) => this.grantMany(Number(count), Number(ttl)),
-    revoke: ([id]) => this.lessor.revoke(BigInt(id))?.map(printable).join(" ") ?? "unknown",
+    revoke: ([id]) => this.lessor.revoke(BigInt(id))?.sortedKeys().map(printable).join(" ") ?? "unknown",
     attach: ([id, ...keys]) => this.each(keys, (key) => this.lessor.attach(BigInt(id), key)),
     detach: ([id, ...keys]) => this.each(keys, (key) => this.lessor.detach(BigInt(id), key)),
     renew: ([id]) => this.renew(BigInt(id)),

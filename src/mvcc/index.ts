@@ -11,6 +11,7 @@ export type { RangeReader, RangeSource } from "./range.js";
 export { rangeStreamRejection } from "./range-stream.js";
 export { keyOfRecord } from "./record.js";
 export type { StoreCounters } from "./state.js";
+export { STEP_KEYS } from "./step-budget.js";
 export { ApplyResult, Store, type StoreOptions, type WriteTrace } from "./store.js";
 export { isTxnReadOnly, isTxnSerializable } from "./txn.js";
 export { checkDelete, checkPut, checkRange, checkTxn } from "./validate.js";

@@ -16,8 +16,6 @@ export const WRITE_KEYS_MAX = 1_000_000;
 export function skippedKeysMax({ keys }: WriteLimits, indexKeys: number): number {
   return 10 * keys + 2 * indexKeys;
 }
-/** A delete of this many keys can pause a member that has to send their previous values to watchers. */
-export const LARGE_DELETE_KEYS = 32;
 /** How many visits a key counts as when its record is read too, and when the results are sorted by value. */
 export const RECORD_COST = 10;
 export const VALUE_SORT_COST = 20;

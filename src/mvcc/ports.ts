@@ -1,6 +1,7 @@
 // The interfaces through which the key-value store attaches keys to leases and announces each revision's
 // changes to watchers, without importing the code for either.
 
+import type { Steps } from "#base";
 import type { LeaseId } from "#proto";
 import type { EventBatch } from "./watch/events.js";
 
@@ -11,11 +12,13 @@ export interface Leases {
   detach(id: LeaseId, key: Uint8Array): void;
 }
 
-/** Receives the changes of every revision, in order, right after it was applied. */
+/** Receives the changes of every revision, in order, right before it becomes the current one. */
 export interface EventSink {
   /** False if no watcher is listening, in which case the store may deliver a revision without its events. */
   readonly wantsEvents: boolean;
   /** The store stops collecting a revision's events once they take more than this, counted by `eventBytes`. */
   readonly revisionBytesMax?: number;
   onEvents(batch: EventBatch): void;
+  /** Like `onEvents`. No client may see any of the batch before the last step. */
+  onEventsInSteps?(batch: EventBatch): Steps;
 }

@@ -7,11 +7,12 @@
 // record, and the member may have crashed before the compaction was marked as finished. Both compaction
 // markers therefore count too. The first one is written before anything is deleted.
 
+import { runSteps, type Steps } from "#base";
+import type { Backend, RevisionLog, RevisionWalker } from "#proto";
 import type { Compactor } from "./compaction.js";
 import { KeyIndex } from "./keys/key-index.js";
 import { Pieces } from "./keys/pieces.js";
 import { FINISHED_COMPACTION, readMark, SCHEDULED_COMPACTION } from "./meta.js";
-import type { Leases } from "./ports.js";
 import { RecordHead } from "./record.js";
 import type { StoreState } from "./state.js";
 
@@ -26,59 +27,61 @@ export function* saveIndex({ index, logSpace, currentRevision }: StoreState): Ge
   yield* index.save();
 }
 
-/**
- * Rebuilds all in-memory state from `state.backend`.
- * @param kept the output of `saveIndex` for exactly this backend content, if available
- */
-export function restoreState(
-  state: StoreState,
-  compactor: Compactor,
-  leases: Leases,
-  kept: readonly ArrayBuffer[] | undefined,
-): void {
+/** A key index, and what else is computed from the revision log. */
+export class BuiltIndex {
+  readonly index = new KeyIndex();
+  logSpace = 0;
+  /** The main revision of the newest record, or 0 if there are no records. */
+  revision = 0;
+}
+
+/** Replaces all in-memory state. `built` must describe the content of `state.backend`. */
+export function restoreState(state: StoreState, compactor: Compactor, built: BuiltIndex): void {
   const { backend } = state;
   const finished = readMark(backend, FINISHED_COMPACTION);
   const scheduled = readMark(backend, SCHEDULED_COMPACTION);
-  state.index = new KeyIndex();
+  state.index = built.index;
+  state.logSpace = built.logSpace;
   state.recordLengths = undefined;
   state.epoch++;
-  const newest = Math.max(1, loadIndex(state, kept) ?? restoreIndex(state), finished, scheduled);
+  const newest = Math.max(1, built.revision, finished, scheduled);
   state.currentRevision = newest;
   compactor.resume(finished, scheduled);
-  state.index.forEachLeased((key, lease) => leases.attach(lease, key));
 }
 
 /**
- * Loads a saved index and returns the current revision. Returns undefined if there is none, or if its layout
- * version differs.
+ * Returns the index of a backend at once.
+ * @param kept the output of `saveIndex` for exactly this content. It is ignored if its layout version differs.
  */
-function loadIndex(state: StoreState, kept: readonly ArrayBuffer[] | undefined): number | undefined {
-  if (kept === undefined) return undefined;
-  const pieces = new Pieces(kept);
-  const [layout, logSpace, currentRevision] = pieces.numbers();
-  if (layout !== LAYOUT) return undefined;
-  state.logSpace = logSpace;
-  state.index.load(pieces);
-  return currentRevision;
+export function loadIndex(backend: Backend, kept: readonly ArrayBuffer[] | undefined): BuiltIndex {
+  const built = new BuiltIndex();
+  const pieces = kept && new Pieces(kept);
+  const [layout, logSpace, revision] = pieces?.numbers() ?? [];
+  if (pieces !== undefined && layout === LAYOUT) {
+    built.index.load(pieces);
+    return Object.assign(built, { logSpace, revision });
+  }
+  backend.walkRevisions(beginIndexing(built, backend));
+  runSteps(built.index.endRestore());
+  return built;
 }
 
-/**
- * Builds the index from the revision log. Returns the main revision of the newest record, or 0 if there are
- * no records.
- */
-function restoreIndex(state: StoreState): number {
-  const { index } = state;
+export function* buildIndex(log: RevisionLog): Steps<BuiltIndex> {
+  const built = new BuiltIndex();
+  yield* log.walk(beginIndexing(built, log));
+  yield* built.index.endRestore();
+  return built;
+}
+
+function beginIndexing(built: BuiltIndex, log: Pick<Backend, "spaceOf">): RevisionWalker {
+  const { index } = built;
   const head = new RecordHead();
-  let newest = 0;
-  state.logSpace = 0;
   index.beginRestore();
-  state.backend.walkRevisions((main, sub, tombstone, bytes, start, end, length) => {
+  return (main, sub, tombstone, bytes, start, end, length) => {
     head.read(bytes, start, end);
     const { keyStart, keyEnd, createRevision, version, lease } = head;
     index.restore(bytes, keyStart, keyEnd, main, sub, tombstone, createRevision, version, lease);
-    state.logSpace += state.backend.spaceOf(length);
-    newest = main;
-  });
-  index.endRestore();
-  return newest;
+    built.logSpace += log.spaceOf(length);
+    built.revision = main;
+  };
 }

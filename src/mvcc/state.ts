@@ -26,7 +26,7 @@ export class StoreCounters {
 }
 
 export class StoreState {
-  /** The latest revision. An empty store is at revision 1. */
+  /** The latest complete revision. The index and the backend may have a part of the next. An empty store is at revision 1. */
   currentRevision = 1;
   /** Reads below this revision are rejected. It is -1 if the store has never been compacted. */
   compactedRevision = -1;

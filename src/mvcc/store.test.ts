@@ -1,10 +1,10 @@
 // Compares the store with the simulation's model, using random requests and the real codecs. Responses,
 // errors and revisions must be equal, also during incremental compactions, after crashes, and on a second
-// member on which no client is waiting.
+// member on which no client is waiting. Writes pause after every key or two, and nothing of them may show then.
 
 import { toBinary } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
-import { type Random, SeededRandom, utf8, WireWriter } from "#base";
+import { type Random, runSteps, SeededRandom, type Steps, utf8, WireWriter } from "#base";
 import {
   decodeDeleteRangeRequest,
   decodePutRequest,
@@ -20,19 +20,24 @@ import { type LoggedOp, Model, Rejection } from "../sim/check/model.js";
 import type { RangeOp } from "../sim/history.js";
 import { decodeResult } from "../sim/results.js";
 import { CompactionProgress } from "./compaction.js";
-import { Store } from "./store.js";
+import { type ApplyResult, Store } from "./store.js";
 import { TestBackend } from "./testing/memory-backend.js";
 import { RandomRequests } from "./testing/random-requests.js";
+import { parseTxn } from "./testing/requests.js";
 import { TestLeases } from "./testing/session.js";
 import { checkDelete, checkPut, checkRange, checkTxn } from "./validate.js";
 
 const KEYS = ["a", "b", "c", "aa", "ab", "ab\0", "b/", "z\u007f"].map(utf8);
 const LEASES = [1n, 2n, -3n];
 
+/** Looks at the keys in every way that the index offers. */
+const PROBE = parseTxn(["if a z lease = 0", "then", "  get a z", "  get a z count", "else", "  get a z"]);
+
 /** A store with all that it needs. */
 class Member {
   backend = new TestBackend();
   leases = new TestLeases();
+  steps = 0;
   store = this.open();
   events: string[] = [];
 
@@ -54,8 +59,42 @@ class Member {
     while (this.store.compactionStep(7) !== CompactionProgress.Idle);
   }
 
+  /** Runs a write, with readers and compaction between its steps, and with a reader that outlasts it. */
+  write(steps: Steps<ApplyResult>): ApplyResult {
+    const { store } = this;
+    const before = this.observe();
+    const slowOut = new WireWriter();
+    const slow = store.readTxn(PROBE, slowOut);
+    slow.next();
+    let step = steps.next();
+    for (; !step.done; step = steps.next()) {
+      store.compactionStep(2);
+      if (this.steps % 3 === 0) expect(this.observe()).toBe(before);
+    }
+    const result = { ...step.value };
+    runSteps(slow);
+    expect(slowOut.view().join()).toBe(before.split(" ")[0]);
+    return result;
+  }
+
+  private observe(): string {
+    const { store } = this;
+    const out = new WireWriter();
+    store.applyTxn(PROBE, out);
+    const hash = store.hashKv(0);
+    hash.step(Number.POSITIVE_INFINITY);
+    store.readEventsFrom(store.currentRevision + 1, () => expect.unreachable("a record is in the future"));
+    return [
+      out.view().join(),
+      hash.result?.hash,
+      store.currentRevision,
+      store.keyCount,
+      this.events.length,
+    ].join(" ");
+  }
+
   private open(): Store {
-    const store = new Store(this.backend, { leases: this.leases });
+    const store = new Store(this.backend, { leases: this.leases, stepKeys: () => 1 + (this.steps++ % 2) });
     store.publishTo({
       wantsEvents: true,
       onEvents: ({ revision, events }) => {
@@ -136,7 +175,7 @@ class Differential {
     const hot = decodeDeleteRangeRequest(toBinary(rpcpb.DeleteRangeRequestSchema, req));
     if (checkDelete(hot) !== undefined) return;
     const out = new WireWriter();
-    const { error, deleted } = this.member.store.applyDeleteRange(hot, out);
+    const { error, deleted } = this.member.write(this.member.store.deleteRange(hot, out));
     expect(this.silent.store.applyDeleteRange(hot, undefined).deleted).toBe(deleted);
     this.compare(hot, error, out);
   }
@@ -146,7 +185,7 @@ class Differential {
     const hot = decodeTxnRequest(toBinary(rpcpb.TxnRequestSchema, req));
     if (hot === undefined || checkTxn(hot, 128) !== undefined) return;
     const out = new WireWriter();
-    const { error, succeeded } = this.member.store.applyTxn(hot, out);
+    const { error, succeeded } = this.member.write(this.member.store.txn(hot, out));
     const silent = this.silent.store.applyTxn(hot, undefined);
     expect(silent.error).toBe(error);
     expect(silent.succeeded).toBe(succeeded);
@@ -164,7 +203,7 @@ class Differential {
     const lease = this.requests.pick(LEASES);
     const keys = this.keysOf(lease).map(utf8);
     for (const member of [this.member, this.silent]) {
-      member.store.applyDeleteKeys(keys);
+      member.write(member.store.deleteKeys(member === this.silent ? keys.toReversed() : keys));
       member.leases.keys.delete(lease);
     }
     this.apply({ type: "leaseRevoke", id: lease });

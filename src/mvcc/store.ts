@@ -5,10 +5,22 @@
 // rejection, depends only on the entry, the store's state and the leases. Whether a client is waiting for the
 // response (`out`) may affect what is read, but never what is written or rejected.
 //
+// Every write but a put can be long, and has a form that runs in steps. Between its steps the store serves reads
+// at the revision before it, but takes no other write.
+//
 // Response bodies are written without their header, because only the API layer knows its fields.
 
-import type { WireWriter } from "#base";
-import type { Backend, DeleteRangeRequest, PutRequest, RangeRequest, RpcError, TxnRequest } from "#proto";
+import { assert, runSteps, type Steps, type WireWriter } from "#base";
+import {
+  type Backend,
+  type DeleteRangeRequest,
+  ErrCompacted,
+  type PutRequest,
+  type RangeRequest,
+  type RevisionLog,
+  type RpcError,
+  type TxnRequest,
+} from "#proto";
 import { type CompactionProgress, Compactor } from "./compaction.js";
 import { HashCache, HashReader, type RevisionHash } from "./hash.js";
 import { KeyRevision } from "./keys/history.js";
@@ -16,9 +28,10 @@ import { WRITE_LIMITS, type WriteLimits } from "./limits.js";
 import type { EventSink, Leases } from "./ports.js";
 import { ownedRange, RangeReader, readStored, successorOf } from "./range.js";
 import { RangeStream } from "./range-stream.js";
-import { restoreState, saveIndex } from "./restore.js";
+import { type BuiltIndex, buildIndex, loadIndex, restoreState, saveIndex } from "./restore.js";
 import { type StoreCounters, StoreState } from "./state.js";
-import { TxnRunner } from "./txn.js";
+import { StepBudget } from "./step-budget.js";
+import { isTxnReadOnly, TxnRunner } from "./txn.js";
 import type { History, RecordVisitor } from "./watch/history.js";
 import { WriteSize } from "./write-size.js";
 import { WriteTxn } from "./write-txn.js";
@@ -27,6 +40,8 @@ export interface StoreOptions {
   readonly leases: Leases;
   /** Overrides the limits on a single write. */
   readonly limits?: WriteLimits;
+  /** Overrides the size of each step of a write or transaction. */
+  readonly stepKeys?: (() => number) | undefined;
 }
 
 /** The outcome of a write. The store reuses one instance, so it is valid only until the next write. */
@@ -59,6 +74,12 @@ export class Store implements History {
   private readonly leases: Leases;
   private readonly write: WriteTxn;
   private readonly txns: TxnRunner;
+  private readonly createRunner: () => TxnRunner;
+  /** Kept for the next transaction that only reads. Several of those may be under way. */
+  private idleRunner: TxnRunner | undefined = undefined;
+  private lastRunner: TxnRunner;
+  /** The number of keys before the write that is under way, or -1 if there is none. */
+  private keysBeforeWrite = -1;
   private readonly reader: RangeReader;
   private readonly size: WriteSize;
   private readonly hashes = new HashCache();
@@ -71,8 +92,17 @@ export class Store implements History {
     this.state = new StoreState(backend);
     this.leases = options.leases;
     const limits = options.limits ?? WRITE_LIMITS;
-    this.write = new WriteTxn(this.state, this.leases, limits.responseBytes);
-    this.txns = new TxnRunner(this.state, this.leases, this.write);
+    this.createRunner = () => {
+      const write = new WriteTxn(
+        this.state,
+        this.leases,
+        limits.responseBytes,
+        new StepBudget(options.stepKeys),
+      );
+      return new TxnRunner(this.state, this.leases, write);
+    };
+    this.txns = this.lastRunner = this.createRunner();
+    this.write = this.txns.write;
     this.reader = new RangeReader(this.state);
     this.size = new WriteSize(this.state, limits);
     this.compactor = new Compactor(this.state, this.hashes);
@@ -87,18 +117,41 @@ export class Store implements History {
   }
 
   /**
-   * Rebuilds the in-memory state from the backend, either at startup or from a new backend after a snapshot
-   * was installed. The leases must be restored first, because keys are attached to them.
+   * Rebuilds the in-memory state from the backend. The leases must be restored first, because keys are attached to them.
    * @param keptIndex the output of `saveIndex` for the same backend content, if available
    */
   restore(backend: Backend = this.state.backend, keptIndex?: readonly ArrayBuffer[]): void {
     this.state.backend = backend;
+    const built = loadIndex(backend, keptIndex);
+    this.restoreFrom(built);
+    runSteps(built.index.forEachLeased((key, lease) => this.leases.attach(lease, key)));
+  }
+
+  /**
+   * Indexes the database of a snapshot, while the store still serves its old content.
+   * @param leases is told the keys of each lease
+   * @returns the function to call at the moment when the backend switches to that database
+   */
+  *prepareRestore(log: RevisionLog, leases: Pick<Leases, "attach">): Steps<() => void> {
+    const built = yield* buildIndex(log);
+    yield* built.index.forEachLeased((key, lease) => leases.attach(lease, key));
+    return () => this.restoreFrom(built);
+  }
+
+  private restoreFrom(built: BuiltIndex): void {
+    this.keysBeforeWrite = -1;
     this.hashes.clear();
-    restoreState(this.state, this.compactor, this.leases, keptIndex);
+    restoreState(this.state, this.compactor, built);
+  }
+
+  /** Whether a write has begun, and its revision is not complete yet. */
+  get isWriting(): boolean {
+    return this.keysBeforeWrite >= 0;
   }
 
   /** Returns views of the key index's memory for a later `restore`. The next write invalidates them. */
   saveIndex(): Iterable<ArrayBufferView> {
+    assert(!this.isWriting, "the index is saved with half a revision");
     return saveIndex(this.state);
   }
 
@@ -132,7 +185,7 @@ export class Store implements History {
 
   /** The number of keys that exist at the current revision. */
   get keyCount(): number {
-    return this.state.index.liveKeys;
+    return this.isWriting ? this.keysBeforeWrite : this.state.index.liveKeys;
   }
 
   /** The approximate memory of the key index, which grows with the keys' lengths and their history. */
@@ -182,12 +235,9 @@ export class Store implements History {
     return this.size.ofLargeValue(req);
   }
 
-  get keysOfLargeDeletes(): number {
-    return this.write.keysOfLargeDeletes;
-  }
-
   get lastWrite(): WriteTrace {
-    return { changes: this.write.changes, path: this.txns.path, deleted: this.txns.deleted };
+    const { write, path, deleted } = this.lastRunner;
+    return { changes: write.changes, path, deleted };
   }
 
   /** Applies a Put. The response body is written to `out`, which is undefined if no client is waiting. */
@@ -195,44 +245,81 @@ export class Store implements History {
     const found = this.state.index.find(req.key);
     const error = this.txns.putRejection(req, found);
     if (error !== undefined) return this.rejected(error);
-    this.write.begin(out);
+    this.begin(out);
     this.write.put(req, found, out);
     this.write.end();
-    return this.applied();
+    return this.ended();
   }
 
-  /** Applies a DeleteRange. `out` is as for `applyPut`. */
+  /** Applies a DeleteRange at once. `out` is as for `applyPut`. */
   applyDeleteRange(req: DeleteRangeRequest, out: WireWriter | undefined): ApplyResult {
-    this.write.begin(out);
-    const deleted = this.write.deleteRange(req, out);
-    this.write.end();
-    const result = this.applied();
+    return runSteps(this.deleteRange(req, out));
+  }
+
+  /** Applies a Txn at once, or executes a read-only one. `out` is as for `applyPut`. */
+  applyTxn(req: TxnRequest, out: WireWriter | undefined): ApplyResult {
+    return runSteps(isTxnReadOnly(req) ? this.readTxn(req, out) : this.txn(req, out));
+  }
+
+  /** Runs `deleteKeys` at once. */
+  applyDeleteKeys(keys: readonly Uint8Array[]): ApplyResult {
+    return runSteps(this.deleteKeys(keys));
+  }
+
+  *deleteRange(req: DeleteRangeRequest, out: WireWriter | undefined): Steps<ApplyResult> {
+    this.begin(out);
+    const deleted = yield* this.write.deleteRange(req, out);
+    yield* this.write.endInSteps();
+    const result = this.ended();
     result.error = this.write.tooLong(out);
     result.deleted = deleted;
     return result;
   }
 
-  /** Applies a Txn, or executes a read-only one. `out` is as for `applyPut`. */
-  applyTxn(req: TxnRequest, out: WireWriter | undefined): ApplyResult {
-    this.write.begin(out);
-    const error = this.txns.run(req, out);
-    this.write.end();
-    this.state.counters.txns++;
-    if (error !== undefined) return this.rejected(error);
-    const result = this.applied();
-    result.error = this.write.tooLong(out);
-    result.succeeded = this.txns.succeeded;
+  *txn(req: TxnRequest, out: WireWriter | undefined): Steps<ApplyResult> {
+    this.begin(out);
+    const error = yield* this.txns.run(req, out);
+    yield* this.write.endInSteps();
+    this.ended();
+    return this.resultOfTxn(this.txns, error, out);
+  }
+
+  /** Deletes the distinct keys of a revoked lease in a single revision. Keys that do not exist are skipped. */
+  *deleteKeys(keys: Iterable<Uint8Array>): Steps<ApplyResult> {
+    this.begin(undefined);
+    yield* this.write.deleteKeys(keys);
+    yield* this.write.endInSteps();
+    const result = this.ended();
+    result.deleted = this.write.changes;
     return result;
   }
 
-  /** Deletes the keys of a revoked lease in a single revision. Keys that do not exist are skipped. */
-  applyDeleteKeys(keys: readonly Uint8Array[]): ApplyResult {
-    this.write.begin(undefined);
-    for (const key of keys) this.write.deleteKey(key);
-    this.write.end();
-    const result = this.applied();
-    result.deleted = this.write.changes;
-    return result;
+  /**
+   * Executes a read-only Txn at the revision that is current at its first step, while writes go on. Compaction
+   * waits for it, so a caller that abandons it must call `return`.
+   */
+  *readTxn(req: TxnRequest, out: WireWriter | undefined): Steps<ApplyResult> {
+    const { state } = this;
+    const { epoch } = state;
+    const pin = { pinnedRevision: state.compactedRevision };
+    const runner = this.idleRunner ?? this.createRunner();
+    this.idleRunner = undefined;
+    runner.write.begin(out);
+    const steps = runner.run(req, out);
+    try {
+      for (let step = steps.next(); ; step = steps.next()) {
+        if (step.done) return this.resultOfTxn(runner, step.value, out);
+        state.pin(pin);
+        yield;
+        // The member that has sent a snapshot did not wait with its compaction.
+        if (state.epoch !== epoch && state.compactedRevision > pin.pinnedRevision)
+          return this.rejected(ErrCompacted);
+      }
+    } finally {
+      steps.return(undefined);
+      state.unpin(pin);
+      this.idleRunner = runner;
+    }
   }
 
   /** Executes a Range in one step. Use `currentRevision` for the response header. */
@@ -292,6 +379,7 @@ export class Store implements History {
 
   /** Schedules a compaction. `compactionStep` does the work. */
   compact(revision: number): RpcError | undefined {
+    assert(!this.isWriting, "a compaction is applied in the middle of a write");
     return this.compactor.compact(revision);
   }
 
@@ -311,7 +399,9 @@ export class Store implements History {
   }
 
   readEventsFrom(revision: number, visit: RecordVisitor, sub = 0): void {
-    this.state.backend.scanRevisions(revision, sub, visit);
+    const { backend, currentRevision } = this.state;
+    const visitComplete: RecordVisitor = (main, ...rest) => main <= currentRevision && visit(main, ...rest);
+    backend.scanRevisions(revision, sub, this.isWriting ? visitComplete : visit);
   }
 
   previousKv(key: Uint8Array, beforeRevision: number): Uint8Array | undefined {
@@ -319,6 +409,34 @@ export class Store implements History {
     if (atRevision < this.state.compactedRevision) return undefined;
     if (!this.state.index.get(key, atRevision, this.revision)) return undefined;
     return readStored(this.state, this.revision.main, this.revision.sub);
+  }
+
+  private begin(out: WireWriter | undefined): void {
+    assert(!this.isWriting, "a write begins in the middle of another");
+    this.keysBeforeWrite = this.state.index.liveKeys;
+    this.write.begin(out);
+  }
+
+  private ended(): ApplyResult {
+    assert(this.isWriting, "the store was replaced in the middle of a write");
+    this.keysBeforeWrite = -1;
+    this.lastRunner = this.txns;
+    return this.applied();
+  }
+
+  private resultOfTxn(
+    runner: TxnRunner,
+    error: RpcError | undefined,
+    out: WireWriter | undefined,
+  ): ApplyResult {
+    this.state.counters.txns++;
+    this.lastRunner = runner;
+    if (error !== undefined) return this.rejected(error);
+    const result = this.applied();
+    result.error = runner.write.tooLong(out);
+    result.revision = runner.write.readRevision;
+    result.succeeded = runner.succeeded;
+    return result;
   }
 
   private applied(): ApplyResult {

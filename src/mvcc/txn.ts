@@ -7,8 +7,11 @@
 //    must give the same result on every member, so a member on which no client is waiting still validates the
 //    ranges, although it does not read them.
 // 3. Execute: make all writes in one revision. Reads see the writes that precede them.
+//
+// The first and the last pass run in steps. A transaction that only reads may run beside later writes, so
+// nothing here reads at the store's current revision.
 
-import { compareBytes, EMPTY_BYTES, panic, type WireWriter } from "#base";
+import { compareBytes, EMPTY_BYTES, panic, type Steps, type WireWriter } from "#base";
 import {
   beginMessage,
   type Compare,
@@ -20,6 +23,8 @@ import {
   ErrKeyNotFound,
   ErrLeaseNotFound,
   endMessage,
+  KeyValue,
+  type LeaseId,
   NO_LEASE,
   PutRequest,
   RangeRequest,
@@ -30,9 +35,10 @@ import {
 } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
 import { KeyRevision } from "./keys/history.js";
+import { STEP_BYTES_PER_KEY } from "./limits.js";
 import type { Leases } from "./ports.js";
 import { exclusiveEndOf, RangeReader, readStored } from "./range.js";
-import { valueOfRecord } from "./record.js";
+import { readRecord, valueOfRecord } from "./record.js";
 import type { StoreState } from "./state.js";
 import type { WriteTxn } from "./write-txn.js";
 
@@ -45,6 +51,8 @@ export class TxnRunner {
   readonly deleted: number[] = [];
   private deletes = 0;
   private pathAt = 0;
+  /** The compaction revision when the transaction began. */
+  private oldest = 0;
   private readonly revision = new KeyRevision();
   private readonly cursor: KeyCursor;
   private readonly reader: RangeReader;
@@ -52,7 +60,7 @@ export class TxnRunner {
   constructor(
     private readonly state: StoreState,
     private readonly leases: Leases,
-    private readonly write: WriteTxn,
+    readonly write: WriteTxn,
   ) {
     this.cursor = new KeyCursor(state.index);
     this.reader = new RangeReader(state);
@@ -63,15 +71,16 @@ export class TxnRunner {
    * @param out receives the body of the TxnResponse; undefined if no client is waiting
    * @returns an error if the transaction was rejected, in which case nothing was written
    */
-  run(req: TxnRequest, out: WireWriter | undefined): RpcError | undefined {
+  *run(req: TxnRequest, out: WireWriter | undefined): Steps<RpcError | undefined> {
     this.path.length = 0;
-    this.decide(req);
+    this.oldest = this.state.compactedRevision;
+    yield* this.decide(req);
     this.pathAt = 0;
     const error = this.check(req);
     if (error !== undefined) return error;
     this.pathAt = 0;
     this.deletes = 0;
-    this.execute(req, out);
+    yield* this.execute(req, out);
     return undefined;
   }
 
@@ -80,27 +89,43 @@ export class TxnRunner {
     return this.path[0];
   }
 
-  private decide(req: TxnRequest): void {
-    const succeeded = req.compare.every((compare) => this.holds(compare));
+  private *decide(req: TxnRequest): Steps {
+    let succeeded = true;
+    for (let i = 0; succeeded && i < req.compare.length; i++) {
+      const compare = req.compare[i];
+      succeeded =
+        compare.rangeEnd.length === 0 ? this.holdsForKey(compare) : yield* this.holdsForRange(compare);
+      if (this.write.budget.spend()) yield;
+    }
     this.path.push(succeeded);
-    for (const op of succeeded ? req.success : req.failure) if (isTxn(op)) this.decide(op);
+    const ops = succeeded ? req.success : req.failure;
+    for (let i = 0; i < ops.length; i++) {
+      const op = ops[i];
+      if (isTxn(op)) yield* this.decide(op);
+    }
   }
 
-  private holds(compare: Compare): boolean {
-    const { index, currentRevision } = this.state;
-    const { cursor } = this;
-    if (compare.rangeEnd.length === 0) {
-      const ref = index.find(compare.key);
-      if (ref === 0 || !index.resolve(ref, currentRevision, this.revision)) return holdsForMissing(compare);
-      return this.holdsFor(compare, ref, this.revision);
+  private holdsForKey(compare: Compare): boolean {
+    const { index } = this.state;
+    const ref = index.find(compare.key);
+    if (ref === 0 || !index.resolve(ref, this.write.readRevision, this.revision))
+      return holdsForMissing(compare);
+    return this.holdsFor(compare, ref, this.revision);
+  }
+
+  private *holdsForRange(compare: Compare): Steps<boolean> {
+    const { cursor, state, write } = this;
+    cursor.index = state.index;
+    cursor.seek(compare.key, exclusiveEndOf(compare.key, compare.rangeEnd), write.readRevision, false);
+    let hasKeys = false;
+    for (let isFound: boolean | undefined; isFound !== false; ) {
+      isFound = cursor.nextInLeaf();
+      const fails = isFound && !this.holdsFor(compare, cursor.ref, cursor.revision);
+      if (write.budget.spend(1 + cursor.takeSkipped())) yield* cursor.pause(state);
+      if (fails) return false;
+      if (isFound) hasKeys = true;
     }
-    cursor.index = index;
-    cursor.seek(compare.key, exclusiveEndOf(compare.key, compare.rangeEnd), currentRevision, false);
-    if (!cursor.next()) return holdsForMissing(compare);
-    do {
-      if (!this.holdsFor(compare, cursor.ref, cursor.revision)) return false;
-    } while (cursor.next());
-    return true;
+    return hasKeys || holdsForMissing(compare);
   }
 
   private holdsFor(compare: Compare, ref: number, revision: KeyRevision): boolean {
@@ -112,18 +137,25 @@ export class TxnRunner {
       case CompareTarget.Mod:
         return outcome(compare, revision.main - wantedNumber(compare));
       case CompareTarget.Value:
-        return outcome(
-          compare,
-          compareBytes(
-            valueOfRecord(readStored(this.state, revision.main, revision.sub)),
-            wantedValue(compare),
-          ),
-        );
+        return outcome(compare, compareBytes(valueOfRecord(this.recordAt(revision)), wantedValue(compare)));
       case CompareTarget.Lease:
-        return outcome(compare, orderOf(this.state.index.leaseOf(ref), wantedLease(compare)));
+        return outcome(compare, orderOf(this.leaseAt(ref, revision), wantedLease(compare)));
       default:
         return outcome(compare, 0);
     }
+  }
+
+  private recordAt({ main, sub }: KeyRevision): Uint8Array {
+    const record = readStored(this.state, main, sub);
+    this.write.budget.addBytes(record.length);
+    return record;
+  }
+
+  /** The index knows only the lease of a key's newest revision. */
+  private leaseAt(ref: number, revision: KeyRevision): LeaseId {
+    const { index } = this.state;
+    if (index.entries.main(ref) === revision.main) return index.leaseOf(ref);
+    return readRecord(this.recordAt(revision), new KeyValue()).lease;
   }
 
   private check(req: TxnRequest): RpcError | undefined {
@@ -144,8 +176,8 @@ export class TxnRunner {
    */
   private checkRange(req: RangeRequest): RpcError | undefined {
     if (req.revision === 0) return undefined;
-    if (req.revision > this.state.currentRevision) return ErrFutureRev;
-    return req.revision < this.state.compactedRevision ? ErrCompacted : undefined;
+    if (req.revision > this.write.readRevision) return ErrFutureRev;
+    return req.revision < this.oldest ? ErrCompacted : undefined;
   }
 
   /**
@@ -159,24 +191,30 @@ export class TxnRunner {
     return undefined;
   }
 
-  private execute(req: TxnRequest, out: WireWriter | undefined): void {
+  /** Executes each operation and appends its ResponseOp, whose header carries the revision after it. */
+  private *execute(req: TxnRequest, response: WireWriter | undefined): Steps {
+    const { write } = this;
     const succeeded = this.path[this.pathAt++];
-    out?.boolField(TAG_SUCCEEDED, succeeded);
-    for (const op of succeeded ? req.success : req.failure) {
+    response?.boolField(TAG_SUCCEEDED, succeeded);
+    const ops = succeeded ? req.success : req.failure;
+    for (let i = 0; i < ops.length; i++) {
+      const op = ops[i];
       // Once the response is too large to send, stop building it, but still make all the writes.
-      if (out === undefined || this.write.room(out) < 0) this.perform(op, undefined);
-      else this.respond(op, out);
+      const out = response !== undefined && write.room(response) >= 0 ? response : undefined;
+      const outer = out === undefined ? 0 : beginMessage(out, TAG_RESPONSES);
+      const inner = out === undefined ? 0 : beginMessage(out, responseTag(op));
+      if (out !== undefined) writeRevisionHeader(out, this.revisionAfter(op));
+      if (op instanceof PutRequest) write.put(op, this.state.index.find(op.key), out);
+      else if (op instanceof DeleteRangeRequest)
+        this.deleted[this.deletes++] = yield* write.deleteRange(op, out);
+      else if (isTxn(op)) yield* this.execute(op, out);
+      else if (op !== undefined && out !== undefined) yield* this.range(op, out);
+      if (out !== undefined) {
+        endMessage(out, inner);
+        endMessage(out, outer);
+      }
+      if (write.budget.spend()) yield;
     }
-  }
-
-  /** Executes `op` and appends its ResponseOp, whose header carries the revision after the operation. */
-  private respond(op: RequestOp, out: WireWriter): void {
-    const mark = beginMessage(out, TAG_RESPONSES);
-    const response = beginMessage(out, responseTag(op));
-    writeRevisionHeader(out, this.revisionAfter(op));
-    this.perform(op, out);
-    endMessage(out, response);
-    endMessage(out, mark);
   }
 
   private revisionAfter(op: RequestOp): number {
@@ -187,19 +225,22 @@ export class TxnRunner {
     return op instanceof RangeRequest ? readRevision : 0;
   }
 
-  private perform(op: RequestOp, out: WireWriter | undefined): void {
-    if (op instanceof PutRequest) this.write.put(op, this.state.index.find(op.key), out);
-    else if (op instanceof DeleteRangeRequest) this.deleted[this.deletes++] = this.write.deleteRange(op, out);
-    else if (isTxn(op)) this.execute(op, out);
-    else if (op !== undefined && out !== undefined) this.range(op, out);
-  }
-
-  private range(req: RangeRequest, out: WireWriter): void {
-    const error = this.reader.open(req, out, this.write.readRevision);
+  private *range(req: RangeRequest, out: WireWriter): Steps {
+    const { reader, write } = this;
+    const { budget } = write;
+    let counted = out.length;
+    const error = reader.open(req, out, write.readRevision, this.oldest);
     if (error !== undefined) panic("a checked range failed", { error: error.name });
     this.state.counters.ranges++;
-    this.reader.step(Number.POSITIVE_INFINITY, this.write.room(out) + 1);
-    this.reader.close();
+    try {
+      for (let isDone = false; !isDone && write.room(out) >= 0; counted = out.length) {
+        isDone = reader.step(budget.left, Math.min(budget.left * STEP_BYTES_PER_KEY, write.room(out) + 1));
+        budget.addBytes(reader.examinedBytes + out.length - counted);
+        if (budget.spend(reader.visited + reader.skipped)) yield;
+      }
+    } finally {
+      reader.close();
+    }
   }
 }
 

@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
 import { SeededRandom, utf8 } from "#base";
 import { DeleteRangeRequest, PutRequest } from "#proto";
-import { LARGE_DELETE_KEYS } from "./limits.js";
 import { Store } from "./store.js";
 import { TestBackend } from "./testing/memory-backend.js";
 import { TestLeases } from "./testing/session.js";
@@ -24,19 +23,4 @@ test("a delete with too many events cancels its watcher, which gets no part of i
   hub.syncStep(stream);
   expect(responseText(pullResponse(stream)!)).toBe("rev=0 id=0 canceled compact_revision=9");
   expect(pullResponse(stream)).toBeUndefined();
-});
-
-test.each([
-  [LARGE_DELETE_KEYS - 1, 0],
-  [3 * LARGE_DELETE_KEYS, 6 * LARGE_DELETE_KEYS],
-])("two deletes of %i keys count as %i keys of large deletes", (keys, count) => {
-  const store = new Store(new TestBackend(), { leases: new TestLeases() });
-  store.restore();
-  const range = Object.assign(new DeleteRangeRequest(), { key: utf8("a"), rangeEnd: utf8("z") });
-  for (let round = 0; round < 2; round++) {
-    for (let i = 0; i < keys; i++)
-      store.applyPut(Object.assign(new PutRequest(), { key: utf8(`a${i}`) }), undefined);
-    store.applyDeleteRange(range, undefined);
-  }
-  expect(store.keysOfLargeDeletes).toBe(count);
 });

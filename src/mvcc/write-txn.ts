@@ -5,8 +5,12 @@
 // Each change proceeds in this order: read the previous record while the index still points to it, update the
 // index, append the new record, and update the leases. The revision's events go to the watchers when it is
 // complete.
+//
+// A large revision is built in steps. Until `end` makes it the current one, its changes are above the revision
+// of every reader, and so invisible. Only compaction changes the index between the steps, and it removes no live
+// key.
 
-import type { WireWriter } from "#base";
+import type { Steps, WireWriter } from "#base";
 import {
   type DeleteRangeRequest,
   EventType,
@@ -15,13 +19,15 @@ import {
   type PutRequest,
   type RpcError,
 } from "#proto";
+import { RefList } from "./keys/arrivals.js";
 import { KeyCursor } from "./keys/cursor.js";
-import { LARGE_DELETE_KEYS } from "./limits.js";
+import { sortRefs } from "./keys/sort.js";
 import type { EventSink, Leases } from "./ports.js";
 import { exclusiveEndOf, readStored } from "./range.js";
 import { RecordWriter, valueOfRecord } from "./record.js";
 import type { StoreState } from "./state.js";
-import { eventBytes, type StoreEvent } from "./watch/events.js";
+import type { StepBudget } from "./step-budget.js";
+import { type EventBatch, eventBytes, type StoreEvent } from "./watch/events.js";
 
 const TAG_PUT_PREV_KV = 0x12;
 const TAG_DELETED = 0x10;
@@ -46,9 +52,6 @@ export class WriteTxn {
   main = 0;
   /** The number of changes so far, which is also the next sub revision. */
   changes = 0;
-  /** The keys deleted since startup by revisions that have deleted at least LARGE_DELETE_KEYS. */
-  keysOfLargeDeletes = 0;
-  private deletes = 0;
   /** Receives the changes of every revision; set by `Store.publishTo`. */
   sink: EventSink | undefined = undefined;
   /** The length of the output buffer beyond which the response is too large. */
@@ -58,12 +61,12 @@ export class WriteTxn {
   private eventBytesLeft = 0;
   private readonly records = new RecordWriter();
   private readonly cursor: KeyCursor;
-  private toDelete = new Uint32Array(16);
 
   constructor(
     private readonly state: StoreState,
     private readonly leases: Leases,
     private readonly responseBytesMax: number,
+    readonly budget: StepBudget,
   ) {
     this.cursor = new KeyCursor(state.index);
     this.cursor.isBrief = true;
@@ -73,7 +76,8 @@ export class WriteTxn {
   begin(out: WireWriter | undefined): void {
     this.main = this.state.currentRevision + 1;
     this.changes = 0;
-    this.deletes = 0;
+    if (this.events.length > 0) this.events = [];
+    this.budget.reset();
     this.eventBytesLeft = this.sink?.revisionBytesMax ?? Number.POSITIVE_INFINITY;
     this.responseEnd = out === undefined ? 0 : out.length + this.responseBytesMax;
   }
@@ -105,11 +109,21 @@ export class WriteTxn {
   /** Completes the revision and makes it the current one, unless nothing has changed. */
   end(): void {
     if (this.changes === 0) return;
+    this.sink?.onEvents(this.takeBatch());
     this.state.currentRevision = this.main;
-    if (this.sink === undefined) return;
+  }
+
+  /** Like `end`, for a revision that may have many events. */
+  *endInSteps(): Steps {
+    if (this.events.length <= 1 || this.sink?.onEventsInSteps === undefined) return this.end();
+    yield* this.sink.onEventsInSteps(this.takeBatch());
+    this.state.currentRevision = this.main;
+  }
+
+  private takeBatch(): EventBatch {
     const { events } = this;
     if (events.length > 0) this.events = [];
-    this.sink.onEvents({ revision: this.main, events, isPartial: this.eventBytesLeft < 0 });
+    return { revision: this.main, events, isPartial: this.eventBytesLeft < 0 };
   }
 
   /**
@@ -133,6 +147,7 @@ export class WriteTxn {
     const record = this.records.put(req.key, index.newest, value, lease);
     backend.appendRevision(this.main, sub, false, record);
     this.state.logSpace += backend.spaceOf(record.length);
+    this.budget.addBytes(record.length);
     counters.puts++;
     counters.putBytes += req.key.length + value.length;
     this.publish(EventType.Put, record, req.key.length);
@@ -146,16 +161,17 @@ export class WriteTxn {
    * @param out receives the body of the DeleteRangeResponse (deleted, prev_kvs), if a client is waiting
    * @returns the number of keys deleted
    */
-  deleteRange(req: DeleteRangeRequest, out: WireWriter | undefined): number {
-    const count = this.collectToDelete(req);
+  *deleteRange(req: DeleteRangeRequest, out: WireWriter | undefined): Steps<number> {
+    const refs = req.rangeEnd.length === 0 ? this.liveKey(req.key) : yield* this.liveKeysIn(req);
     this.state.counters.deletes++;
-    if (out !== undefined && count > 0) {
-      out.field(TAG_DELETED, count);
-      for (let i = 0; req.prevKv && i < count && this.room(out) >= 0; i++)
-        out.bytesField(TAG_DELETE_PREV_KVS, this.newestRecord(this.toDelete[i]));
+    if (refs.length > 0) out?.field(TAG_DELETED, refs.length);
+    for (let i = 0; i < refs.length; i++) {
+      if (req.prevKv && out !== undefined && this.room(out) >= 0)
+        out.bytesField(TAG_DELETE_PREV_KVS, this.newestRecord(refs[i]));
+      this.delete(refs[i]);
+      if (this.budget.spend()) yield;
     }
-    for (let i = 0; i < count; i++) this.delete(this.toDelete[i]);
-    return count;
+    return refs.length;
   }
 
   /** True if the range has a live key. */
@@ -167,59 +183,65 @@ export class WriteTxn {
     return this.cursor.next();
   }
 
-  /** Deletes one key, if it is live. */
-  deleteKey(key: Uint8Array): boolean {
-    const found = this.state.index.find(key);
-    if (!this.state.index.isLive(found)) return false;
-    this.state.counters.deletes++;
-    this.delete(found);
-    return true;
+  /** Deletes the live ones of these distinct keys, in key order. It reads all of them before it deletes any. */
+  *deleteKeys(keys: Iterable<Uint8Array>): Steps {
+    const { counters, index } = this.state;
+    const refs = new RefList();
+    for (const key of keys) {
+      const found = index.find(key);
+      if (index.isLive(found)) refs.push(found);
+      if (this.budget.spend()) yield;
+    }
+    const sorted = refs.view();
+    if (sorted.length > 1) yield* sortRefs(index.entries, sorted);
+    counters.deletes += sorted.length;
+    for (const ref of sorted) {
+      this.delete(ref);
+      if (this.budget.spend()) yield;
+    }
   }
 
-  /** Collects the refs of the live keys of a range in `toDelete`. */
-  private collectToDelete(req: DeleteRangeRequest): number {
-    const { index } = this.state;
-    if (req.rangeEnd.length === 0) {
-      this.toDelete[0] = index.find(req.key);
-      return index.isLive(this.toDelete[0]) ? 1 : 0;
+  private liveKey(key: Uint8Array): number[] {
+    const found = this.state.index.find(key);
+    return this.state.index.isLive(found) ? [found] : [];
+  }
+
+  private *liveKeysIn({ key, rangeEnd }: DeleteRangeRequest): Steps<Uint32Array> {
+    const { budget, cursor, state } = this;
+    const refs = new RefList();
+    cursor.index = state.index;
+    cursor.seek(key, exclusiveEndOf(key, rangeEnd), this.main, false);
+    for (let isFound: boolean | undefined; isFound !== false; ) {
+      isFound = cursor.nextInLeaf();
+      if (isFound) refs.push(cursor.ref);
+      if (budget.spend(1 + cursor.takeSkipped())) yield* cursor.pause(state);
     }
-    const { cursor } = this;
-    cursor.index = index;
-    cursor.seek(req.key, exclusiveEndOf(req.key, req.rangeEnd), this.main, false);
-    let count = 0;
-    while (cursor.next()) {
-      if (count === this.toDelete.length) {
-        const bigger = new Uint32Array(count * 2);
-        bigger.set(this.toDelete);
-        this.toDelete = bigger;
-      }
-      this.toDelete[count++] = cursor.ref;
-    }
-    return count;
+    return refs.view();
   }
 
   private delete(ref: number): void {
     const { backend, index } = this.state;
     const lease = index.leaseOf(ref);
     const sub = this.changes++;
-    if (++this.deletes >= LARGE_DELETE_KEYS)
-      this.keysOfLargeDeletes += this.deletes === LARGE_DELETE_KEYS ? LARGE_DELETE_KEYS : 1;
     index.tombstone(ref, this.main, sub);
     const record = this.records.tombstone(index.entries, ref);
     backend.appendRevision(this.main, sub, true, record);
     this.state.logSpace += backend.spaceOf(record.length);
+    this.budget.addBytes(record.length);
     this.publish(EventType.Delete, record, index.entries.keyLength(ref));
     if (lease !== NO_LEASE) this.leases.detach(lease, index.entries.keyView(ref));
   }
 
   private publish(type: EventType, record: Uint8Array, keyLength: number): void {
-    if (this.sink?.wantsEvents !== true) return;
-    this.eventBytesLeft -= eventBytes(record);
+    // The first watcher may arrive between two steps, and must not take the later events for the whole revision.
+    this.eventBytesLeft = this.sink?.wantsEvents === true ? this.eventBytesLeft - eventBytes(record) : -1;
     if (this.eventBytesLeft >= 0) this.events.push(new RecordEvent(type, Buffer.from(record), keyLength));
   }
 
   private newestRecord(ref: number): Uint8Array {
     const { entries } = this.state.index;
-    return readStored(this.state, entries.main(ref), entries.sub(ref));
+    const record = readStored(this.state, entries.main(ref), entries.sub(ref));
+    this.budget.addBytes(record.length);
+    return record;
   }
 }

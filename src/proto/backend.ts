@@ -3,6 +3,8 @@
 // import storage. Writes become durable later, in order and in whole transactions; the code that applies the
 // Raft log decides when to commit.
 
+import type { Steps } from "#base";
+
 /** The small buckets, under etcd's names. The revisions themselves are in etcd's bucket "key". */
 export type BucketName =
   | "alarm"
@@ -64,4 +66,10 @@ export interface Backend {
   scan(bucket: BucketName, visit: EntryVisitor): void;
   /** Returns the bytes that a record with a value of this length occupies in a defragmented file. */
   spaceOf(valueLength: number): number;
+}
+
+/** The revisions of a snapshot's database, before it replaces the backend's content. */
+export interface RevisionLog extends Pick<Backend, "spaceOf"> {
+  /** Like `Backend.walkRevisions`, in steps. */
+  walk(visit: RevisionWalker): Steps;
 }

@@ -34,8 +34,16 @@ export class EntryOutcome {
     this.dropBody();
   }
 
+  set({ error, revision }: WriteResult): void {
+    this.error = error;
+    this.revision = revision;
+  }
+
   /** Frees a large body as soon as it has been used, because the next entry may be a long time coming. */
   dropBody(): void {
     this.body.resetWithin(BODY_BYTES_KEPT);
   }
 }
+
+/** The part of an outcome that is known only at the end of a write. */
+export type WriteResult = Pick<EntryOutcome, "error" | "revision">;

@@ -329,6 +329,11 @@ export class RawNode {
     return this.raft.log.committed;
   }
 
+  /** Returns the committed entries after `index`, or none if a snapshot has replaced some of them. */
+  committedAfter(index: number): readonly Entry[] {
+    return this.raft.log.slice(index + 1, this.commitIndex + 1, Number.POSITIVE_INFINITY) ?? [];
+  }
+
   /** Leader only: a lower bound on the payload bytes that are appended but not yet applied. */
   get uncommittedBytes(): number {
     return this.raft.uncommittedBytes;

@@ -24,7 +24,7 @@ function committerOf(
   );
   return new Committer(
     backend,
-    { whenDurable, onCommitted: () => {} },
+    { revision: Number.POSITIVE_INFINITY, whenDurable, onCommitted: () => {} },
     { isHalfUsedWith: () => false },
     new Histogram([1]),
     environment,

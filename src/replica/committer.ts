@@ -5,11 +5,12 @@
 // because the WAL has everything that is not committed. Above half of the quota, commits no longer wait,
 // because the quota is compared with a size that only commits update.
 //
-// Two rules hold for every commit, also for one that a snapshot of the database or a defragmentation asks
+// Three rules hold for every commit, also for one that a snapshot of the database or a defragmentation asks
 // for:
 //
 // - It contains the applied index and term. After a crash the WAL is replayed from exactly there, so that no
 //   entry is applied twice or skipped.
+// - It contains no part of an entry that is being applied in slices (apply-loop.ts).
 // - It is written only after the WAL has the entries up to that index. Entries can be applied before they are
 //   durable on this member, but a database that is ahead of its WAL could not be opened again.
 //
@@ -35,6 +36,8 @@ import type { Quota } from "./quota.js";
 
 /** The replicated log whose entries are applied to the database. */
 export interface CommitterLog {
+  /** See `StateMachine.revision`. */
+  readonly revision: number;
   /** Resolves once the WAL has the entries up to `index`. Undefined if it has them already. */
   whenDurable(index: number): Promise<void> | undefined;
   /** A commit has ended, so proposals that waited for it may continue. */
@@ -93,6 +96,7 @@ export class Committer {
     this.appliedIndex = index;
     this.appliedTerm = term;
     this.backend.beforeCommit = () => {
+      assert(backend.pendingRevision <= log.revision, "a database commit has half a revision");
       this.markAppliedIndex();
       return log.whenDurable(this.appliedIndex);
     };
@@ -196,7 +200,7 @@ export class Committer {
 
   /** To be called every `intervalMs`. */
   tick(): void {
-    if (this.stopped) return;
+    if (this.stopped || this.held) return;
     const { backend, spaceProblem } = this;
     const dirty =
       backend.pendingWrites > 0 || this.appliedIndex !== this.savedIndex || spaceProblem !== undefined;

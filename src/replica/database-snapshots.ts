@@ -8,7 +8,7 @@
 
 import type { DiskFile } from "#base";
 import type { Environment } from "#config";
-import type { RaftMessage, Snapshot, SnapshotTransfer } from "#proto";
+import type { RaftMessage, RevisionLog, Snapshot, SnapshotTransfer } from "#proto";
 import { type Snapshotter, type StorageBackend, writeSnapshot } from "#storage";
 import type { Origin } from "./origin.js";
 
@@ -46,15 +46,16 @@ export async function prepareSnapshotTransfer(
 /**
  * Replaces the database by the one that was received with the Raft snapshot at `index`, and deletes older
  * received files.
- * @param onReplaced see `StorageBackend.replaceWith`
+ * `StorageBackend.replaceWith` describes the two callbacks.
  */
 export async function installDatabaseSnapshot(
   snapshotter: Snapshotter,
   backend: StorageBackend,
   index: number,
   onReplaced?: () => void,
+  prepare?: (log: RevisionLog) => Promise<void>,
 ): Promise<void> {
-  await backend.replaceWith(snapshotter.databasePath(index), onReplaced);
+  await backend.replaceWith(snapshotter.databasePath(index), onReplaced, prepare);
   await snapshotter.removeOrphanDatabases(index + 1);
 }
 

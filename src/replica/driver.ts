@@ -34,9 +34,10 @@ export interface DriverHost {
   readonly links: Pick<Links, "send" | "reaches">;
   readonly committer: Pick<Committer, "appliedIndex" | "keepsUp" | "isOverfull" | "bytes" | "pendingMs">;
   readonly snapshots?: { readonly heldBytes: number };
+  readonly applying?: { readonly isMidEntry: boolean };
   readonly installer: SnapshotInstaller;
   readonly statistics: Pick<ReplicaStatistics, "delays">;
-  /** Applies the entries, or only the first ones if the committer becomes overfull or `untilMs` passes. */
+  /** Applies the entries, or only a part of them: see `ApplyLoop.apply`. */
   applyCommitted(entries: readonly Entry[], untilMs: number): void;
   /** A follower needs a snapshot: the message is to be sent together with a copy of the database. */
   sendSnapshot(message: RaftMessage): void;
@@ -68,6 +69,8 @@ export class RaftDriver implements AppendListener {
   private stopped = false;
   private hasTurned = false;
   private isApplyingPaused = false;
+  /** Whether so much has piled up behind a long entry that this member takes no more entries. */
+  private isSwamped = false;
   private turnBeganMs = 0;
   private readonly unappliedBytesMax: number;
 
@@ -104,7 +107,7 @@ export class RaftDriver implements AppendListener {
    */
   private get canPropose(): boolean {
     const { node } = this;
-    if (!node.isInTouch) return false;
+    if (!node.isInTouch || this.isSwamped) return false;
     return node.isLeader ? this.backlog.admitsProposals : this.host.links.reaches(node.leader);
   }
 
@@ -119,12 +122,12 @@ export class RaftDriver implements AppendListener {
     if (message.type === MessageType.App) {
       if (message.commit > message.index + message.entries.length)
         this.catchUpIndex = Math.max(this.catchUpIndex, message.commit);
-      if (!this.backlog.admitsAppend(message)) return;
+      if (this.isSwamped || !this.backlog.admitsAppend(message)) return;
     }
     if (message.type === MessageType.TimeoutNow) return this.campaignIfDiskWorks(message);
     const mustWait = message.type === MessageType.Prop && !this.mayAppend;
     if (mustWait && this.forwarded.hold(message, this.environment.clock.now())) return;
-    if (mustWait && this.backlog.awaitsQuorum) return;
+    if (mustWait && (this.backlog.awaitsQuorum || this.isSwamped)) return;
     this.report(() => this.step(message));
   }
 
@@ -223,6 +226,7 @@ export class RaftDriver implements AppendListener {
       if (proposals.queued.length > 0) proposals.give(this.canPropose);
       while (node.hasReady() && !this.stopped) this.handle(node.ready());
       if (!this.stopped) this.flush();
+      this.isSwamped = this.isBetweenSlices && !this.fitsFrom(host.committer.appliedIndex + 1);
       if (!this.hasTurned) {
         this.hasTurned = true;
         host.onFirstTurn();
@@ -263,23 +267,37 @@ export class RaftDriver implements AppendListener {
       this.host.applyCommitted(entries.slice(count, count + RESPONSES_TOGETHER), untilMs);
       count = committer.appliedIndex + 1 - entries[0].index;
       if (entries.length > RESPONSES_TOGETHER) observer.onTurnEnd();
-    } while (count < entries.length && !committer.isOverfull && clock.now() < untilMs);
+    } while (
+      count < entries.length &&
+      !committer.isOverfull &&
+      !this.isBetweenSlices &&
+      clock.now() < untilMs
+    );
     if (count < entries.length) responses[0].entries = entries.slice(0, count);
     this.deliver(responses);
     if (committer.isOverfull) this.paceApplying();
     else if (count < entries.length) this.applyInNextTurn();
   }
 
+  /** The log is replayed without a pause at startup. */
+  private get isBetweenSlices(): boolean {
+    return this.hasTurned && this.host.applying?.isMidEntry === true;
+  }
+
   /**
-   * A member whose unapplied entries take much memory does not yield, so that it cannot receive entries faster than
-   * it applies them. Nor does one that replays its log at startup.
+   * A member whose unapplied entries take much memory does not yield between them, so that it cannot receive entries
+   * faster than it applies them. Nor does one that replays its log at startup.
    */
   private mayYield(batch: readonly Entry[]): boolean {
     if (!this.hasTurned) return false;
-    if (batch[batch.length - 1].index === this.node.commitIndex) return true;
+    return batch[batch.length - 1].index === this.node.commitIndex || this.fitsFrom(batch[0].index);
+  }
+
+  /** Whether the entries from `index` on are within the bound for unapplied ones. */
+  private fitsFrom(index: number): boolean {
     const { storage, unappliedBytesMax } = this;
     const countMax = Math.floor(unappliedBytesMax / QUEUED_ENTRY_BYTES);
-    return storage.firstWithin(storage.lastIndex(), countMax, unappliedBytesMax) <= batch[0].index;
+    return storage.firstWithin(storage.lastIndex(), countMax, unappliedBytesMax) <= index;
   }
 
   private applyInNextTurn(): void {

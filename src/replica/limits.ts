@@ -74,6 +74,8 @@ export const PROPOSAL_BATCH_ENTRIES_MIN = 256;
 export const RESPONSES_TOGETHER = 128;
 /** After applying for this long, a member reads its sockets and runs its timers before it goes on. */
 export const APPLY_TURN_MS = 50;
+/** The same within one long entry, and while a snapshot is indexed. A forwarded renewal waits for several slices. */
+export const SLICE_MS = 10;
 /**
  * Under a memory limit, applying pauses at this multiple of the bound of the disk backlog. A hung disk reaches
  * that bound first, and so makes the member reject its clients instead of letting them wait.

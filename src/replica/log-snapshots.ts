@@ -13,7 +13,7 @@
 
 import { errorText, isFullDisk, panic, type Timer } from "#base";
 import { type Environment, lowered, type MemoryPlan } from "#config";
-import type { ConfState, Entry, HardState, MemberId, Snapshot } from "#proto";
+import type { ConfState, Entry, HardState, MemberId, RevisionLog, Snapshot } from "#proto";
 import { BOOTSTRAP_TERM, type MemoryLogStorage, ProgressState, type RawNode, type Status } from "#raft";
 import { WalSnapshot } from "#storage";
 import type { Committer } from "./committer.js";
@@ -141,10 +141,14 @@ export class LogSnapshots {
    * The second step: replaces the database by the one that came with the recorded snapshot. After a crash in
    * between, the next start finishes the installation (server/boot).
    */
-  async installSnapshot(snapshot: Snapshot, onReplaced: () => void): Promise<void> {
+  async installSnapshot(
+    snapshot: Snapshot,
+    onReplaced: () => void,
+    prepare: (log: RevisionLog) => Promise<void>,
+  ): Promise<void> {
     const { snapshotter, backend, leafCache } = this.origin;
     const install = (): Promise<void> =>
-      installDatabaseSnapshot(snapshotter, backend, snapshot.index, onReplaced);
+      installDatabaseSnapshot(snapshotter, backend, snapshot.index, onReplaced, prepare);
     await leafCache.useForSnapshot(backend, snapshotter.databasePath(snapshot.index), install);
     this.lastIndex = snapshot.index;
     this.bytesSince = 0;

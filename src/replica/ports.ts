@@ -2,6 +2,7 @@
 // server: the state machine that executes the entries, the links to other members, and the observer that is
 // notified of events. They keep this module independent of keys, services and the network.
 
+import type { Steps } from "#base";
 import type { Environment } from "#config";
 import type {
   ConfChange,
@@ -10,27 +11,36 @@ import type {
   MemberId,
   ParsedRequest,
   RaftMessage,
+  RevisionLog,
   RpcError,
   Snapshot,
   SnapshotTransfer,
+  WriteResult,
 } from "#proto";
 
 /** The replicated state. It is called in log order, and must be deterministic. */
 export interface StateMachine {
+  /** The latest complete revision in the database. Later records belong to a request that is not finished. */
+  readonly revision: number;
   /**
-   * Applies one request.
+   * Applies one request, or returns the steps that do. All but the last of them only append revision records.
    * @param request the parsed payload of the entry
    * @param outcome has been reset, and receives the error, the revision and, if `wantsBody`, the response
    *   body
    */
-  apply(request: ParsedRequest, entry: Entry, nowMs: number, outcome: EntryOutcome): void;
+  begin(
+    request: ParsedRequest,
+    entry: Entry,
+    nowMs: number,
+    outcome: EntryOutcome,
+  ): Steps<WriteResult> | undefined;
   /**
    * Applies a membership change. `effective` is what Raft should apply: the change itself, or a change of
    * node 0 if it was rejected.
    */
   applyChange(change: ConfChange): { readonly effective: ConfChange; readonly error: RpcError | undefined };
-  /** Reloads all state from the database, after a snapshot has replaced it. */
-  restore(): void;
+  /** Reads a snapshot's database, and returns a function that reloads all state once it has replaced the old one. */
+  prepareRestore(log: RevisionLog): Steps<() => void>;
   /** Corrects the reloaded members, if the sender's database may not list those of the snapshot. */
   completeMembers(snapshot: Snapshot): void;
   /** Returns the data to store in a Raft snapshot. */

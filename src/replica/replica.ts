@@ -3,7 +3,7 @@
 // (reads.ts), commit the database (committer.ts) and compact the log (log-snapshots.ts). It knows nothing
 // about keys; only the state machine does.
 
-import { assert, type DiskError, EMPTY_BYTES, isFullDisk, Ticks } from "#base";
+import { assert, type DiskError, EMPTY_BYTES, isFullDisk, runInSlices, Ticks } from "#base";
 import { requestTimeoutMs } from "#config";
 import {
   type ConfChangeType,
@@ -71,7 +71,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   };
   /** Receives the messages of other members, and passes them on to the driver. */
   readonly writeGate: WriteGate;
-  private readonly applying: ApplyLoop;
+  readonly applying: ApplyLoop;
   private readonly snapshotReceiver: SnapshotReceiver;
   private readonly succession: Succession;
   private readonly leaderLog: LeaderLog;
@@ -154,6 +154,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.ticks.stop();
     this.snapshots.stop();
     this.proposals.stop();
+    this.applying.failUnfinished(ErrStopped);
     this.writeGate.stop();
     this.reads.failAll(ErrStopped);
   }
@@ -179,7 +180,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     if (this.abandoned) return false;
     try {
       await this.committer.commit();
-      return true;
+      return !this.applying.isMidEntry;
     } catch (error) {
       // The WAL still has what the database has no space for.
       if (isFullDisk(error)) return false;
@@ -195,6 +196,10 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   /** Resolves once the WAL has the committed entries up to `index`. Undefined if it has them already. */
   whenDurable(index: number): Promise<void> | undefined {
     return this.driver.appends.whenDurable(index);
+  }
+
+  get revision(): number {
+    return this.state.revision;
   }
 
   onCommitted(): void {
@@ -442,7 +447,18 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.statistics.isInstalling = true;
     // The state is reloaded at the very moment of the replacement. Requests are served meanwhile, and the old
     // state must not look for its records in the new database.
-    await this.snapshots.installSnapshot(snapshot, () => this.state.restore());
+    let restore: () => void;
+    await this.snapshots.installSnapshot(
+      snapshot,
+      () => this.applying.replaceState(restore),
+      async (log) => {
+        restore = await runInSlices(
+          this.state.prepareRestore(log),
+          this.environment.clock,
+          this.applying.sliceMs,
+        );
+      },
+    );
     const { backend } = this.origin;
     this.state.completeMembers(snapshot);
     completeConfState(backend, snapshot.confState);

@@ -12,6 +12,7 @@
 //   hang 1             the disk of member 1 finishes no more writes | thaw 1   it finishes them
 //   kill 1             the process of member 1 ends, and the others notice
 
+import { expect } from "vitest";
 import { EMPTY_BYTES, utf8, utf8Text } from "#base";
 import {
   type Entry,
@@ -78,9 +79,10 @@ class Member {
       statistics: new ReplicaStatistics(this.clock),
     } as unknown as Origin;
     const state = {
-      apply: (_request: ParsedRequest, entry: Entry) => this.say(`applies ${textOf(entry)}`),
+      begin: (_request: ParsedRequest, entry: Entry): undefined => void this.say(`applies ${textOf(entry)}`),
       applyChange: (effective: never) => ({ effective, error: undefined }),
-      restore: () => {},
+      prepareRestore: () => expect.unreachable("the scenarios send no snapshot"),
+      revision: 1,
       completeMembers: () => {},
       snapshotData: () => EMPTY_BYTES,
     };

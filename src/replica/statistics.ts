@@ -18,8 +18,6 @@ export class ReplicaStatistics {
   readonly applies = new ApplyTimes();
   proposalsFailed = 0;
   slowApplies = 0;
-  /** When the last entry that took NOTED_MS or longer had been applied. */
-  longEntryAtMs = Number.NEGATIVE_INFINITY;
   leaderChanges = 0;
 
   constructor(clock: Clock) {

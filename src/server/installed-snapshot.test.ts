@@ -128,13 +128,17 @@ async function behindLargeSnapshot(): Promise<{
 
 test("the member does not read the values of a large snapshot on its own thread, which would block requests", async () => {
   const { life, install } = await behindLargeSnapshot();
-  const { backend } = life;
-  const walk = backend.walkRevisions.bind(backend);
+  const { state } = life.server;
+  const prepare = state.prepareRestore.bind(state);
   const lengths: number[] = [];
-  backend.walkRevisions = (visit) =>
-    walk((main, sub, tombstone, bytes, start, end, length) => {
-      lengths.push(end - start);
-      visit(main, sub, tombstone, bytes, start, end, length);
+  state.prepareRestore = (log) =>
+    prepare({
+      ...log,
+      walk: (visit) =>
+        log.walk((main, sub, tombstone, bytes, start, end, length) => {
+          lengths.push(end - start);
+          visit(main, sub, tombstone, bytes, start, end, length);
+        }),
     });
   await install();
   expect(lengths.length).toBe(41);

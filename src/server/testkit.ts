@@ -3,7 +3,7 @@
 
 import { SimpleTokens } from "#auth";
 import { type Clock, type Disk, Failure, NODE_CLOCK, SeededRandom, SILENT, utf8, WireWriter } from "#base";
-import { defaultConfig, type EtcdConfig, type MemoryPlan } from "#config";
+import { type Bounds, defaultConfig, type EtcdConfig, type MemoryPlan } from "#config";
 import { Ask, PeerHttpClient } from "#peer";
 import { decodeRangeRequest, type LogOperation, messageBytes, Operation, type RpcError, rpcpb } from "#proto";
 import { OutcomeCallbacks } from "#replica";
@@ -37,6 +37,7 @@ export interface LifeOptions {
   readonly leafCacheBytes?: number;
   readonly config?: Partial<EtcdConfig>;
   readonly clock?: Clock;
+  readonly slices?: Pick<Bounds, "sliceMs" | "stepKeys">;
 }
 
 /** A server from its start to its stop. */
@@ -61,6 +62,7 @@ export class Life {
         walSegmentBytes: options.segmentBytes ?? 1 << 20,
         leafCacheBytes: options.leafCacheBytes,
         memory: options.memory,
+        ...options.slices,
       },
     };
     const ask = new Ask(new PeerHttpClient(), SILENT);

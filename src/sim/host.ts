@@ -27,6 +27,7 @@ import { Life } from "./life.js";
 import { around, type Plan } from "./plan.js";
 import type { Recorder } from "./recorder.js";
 import { SimDisk } from "./sim-disk.js";
+import { slicingBounds } from "./slicing.js";
 import { TraceLogger } from "./trace-logger.js";
 import { VirtualClock } from "./virtual-clock.js";
 import type { World } from "./world.js";
@@ -144,6 +145,7 @@ export class Host {
         ...(plan.seed % 2 === 1 ? { spillFromBytes: 0 } : {}),
         // In these runs applying often pauses for a commit. The profiles expect progress during a hung disk.
         ...(plan.seed % 5 === 0 && plan.profile === "" ? { overfullBytes: 6000 } : {}),
+        ...slicingBounds(plan, world, life),
         raft: {
           messageBytesMax: plan.raftMessageBytes,
           inflightMessagesMax: plan.raftInflightMessages,

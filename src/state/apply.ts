@@ -1,13 +1,13 @@
 // Applies the log entries other than KV requests: compactions, leases, alarms, auth changes and cluster
-// metadata. Each operation is one row in a table. Like all entries, they must have the same outcome on every
-// member (see state.ts).
+// metadata. Each operation but a revocation, which runs in steps, is one row in a table. Like all entries,
+// they must have the same outcome on every member (see state.ts).
 
 import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
 import { AUTH_OPERATIONS, type Auth, Identity } from "#auth";
-import { type Logger, panic, type WireWriter } from "#base";
+import { type Logger, panic, type Steps, type WireWriter } from "#base";
 import type { Membership } from "#cluster";
-import type { Lessor } from "#lease";
-import type { Store, WatchHub } from "#mvcc";
+import type { Lease, Lessor } from "#lease";
+import { STEP_KEYS, type Store, type WatchHub } from "#mvcc";
 import {
   type Entry,
   type EntryOutcome,
@@ -16,13 +16,13 @@ import {
   headerExtension,
   type LogOperation,
   messageBytes,
-  NO_LEASE,
   NO_OPERATION,
   Operation,
   type ParsedRequest,
   type RpcError,
   rpcpb,
   V2_REQUEST,
+  type WriteResult,
 } from "#proto";
 import { type Alarm, type Alarms, AlarmType } from "./alarms.js";
 import { logUserChange } from "./change-log.js";
@@ -59,7 +59,6 @@ type Effect = (state: Applied, applying: Applying) => void;
 const EFFECTS: ReadonlyMap<number, Effect> = new Map<number, Effect>([
   rejectable(Operation.Compaction, compact),
   rejectable(Operation.LeaseGrant, grant),
-  rejectable(Operation.LeaseRevoke, revoke),
   effect(Operation.LeaseCheckpoint, checkpoint),
   effect(Operation.Alarm, alarm),
   effect(Operation.ClusterVersionSet, ({ members }, { ver }) => members.setVersion(ver)),
@@ -159,20 +158,37 @@ function grant(
   return undefined;
 }
 
-function revoke(
-  state: Applied,
-  { ID }: rpcpb.LeaseRevokeRequest,
-  { from, outcome }: Applying,
-): RpcError | undefined {
-  const { alarms, auth, leases, store } = state;
-  const rejection =
-    alarms.refusal(false) ?? (auth.enabled ? auth.checkLease(identityOf(from), ID) : undefined);
-  if (rejection !== undefined) return rejection;
-  const keys = ID === NO_LEASE ? undefined : leases.revoke(ID);
-  if (keys === undefined) return ErrLeaseNotFound;
-  const { error, revision } = store.applyDeleteKeys(keys);
-  outcome.revision = revision;
-  return error;
+/** The lease exists until the step that publishes the deletion of its keys. */
+export function* revoke(
+  { alarms, auth, leases, store }: Applied,
+  from: ParsedRequest,
+  entry: Entry,
+): Steps<WriteResult> {
+  const { ID } = Operation.LeaseRevoke.decode(entry.data, from.start, from.end);
+  const lease = leases.lookup(ID);
+  const error = alarms.refusal(false) ?? (yield* revocationDenial(auth, identityOf(from), lease));
+  if (error !== undefined || lease === undefined) return { error: error ?? ErrLeaseNotFound, revision: 0 };
+  const result = yield* store.deleteKeys(lease.eachKey());
+  leases.revoke(ID);
+  return result;
+}
+
+/** Like `Auth.checkLease`, in steps. */
+function* revocationDenial(
+  auth: Auth,
+  identity: Identity,
+  lease: Lease | undefined,
+): Steps<RpcError | undefined> {
+  if (auth.checkRoot(identity) === undefined) return undefined;
+  const keys: Uint8Array[] = [];
+  const checkCollected = (): RpcError | undefined => auth.checkKeys(identity, () => keys.splice(0), true);
+  for (const key of lease?.eachKey() ?? []) {
+    if (keys.push(key) < STEP_KEYS) continue;
+    const denial = checkCollected();
+    if (denial !== undefined) return denial;
+    yield;
+  }
+  return checkCollected();
 }
 
 function checkpoint({ leases }: Applied, request: rpcpb.LeaseCheckpointRequest, { nowMs }: Applying): void {

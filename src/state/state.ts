@@ -9,10 +9,10 @@
 // hot path, which the put rows of `npm run bench` measure.
 
 import { Auth, type TokenProvider } from "#auth";
-import { type Logger, panic } from "#base";
+import { type Logger, panic, runSteps, type Steps } from "#base";
 import { encodeV2Store, Membership, membersOfSnapshot } from "#cluster";
 import { type Environment, featureEnabled, requestTimeoutMs } from "#config";
-import { Lessor, ttlSecondsMin } from "#lease";
+import { LeaseKeys, Lessor, ttlSecondsMin } from "#lease";
 import { Store, txnCost, WatchHub, WRITE_LIMITS } from "#mvcc";
 import {
   type Backend,
@@ -27,11 +27,13 @@ import {
   Operation,
   type ParsedRequest,
   type RequestOp,
+  type RevisionLog,
   type RpcError,
   type Snapshot,
+  type WriteResult,
 } from "#proto";
 import { Alarms, AlarmType } from "./alarms.js";
-import { applyMore, identityOf } from "./apply.js";
+import { applyMore, identityOf, revoke } from "./apply.js";
 import { logMember } from "./change-log.js";
 import { Throttles } from "./throttles.js";
 
@@ -80,7 +82,7 @@ export class State {
     this.alarms = new Alarms(backend);
     this.throttles = new Throttles(backend);
     const limits = { ...WRITE_LIMITS, copyBytes: bounds?.memory?.writeCopyBytes };
-    this.store = new Store(backend, { leases: this.leases, limits });
+    this.store = new Store(backend, { leases: this.leases, limits, stepKeys: bounds?.stepKeys });
     this.watch = new WatchHub(this.store, {
       random,
       fragmentBytes: bounds?.watchFragmentBytes ?? maxRequestBytes + GRPC_OVERHEAD_BYTES,
@@ -99,14 +101,31 @@ export class State {
     this.restore(keptIndex);
   }
 
-  /**
-   * Reloads all state from the backend, at startup or after a snapshot has replaced the backend's content.
-   */
+  /** The latest complete revision. */
+  get revision(): number {
+    return this.store.currentRevision;
+  }
+
+  /** Reloads all state from the backend. */
   restore(keptIndex?: readonly ArrayBuffer[]): void {
+    this.reload(() => this.store.restore(undefined, keptIndex));
+  }
+
+  /**
+   * Does the long part of `restore` for the database of a snapshot, and changes nothing yet.
+   * @returns the function that does the rest, once that database has replaced the backend's content
+   */
+  *prepareRestore(log: RevisionLog): Steps<() => void> {
+    const leaseKeys = new LeaseKeys();
+    const restoreStore = yield* this.store.prepareRestore(log, leaseKeys);
+    return () => this.reload(restoreStore, leaseKeys);
+  }
+
+  private reload(restoreStore: () => void, leaseKeys?: LeaseKeys): void {
     this.members.restore();
     // Leases must be restored before the store, which reattaches keys to them.
-    this.leases.restore();
-    this.store.restore(undefined, keptIndex);
+    this.leases.restore(leaseKeys);
+    restoreStore();
     this.alarms.restore();
     this.throttles.restore();
     this.auth.restore();
@@ -144,7 +163,7 @@ export class State {
   }
 
   /**
-   * Applies one request.
+   * Applies one request at once.
    * @param from the parsed header and operation of the entry
    * @param nowMs monotonic time. It affects only the expiry of leases and tokens, which each member tracks on
    *   its own.
@@ -152,43 +171,52 @@ export class State {
    *   response body.
    */
   apply(from: ParsedRequest, entry: Entry, nowMs: number, outcome: EntryOutcome): void {
+    const steps = this.begin(from, entry, nowMs, outcome);
+    if (steps !== undefined) outcome.set(runSteps(steps));
+  }
+
+  /** Like `apply`, but returns the steps of a request that can be long instead of running them. */
+  begin(
+    from: ParsedRequest,
+    entry: Entry,
+    nowMs: number,
+    outcome: EntryOutcome,
+  ): Steps<WriteResult> | undefined {
     const { store } = this;
     const { data } = entry;
     const { start, end } = from;
     const out = outcome.wantsBody ? outcome.body : undefined;
-    let result: { error: RpcError | undefined; revision: number };
     switch (from.field) {
       case Operation.Put.field: {
         const request = decodePutRequest(data, start, end);
-        if (!this.admits(from, request, true, outcome)) return;
-        result = store.applyPut(request, out);
-        break;
+        if (this.admits(from, request, true, outcome)) outcome.set(store.applyPut(request, out));
+        return undefined;
       }
       case Operation.Txn.field: {
         const request = decodeTxnRequest(data, start, end);
         if (request === undefined) panic("log entry holds a transaction nested beyond any bound");
-        if (!this.admits(from, request, txnCost(request) > 0, outcome)) return;
-        result = store.applyTxn(request, out);
-        break;
+        return this.admits(from, request, txnCost(request) > 0, outcome)
+          ? store.txn(request, out)
+          : undefined;
       }
       case Operation.DeleteRange.field: {
         const request = decodeDeleteRangeRequest(data, start, end);
-        if (!this.admits(from, request, false, outcome)) return;
-        result = store.applyDeleteRange(request, out);
-        break;
+        return this.admits(from, request, false, outcome) ? store.deleteRange(request, out) : undefined;
       }
       case Operation.Range.field: {
         const request = decodeRangeRequest(data, start, end);
-        if (!this.admits(from, request, false, outcome) || out === undefined) return;
-        result = { error: store.range(request, out), revision: store.currentRevision };
-        break;
+        if (this.admits(from, request, false, outcome) && out !== undefined)
+          outcome.set({ error: store.range(request, out), revision: store.currentRevision });
+        return undefined;
       }
+      case Operation.LeaseRevoke.field:
+        outcome.changesMore = true;
+        return revoke(this, from, entry);
       default:
         outcome.changesMore = true;
-        return applyMore(this, { from, entry, nowMs, out, outcome });
+        applyMore(this, { from, entry, nowMs, out, outcome });
+        return undefined;
     }
-    outcome.error = result.error;
-    outcome.revision = result.revision;
   }
 
   /**

@@ -44,7 +44,7 @@ export class LeafCache {
 
   /**
    * Like `use`, for a snapshot that `install` puts in place of the database. A worker thread writes the file
-   * for it first, because the member cannot serve requests while it walks over all revisions itself.
+   * for it first, so that the main thread does not have to read the values.
    */
   async useForSnapshot(
     backend: Pick<StorageBackend, "leafCache">,

@@ -23,6 +23,7 @@ import { measureKubernetes } from "./kubernetes.mjs";
 import { measureLarge } from "./large.mjs";
 import { measureLists } from "./lists.mjs";
 import { measureLoad } from "./load.mjs";
+import { measureLongRequests } from "./long-requests.mjs";
 import { Members } from "./members.mjs";
 import { measureQueue } from "./queue.mjs";
 import { measureRestore, measureUndo } from "./recovery.mjs";
@@ -37,13 +38,15 @@ import { measureWatch } from "./watch.mjs";
 const USAGE = `usage: npm run bench -- [options]
 
   --only LIST           sections to run, of load,tls,lists,scale,restarts,watch,streams,clients,queue,cluster,
-                        catch-up,cold,archive,values,kubernetes,restore,undo,large,bad-day; clients includes queue
+                        catch-up,long-requests,cold,archive,values,kubernetes,restore,undo,large,bad-day;
+                        clients includes queue
                         (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
   --scenarios LIST      of the bad-day section (default: all); "floods" stands for all floods
   --flood-seconds N     how long each of those floods lasts (default 15)
   --quick               small sizes: to see that it works, not to learn figures
   --rounds N            rounds of each load (default 5), and of each flood (default 1)
-  --scale-keys N        keys of the scale, restarts and restore sections; undo has 1.6 times as many (default 1000000)
+  --scale-keys N        keys of the scale, restarts, long-requests and restore sections;
+                        undo has 1.6 times as many (default 1000000)
   --revisions N         revisions added before the compaction (default half of the keys)
   --objects N           objects of 15 KB in the large section (default 1000000)
   --pods N              pods of 15 KB in the kubernetes section (default 50000)
@@ -97,6 +100,7 @@ const SECTIONS = {
   queue: measureQueue,
   cluster: measureCluster,
   "catch-up": measureCatchUp,
+  "long-requests": measureLongRequests,
   cold: measureCold,
   archive: measureArchive,
   values: measureValues,
@@ -109,7 +113,7 @@ const SECTIONS = {
 /** Sections that run only when they are named. */
 const ON_REQUEST = ["large", "bad-day"];
 /** Sections that compare clusters of three. */
-const OF_CLUSTERS = ["cluster", "catch-up"];
+const OF_CLUSTERS = ["cluster", "catch-up", "long-requests"];
 
 const root = resolve(dirname(fileURLToPath(import.meta.url)), "../..");
 

@@ -25,8 +25,8 @@ export class KeyArrivals {
 }
 
 /** A growable array of refs. */
-class RefList {
-  private refs = new Uint32Array(1024);
+export class RefList {
+  private refs = new Uint32Array(16);
   private count = 0;
 
   push(ref: number): void {

@@ -5,7 +5,7 @@
 // must call `suspend()` before and `resume()` afterwards. Iteration then continues after the last visited
 // key, even if that key has been removed.
 
-import { compareBytes, copyBytes, EMPTY_BYTES } from "#base";
+import { compareBytes, copyBytes, EMPTY_BYTES, type Steps } from "#base";
 import { KeyRevision } from "./history.js";
 import type { KeyIndex } from "./key-index.js";
 
@@ -125,6 +125,21 @@ export class KeyCursor {
   /** Finds the saved position again. Call this after the index may have changed. */
   resume(): void {
     this.position();
+  }
+
+  /** Yields once. Meanwhile the index may change, and a snapshot may give `owner` another one. */
+  *pause(owner: { readonly index: KeyIndex }): Steps {
+    this.suspend();
+    yield;
+    this.index = owner.index;
+    this.resume();
+  }
+
+  /** Returns `skipped`, and resets it. */
+  takeSkipped(): number {
+    const { skipped } = this;
+    this.skipped = 0;
+    return skipped;
   }
 
   private nextLeaf(): boolean {

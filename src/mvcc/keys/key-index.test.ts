@@ -2,7 +2,7 @@
 
 import { crc32 } from "node:zlib";
 import { describe, expect, test, vi } from "vitest";
-import { EMPTY_BYTES, printable, type Random, SeededRandom, utf8 } from "#base";
+import { EMPTY_BYTES, printable, type Random, runSteps, SeededRandom, utf8 } from "#base";
 import { seeds } from "#testing";
 import { NaiveIndex } from "../testing/naive-index.js";
 import { KeyCompaction } from "./compaction.js";
@@ -263,7 +263,7 @@ function restored(pair: Pair): KeyIndex {
   for (const { key, main, sub, tombstone, created, version } of records) {
     index.restore(key, 0, key.length, main, sub, tombstone, created, version, 0n);
   }
-  index.endRestore();
+  runSteps(index.endRestore());
   return index;
 }
 
@@ -377,7 +377,7 @@ test("the index tracks the lease of each key", () => {
   index.put(utf8("other"), 0, 3, 0, -1n);
   expect(index.leaseOf(index.find(key))).toBe(77n);
   const leased: string[] = [];
-  index.forEachLeased((each, lease) => leased.push(`${printable(each)}=${lease}`));
+  runSteps(index.forEachLeased((each, lease) => leased.push(`${printable(each)}=${lease}`)));
   expect(leased).toEqual(["k=77", "other=-1"]);
   index.put(key, index.find(key), 4, 0, 5n);
   expect(index.leaseOf(index.find(key))).toBe(5n);
@@ -397,9 +397,9 @@ test("a restore keeps only the latest lease of each key", () => {
   restore("changed", 6, false, 9n);
   restore("lost", 7, false, 0n);
   restore("deleted", 8, true, 0n);
-  index.endRestore();
+  runSteps(index.endRestore());
   const leased: string[] = [];
-  index.forEachLeased((each, lease) => leased.push(`${printable(each)}=${lease}`));
+  runSteps(index.forEachLeased((each, lease) => leased.push(`${printable(each)}=${lease}`)));
   expect(leased).toEqual(["changed=9", "kept=-1"]);
 });
 

@@ -15,7 +15,7 @@
 // revisions. It changes nothing that a read at R or later can see, so it can proceed key by key while
 // requests are served.
 
-import { panic } from "#base";
+import { panic, runSteps, type Steps } from "#base";
 import { type LeaseId, NO_LEASE } from "#proto";
 import { KeyArrivals } from "./arrivals.js";
 import { KeyEntries } from "./entry.js";
@@ -167,11 +167,11 @@ export class KeyIndex {
     if (arrivals.push(ref, hashBytes(bytes, start, end))) this.flushArrivals(arrivals);
   }
 
-  endRestore(): void {
+  *endRestore(): Steps {
     const { arrivals } = this;
     if (arrivals === undefined) return;
     this.flushArrivals(arrivals);
-    this.orderArrivals(arrivals);
+    yield* this.orderArrivals(arrivals);
     this.arrivals = undefined;
   }
 
@@ -222,14 +222,15 @@ export class KeyIndex {
     this.keys--;
   }
 
-  /** Calls `visit` for every key with a lease. */
-  forEachLeased(visit: (key: Uint8Array, lease: LeaseId) => void): void {
+  /** Calls `visit` for every key with a lease. The index must not change between the steps. */
+  *forEachLeased(visit: (key: Uint8Array, lease: LeaseId) => void): Steps {
     if (this.leases.isEmpty) return;
     for (let position = 0; position < this.order.leafCount; position++) {
       for (let slot = 0; slot < this.order.keyCount(position); slot++) {
         const ref = this.order.refAt(position, slot);
         if (this.entries.leaseSlot(ref) !== 0) visit(this.entries.keyView(ref), this.leaseOf(ref));
       }
+      yield;
     }
   }
 
@@ -299,7 +300,7 @@ export class KeyIndex {
     if (found === UNSETTLED) {
       // Only the ordered keys can settle this lookup, so build them now and insert the remaining keys one by
       // one.
-      this.orderArrivals(arrivals);
+      runSteps(this.orderArrivals(arrivals));
       found = this.find(entries.keyView(ref), hash);
     }
     if (found !== 0) return this.merge(ref, found);
@@ -324,9 +325,9 @@ export class KeyIndex {
     entries.destroy(ref);
   }
 
-  private orderArrivals(arrivals: KeyArrivals): void {
+  private *orderArrivals(arrivals: KeyArrivals): Steps {
     if (arrivals.keys === undefined) return;
-    this.order.build(arrivals.keys.view());
+    yield* this.order.build(arrivals.keys.view());
     arrivals.keys = undefined;
   }
 

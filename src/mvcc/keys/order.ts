@@ -20,6 +20,7 @@
 //
 // The positions that `locate` sets (`leafAt` and `slotAt`) are valid until the next insert or removal.
 
+import type { Steps } from "#base";
 import { fourBytesOf, LeafDirectory } from "./directory.js";
 import type { KeyEntries } from "./entry.js";
 import type { Pieces } from "./pieces.js";
@@ -155,11 +156,12 @@ export class OrderedKeys {
   }
 
   /** Bulk loads an empty tree. The keys' newest revisions must already be written. Sorts `refs` in place. */
-  build(refs: Uint32Array): void {
-    sortRefs(this.entries, refs);
+  *build(refs: Uint32Array): Steps {
+    yield* sortRefs(this.entries, refs);
     this.directory.reserve(Math.ceil(refs.length / BUILD_KEYS));
     for (let from = 0; from < refs.length; from += BUILD_KEYS) {
       this.buildLeaf(refs.subarray(from, Math.min(refs.length, from + BUILD_KEYS)));
+      yield;
     }
   }
 

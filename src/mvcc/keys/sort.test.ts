@@ -1,13 +1,13 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { compareBytes, printable, SeededRandom, utf8 } from "#base";
+import { compareBytes, printable, runSteps, SeededRandom, utf8 } from "#base";
 import { KeyEntries } from "./entry.js";
 import { sortRefs } from "./sort.js";
 
 function sorted(keys: readonly Uint8Array[]): string[] {
   const entries = new KeyEntries();
   const refs = Uint32Array.from(keys, (key) => entries.create(key));
-  sortRefs(entries, refs);
+  runSteps(sortRefs(entries, refs));
   return Array.from(refs, (ref) => printable(entries.keyView(ref)));
 }
 
@@ -58,6 +58,8 @@ describe("sorting keys", () => {
   test("sorts 20 000 keys from descending, ascending and random order", () => {
     const rising = distinct(Array.from({ length: 20_000 }, (_, n) => `key/${String(n).padStart(20, "0")}`));
     check(rising);
+    // Each step of the sort sees ascending keys.
+    check([...rising.slice(-16_384), ...rising.slice(0, -16_384)]);
     check(rising.toReversed());
     check(distinct(Array.from({ length: 20_000 }, (_, n) => `k${Math.imul(n, 2_654_435_761)}`)));
   });

@@ -1,5 +1,5 @@
 // Sorts all keys, given by their addresses ("refs"), to bulk load the in-memory key index at startup, where
-// inserting the keys one by one would dominate the startup time.
+// inserting the keys one by one would dominate the startup time. It also sorts the keys of a revoked lease.
 //
 // Each key in a group gets a 64-bit tag: the seven bytes after the group's common prefix, followed by how
 // many of those bytes the key has. The group is sorted by tag with an LSD radix sort that skips the bytes on
@@ -10,15 +10,18 @@
 // The tag ends with the byte count so that a key sorts before longer keys that continue with zero bytes. All
 // keys are distinct.
 
+import type { Steps } from "#base";
 import type { KeyEntries } from "./entry.js";
 
 const INSERTION_MAX = 24;
 const TAG_KEY_BYTES = 7;
 const TAG_BYTES = 8;
+/** The keys that one step passes over. */
+const STEP_REFS = 16_384;
 
 /** Sorts `refs` by the bytes of their keys. */
-export function sortRefs(entries: KeyEntries, refs: Uint32Array): void {
-  new RefSorter(entries, refs).sort();
+export function sortRefs(entries: KeyEntries, refs: Uint32Array): Steps {
+  return new RefSorter(entries, refs).sort();
 }
 
 /** Refs together with their 64-bit tags, split into high and low words. */
@@ -47,6 +50,8 @@ class RefSorter {
    * stack.
    */
   private readonly groups: number[] = [];
+  /** The keys that the current step has passed over. */
+  private passed = 0;
 
   constructor(
     private readonly entries: KeyEntries,
@@ -56,15 +61,32 @@ class RefSorter {
     this.spare = new TaggedRefs(new Uint32Array(refs.length));
   }
 
-  sort(): void {
+  *sort(): Steps {
     this.groups.push(0, this.tagged.refs.length, 0);
     while (this.groups.length > 0) {
       const known = this.groups.pop()!;
       const end = this.groups.pop()!;
       const start = this.groups.pop()!;
       if (end - start <= INSERTION_MAX) this.sortByInsertion(start, end);
-      else this.sortGroup(start, end, known);
+      else yield* this.sortGroup(start, end, known);
+      if (this.endsStep(end - start)) yield;
     }
+  }
+
+  /** Calls `visit` for consecutive parts of [start, end). */
+  private *pass(start: number, end: number, visit: (from: number, to: number) => void): Steps {
+    for (let from = start; from < end; from += STEP_REFS) {
+      const to = Math.min(end, from + STEP_REFS);
+      visit(from, to);
+      if (this.endsStep(to - from)) yield;
+    }
+  }
+
+  private endsStep(keys: number): boolean {
+    this.passed += keys;
+    if (this.passed < STEP_REFS) return false;
+    this.passed = 0;
+    return true;
   }
 
   private sortByInsertion(start: number, end: number): void {
@@ -80,9 +102,18 @@ class RefSorter {
     }
   }
 
-  private sortGroup(start: number, end: number, known: number): void {
-    const shared = this.sharedBytes(start, end, known);
-    if (!this.tag(start, end, shared)) this.sortByTags(start, end);
+  private *sortGroup(start: number, end: number, known: number): Steps {
+    const shared = yield* this.sharedBytes(start, end, known);
+    let isAscending = true;
+    yield* this.pass(start, end, (from, to) => {
+      // The parts overlap by one key, so that every pair of neighbours is compared.
+      if (!this.tag(Math.max(start, from - 1), to, shared)) isAscending = false;
+    });
+    if (!isAscending) yield* this.sortByTags(start, end);
+    this.queueEqualTags(start, end, shared);
+  }
+
+  private queueEqualTags(start: number, end: number, shared: number): void {
     const { high, low } = this.tagged;
     for (let i = start, first = start; i < end; i++) {
       if (i + 1 < end && high[i + 1] === high[i] && low[i + 1] === low[i]) continue;
@@ -92,13 +123,14 @@ class RefSorter {
   }
 
   /** Returns the length of a group's common prefix, which is at least `known`. */
-  private sharedBytes(start: number, end: number, known: number): number {
+  private *sharedBytes(start: number, end: number, known: number): Steps<number> {
     const { refs } = this.tagged;
     const first = refs[start];
     let shared = this.entries.keyLength(first);
-    for (let i = start + 1; i < end && shared > known; i++) {
-      shared = this.entries.sharedBytes(first, refs[i], shared);
-    }
+    yield* this.pass(start + 1, end, (from, to) => {
+      for (let i = from; i < to && shared > known; i++)
+        shared = this.entries.sharedBytes(first, refs[i], shared);
+    });
     return shared;
   }
 
@@ -121,14 +153,15 @@ class RefSorter {
     return isAscending;
   }
 
-  private sortByTags(start: number, end: number): void {
+  private *sortByTags(start: number, end: number): Steps {
     let from = this.tagged;
     let to = this.spare;
     for (let byte = 0; byte < TAG_BYTES; byte++) {
       const digits = byte < 4 ? from.low : from.high;
       const shift = (byte & 3) * 8;
+      if (this.endsStep(end - start)) yield;
       if (!this.countDigits(digits, shift, start, end)) continue;
-      scatter(from, to, digits, shift, this.next, start, end);
+      yield* this.pass(start, end, (low, high) => scatter(from, to, digits, shift, this.next, low, high));
       [from, to] = [to, from];
     }
     if (from !== this.tagged) this.tagged.copyFrom(from, start, end);

@@ -45,6 +45,8 @@ class PlayedServer {
     else this.reads.push(waiter);
   }
 
+  readonly committed = new Set<bigint>();
+
   nowAfterPause(): number {
     return this.clock.now();
   }

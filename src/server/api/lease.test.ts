@@ -27,7 +27,10 @@ function member(isLeader: boolean) {
       propose,
       authorizer: { authorizeAs: (call: unknown) => call, authorizeKeys: () => undefined },
     } as unknown as Arguments[1],
-    { revokeLeases: { nowAfterPause: () => 0 }, leader: { ask } } as unknown as Arguments[2],
+    {
+      revokeLeases: { committed: new Set(), nowAfterPause: () => 0 },
+      leader: { ask },
+    } as unknown as Arguments[2],
     {} as Arguments[3],
     clock,
   );

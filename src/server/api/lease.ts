@@ -127,14 +127,25 @@ export class LeaseService {
   /** Returns the remaining TTL as the leader knows it, or ErrNotLeader if this member is not the leader. */
   async timeToLiveHere(id: LeaseId, withKeys: boolean): Promise<Outcome<LeaseTimeToLive>> {
     const { replica } = this.responder;
-    if (!this.leases.isPrimary || !replica.leadsForCertain || !this.leases.exists(id)) {
+    const isAlive = this.leases.exists(id) && !this.tasks.revokeLeases.committed.has(id);
+    // A faster member may have acknowledged writes that attach or detach keys.
+    const mayLackKeys = withKeys && replica.appliedIndex < replica.node.commitIndex;
+    if (!this.leases.isPrimary || !replica.leadsForCertain || !isAlive || mayLackKeys) {
       if (!replica.isLeader) return { ok: false, error: ErrNotLeader };
       // The lease may have been granted by an entry that is not applied here yet, or revoked by another
       // leader.
       const error = await confirmed(replica, true, true);
       if (error !== undefined) return { ok: false, error };
-      if (!this.leases.isPrimary) return { ok: false, error: ErrNotLeader };
     }
+    if (!withKeys) return this.timeToLiveNow(id, false);
+    // Unlike the store, a lease has no older version of its keys to show during a long write.
+    return new Promise((resolve) =>
+      replica.applying.betweenEntries(() => resolve(this.timeToLiveNow(id, true))),
+    );
+  }
+
+  private timeToLiveNow(id: LeaseId, withKeys: boolean): Outcome<LeaseTimeToLive> {
+    if (!this.leases.isPrimary || !this.responder.replica.isLeader) return { ok: false, error: ErrNotLeader };
     const lease = this.leases.lookup(id);
     if (lease === undefined) return { ok: false, error: ErrLeaseNotFound };
     const ttl = this.leases.timeToLive(lease, this.tasks.revokeLeases.nowAfterPause());

@@ -25,7 +25,7 @@ export class Renewals {
     private readonly leases: Lessor,
     private readonly replica: Pick<Replica, "isLeader" | "leadsForCertain" | "readableNow" | "read"> &
       Proposer,
-    private readonly revokeLeases: Pick<RevokeLeases, "nowAfterPause" | "onceGone">,
+    private readonly revokeLeases: Pick<RevokeLeases, "committed" | "nowAfterPause" | "onceGone">,
     private readonly clock: Clock,
   ) {}
 
@@ -47,6 +47,7 @@ export class Renewals {
 
   /** @param askedMs see `certainTtl`; undefined if this member leads for certain now */
   private renewConfirmed(id: LeaseId, askedMs?: number): number | undefined {
+    if (this.revokeLeases.committed.has(id)) return undefined;
     const outcome = this.leases.renew(id, this.clock.now());
     if (typeof outcome !== "object")
       return outcome === "not found" && this.replica.readableNow ? 0 : undefined;
@@ -85,7 +86,7 @@ export class Renewals {
         continue;
       }
       const outcome = leases.renew(id, revokeLeases.nowAfterPause());
-      if (typeof outcome === "object") {
+      if (typeof outcome === "object" && (isCurrent || !revokeLeases.committed.has(id))) {
         const ttl = this.certainTtl(outcome.ttl, askedMs);
         return ttl === undefined ? { ok: false, error: ErrTimeout } : { ok: true, value: ttl };
       }
@@ -96,7 +97,7 @@ export class Renewals {
       else if (isCurrent || replica.readableNow)
         error = outcome === "not found" ? ErrLeaseNotFound : ErrNoLeader;
       else {
-        // A new leader may not have applied the entries of earlier terms yet, including this lease's grant.
+        // The lease's grant or revocation may be among the entries that are not applied yet.
         error = await confirmed(replica, true, true);
         isCurrent = true;
       }

@@ -60,7 +60,9 @@ export class HealthChecks {
   }
 
   private async linearizableRead(ignoresWrites = false): Promise<CheckResult> {
-    const error = await confirmed(this.replica);
+    // All members apply a long entry at the same time, so waiting for it would take all of them out of service.
+    const { applying, mayBeBehind } = this.replica;
+    const error = await confirmed(this.replica, mayBeBehind || !applying.isMidEntry);
     if (error !== undefined) return error.message;
     // In etcd this read fails when the disks of a quorum hang, and load balancers rely on that.
     return !ignoresWrites && (await this.stuckWrites.exist()) ? STUCK_WRITES : this.probe();

@@ -87,7 +87,7 @@ export function createBackgroundTasks(
   const fullDisk = new FullDisk(replica, wal, placeLeader, askPeerStatus, environment);
   const noSpace = new NoSpace(state, replica, wal, fullDisk, environment.logger, environment.auditLog);
   const defragment = new Defragment(store, backend, noSpace, statistics, environment);
-  const revokeLeases = new RevokeLeases(leases, store, alarms, auth, replica, environment);
+  const revokeLeases = new RevokeLeases(leases, alarms, auth, replica, environment);
   const history = new MemberHistory(booted, state, replica, ask, environment);
   const votingRight = new VotingRight(booted, members, replica, history, ask, environment);
   const removal = new Removal(members, replica.localId, booted.removalMark, environment);

@@ -152,36 +152,20 @@ function leaderWithLease() {
   const clock = new ManualClock();
   const options = { ttlMin: 1, revokeRetryMs: 5000, checkpoints: false, storesCheckpoints: () => false };
   const leases = new Lessor(new MemoryBuckets(), options);
-  const follower = { silentTicks: 0, isSilent: false };
-  const node = { status: () => ({ members: [follower] }) };
-  const statistics = { longEntryAtMs: Number.NEGATIVE_INFINITY };
   const leads = { isLeader: true, hasAppliedInTerm: true, leadsForCertain: true };
-  const replica = { ...leads, propose: vi.fn(), node, statistics };
+  const replica = { ...leads, propose: vi.fn(), appliedIndex: 0, node: { commitIndex: 0 } };
   const auth = { ownIdentity: () => ANONYMOUS };
   const alarms = { corrupt: false };
-  const store = { keysOfLargeDeletes: 0, logSpace: 1e9 };
-  const task = new RevokeLeases(
-    leases,
-    store,
-    alarms,
-    auth,
-    replica as unknown as Replica,
-    environmentOf(clock),
-  );
+  const task = new RevokeLeases(leases, alarms, auth, replica as unknown as Replica, environmentOf(clock));
   task.onApplied();
   leases.grant(ID, 2, clock.now());
   const run = (ms: number, stepMs = 100): void => {
     for (let left = ms; left > 0; left -= stepMs) {
       clock.advance(stepMs);
-      follower.silentTicks = follower.isSilent ? follower.silentTicks + 1 : 0;
       task.onTick();
     }
   };
-  const applyFor = (ms: number): void => {
-    statistics.longEntryAtMs = clock.now() + ms;
-    run(ms, ms);
-  };
-  return { alarms, applyFor, clock, follower, leases, replica, store, task, run };
+  return { alarms, clock, leases, replica, task, run };
 }
 
 describe("a pause of the leader", () => {
@@ -192,51 +176,6 @@ describe("a pause of the leader", () => {
     run(800);
     expect(replica.propose).not.toHaveBeenCalled();
     run(700);
-    expect(replica.propose).toHaveBeenCalledOnce();
-  });
-
-  test("lasts until a follower that the same entry has paused responds again", () => {
-    const { applyFor, follower, replica, run } = leaderWithLease();
-    run(500);
-    follower.isSilent = true;
-    applyFor(3000);
-    run(5000);
-    follower.isSilent = false;
-    run(1000);
-    expect(replica.propose).not.toHaveBeenCalled();
-    run(1000);
-    expect(replica.propose).toHaveBeenCalledOnce();
-  });
-
-  test("ends although a follower stays silent", () => {
-    const { applyFor, follower, replica, run } = leaderWithLease();
-    follower.isSilent = true;
-    applyFor(1000);
-    run(5500);
-    expect(replica.propose).toHaveBeenCalledOnce();
-  });
-
-  test("of an hour does not stop expiry for hours when a follower fails afterwards", () => {
-    const { applyFor, follower, replica, run } = leaderWithLease();
-    applyFor(3_600_000);
-    follower.isSilent = true;
-    run(18_000);
-    expect(replica.propose).toHaveBeenCalledOnce();
-  });
-
-  test("is not extended for a follower that was down before", () => {
-    const { applyFor, follower, replica, run } = leaderWithLease();
-    Object.assign(follower, { isSilent: true, silentTicks: 600 });
-    applyFor(1000);
-    run(2500);
-    expect(replica.propose).toHaveBeenCalledOnce();
-  });
-
-  test("is not extended for a silent follower unless an entry has caused it", () => {
-    const { follower, replica, run } = leaderWithLease();
-    follower.isSilent = true;
-    run(5000, 5000);
-    run(2500);
     expect(replica.propose).toHaveBeenCalledOnce();
   });
 
@@ -263,65 +202,6 @@ describe("a pause of the leader", () => {
     run(7000, 300);
     expect(replica.propose).toHaveBeenCalledOnce();
   });
-});
-
-describe("a large delete that does not pause the leader", () => {
-  test.each([
-    ["large values", 100_000, 1e9, 10_000],
-    ["many small values", 1_200_000, 5e7, 25_000],
-  ])("stops the TTLs while a silent follower may be sending %s to watchers", (_, keys, logSpace, ms) => {
-    const { follower, replica, run, store } = leaderWithLease();
-    run(500);
-    Object.assign(store, { keysOfLargeDeletes: keys, logSpace });
-    follower.isSilent = true;
-    run(ms);
-    follower.isSilent = false;
-    run(1000);
-    expect(replica.propose).not.toHaveBeenCalled();
-    run(1000);
-    expect(replica.propose).toHaveBeenCalledOnce();
-  });
-
-  test.each([
-    ["the store is small", 1000, 1e6, 2200],
-    ["it has few keys", 32, 1e9, 4700],
-  ])("hardly waits for a follower that is down if %s", (_cause, keys, logSpace, ms) => {
-    const { follower, replica, run, store } = leaderWithLease();
-    Object.assign(store, { keysOfLargeDeletes: keys, logSpace });
-    follower.isSilent = true;
-    run(ms);
-    expect(replica.propose).toHaveBeenCalledOnce();
-  });
-
-  test.each([
-    [false, 2500],
-    [true, 17_500],
-  ])("delays expiry by at most 15 s, even if it recurs (silent follower: %s)", (isSilent, ms) => {
-    const { follower, replica, run, store } = leaderWithLease();
-    follower.isSilent = isSilent;
-    for (let left = ms; left > 0; left -= 500) {
-      store.keysOfLargeDeletes += 100_000;
-      run(500);
-    }
-    run(100);
-    expect(replica.propose).toHaveBeenCalledOnce();
-  });
-
-  test.each([false, true])(
-    "beside a flapping follower keeps only a renewed lease (renewed: %s)",
-    (isRenewed) => {
-      const { clock, follower, leases, replica, run, store } = leaderWithLease();
-      for (let round = 0; round < 5; round++) {
-        store.keysOfLargeDeletes += 100_000;
-        follower.isSilent = true;
-        run(4000);
-        follower.isSilent = false;
-        run(100);
-        if (isRenewed) leases.renew(ID, clock.now());
-      }
-      expect(replica.propose).toHaveBeenCalledTimes(isRenewed ? 0 : 1);
-    },
-  );
 });
 
 test("a renewal that waits for a revocation resumes when a new leader's database snapshot arrives together with the leader change", () => {

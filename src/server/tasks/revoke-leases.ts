@@ -3,16 +3,12 @@
 // meanwhile revokes nothing. This task also proposes the checkpoints of long leases, and lets renewals wait
 // for a revocation that is in progress.
 //
-// A member that does not run, because of a long request, a garbage collection or a frozen machine, reads no
-// renewals. That time does not count against any lease. A large entry pauses every member, though not at the
-// same time or for equally long, and a paused follower forwards no renewals. So such a pause lasts until the
-// followers respond again. A large delete may pause only a follower, which has watchers that the leader does
-// not know of, so silent followers are waited for after it too.
+// A process that does not run, as during a garbage collection or on a frozen machine, reads no renewals. That
+// time does not count against any lease.
 
 import type { Auth } from "#auth";
 import type { Environment } from "#config";
 import { type Lessor, PAUSE_MS_MIN, REVOKES_IN_FLIGHT_MAX } from "#lease";
-import type { Store } from "#mvcc";
 import { type LeaseId, Operation, type RpcError } from "#proto";
 import { OutcomeCallbacks, type Replica, TICK_MS } from "#replica";
 import type { Alarms } from "#state";
@@ -20,15 +16,7 @@ import type { Audited } from "../audit/audit-log.js";
 import { outcomeOf } from "../audit/outcome.js";
 import { proposeAsLeader } from "../own-requests.js";
 import type { BackgroundTask } from "./background-task.js";
-
-/** How long the followers may stay paused after this member, as a multiple of its own pause. */
-const FOLLOWER_PAUSE_FACTOR = 3;
-/** A silent follower may also be down, and no lease expires while it is waited for. */
-const FOLLOWER_PAUSE_MS_MAX = 15_000;
-/** About how many bytes of deleted values a member sends to its watchers in a millisecond. */
-const SENT_BYTES_PER_MS = 64 * 1024;
-/** About how many events of deleted keys it builds in a millisecond, with their previous values. */
-const SENT_KEYS_PER_MS = 100;
+import { CommittedRevocations } from "./committed-revocations.js";
 
 interface Waiter {
   callback(): void;
@@ -40,18 +28,17 @@ export class RevokeLeases implements BackgroundTask {
   private readonly waiting = new Map<LeaseId, Waiter[]>();
   /** The last time at which this member is known to have been running. */
   private awakeAtMs = Number.POSITIVE_INFINITY;
-  /** The end of the last pause, and for how long after that a silent follower may still be paused. */
-  private grace = { fromMs: 0, ms: 0 };
-  private seenDeletedKeys = 0;
+  readonly committed: Pick<CommittedRevocations, "has">;
 
   constructor(
     private readonly leases: Lessor,
-    private readonly store: Pick<Store, "keysOfLargeDeletes" | "logSpace">,
     private readonly alarms: Pick<Alarms, "corrupt">,
     private readonly auth: Pick<Auth, "ownIdentity">,
     private readonly replica: Replica,
     private readonly environment: Pick<Environment, "clock" | "config" | "logger"> & Audited,
-  ) {}
+  ) {
+    this.committed = new CommittedRevocations(replica);
+  }
 
   /**
    * Calls back once an expired lease is revoked, or once this member is no longer the leader. If the lease
@@ -74,11 +61,7 @@ export class RevokeLeases implements BackgroundTask {
     const nowMs = clock.now();
     const hasPaused = nowMs - this.awakeAtMs > PAUSE_MS_MIN;
     // One tick always counts, so that leases expire even on a member that pauses all the time.
-    if (hasPaused) {
-      this.leases.discountPause(this.awakeAtMs + TICK_MS, nowMs);
-      const isShared = this.replica.statistics.longEntryAtMs > this.awakeAtMs;
-      if (isShared) this.expectFollowerPause(nowMs - this.awakeAtMs, nowMs);
-    }
+    if (hasPaused) this.leases.discountPause(this.awakeAtMs + TICK_MS, nowMs);
     // Extending millions of leases must not count as the next pause.
     this.awakeAtMs = hasPaused ? clock.now() : nowMs;
     return nowMs;
@@ -101,40 +84,9 @@ export class RevokeLeases implements BackgroundTask {
   }
 
   onTick(): void {
-    const nowMs = this.nowAfterPause();
-    this.expectPauseOfDeletes(nowMs);
-    if (this.isFollowerPaused(nowMs)) {
-      this.leases.discountSilence(nowMs - TICK_MS, nowMs, Math.max(FOLLOWER_PAUSE_MS_MAX, this.grace.ms));
-      this.awakeAtMs = this.environment.clock.now();
-    }
     this.revokeExpired();
     this.proposeCheckpoints();
     this.releaseAbandoned();
-  }
-
-  /** @param keysMs the time for a known number of keys. Only the part that is a guess is limited. */
-  private expectFollowerPause(pauseMs: number, nowMs: number, keysMs = 0): void {
-    const msMax = Math.max(FOLLOWER_PAUSE_MS_MAX, FOLLOWER_PAUSE_FACTOR * keysMs);
-    const ms = Math.min(FOLLOWER_PAUSE_FACTOR * (pauseMs + keysMs), msMax);
-    if (nowMs + ms > this.grace.fromMs + this.grace.ms) this.grace = { fromMs: nowMs, ms };
-  }
-
-  /** This member has not read the deleted values, so it assumes the largest that they can have been. */
-  private expectPauseOfDeletes(nowMs: number): void {
-    const keys = this.store.keysOfLargeDeletes - this.seenDeletedKeys;
-    if (keys === 0) return;
-    this.seenDeletedKeys += keys;
-    const bytes = Math.min(keys * this.environment.config.maxRequestBytes, this.store.logSpace);
-    this.expectFollowerPause(bytes / SENT_BYTES_PER_MS, nowMs, keys / SENT_KEYS_PER_MS);
-  }
-
-  /** A follower that has been silent for longer than the grace period is down for another reason. */
-  private isFollowerPaused(nowMs: number): boolean {
-    const { fromMs, ms } = this.grace;
-    if (nowMs >= fromMs + ms) return false;
-    const { heartbeatIntervalMs } = this.environment.config;
-    const { members } = this.replica.node.status();
-    return members.some(({ silentTicks = 0 }) => silentTicks > 1 && silentTicks * heartbeatIntervalMs <= ms);
   }
 
   private callBack(isOver: (id: LeaseId) => boolean): void {

@@ -17,8 +17,8 @@ export const LEASE_BUGS: readonly PlantedBug[] = [
     patches: [
       {
         file: LESSOR,
-        find: "return lease.sortedKeys();",
-        replace: "(this.revoked ??= new Map()).set(id, lease); return lease.sortedKeys();",
+        find: "this.revokedTotal++;",
+        replace: "(this.revoked ??= new Map()).set(id, lease); this.revokedTotal++;",
       },
       { file: LESSOR, find: 'return "not found";', replace: 'return this.revoked?.get(id) ?? "not found";' },
     ],

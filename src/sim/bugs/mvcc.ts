@@ -37,9 +37,9 @@ export const MVCC_BUGS: readonly PlantedBug[] = [
       },
       {
         file: TXN,
-        find: "this.execute(req, out);\n        return undefined;",
+        find: "yield* this.execute(req, out);\n        return undefined;",
         replace:
-          "try { this.execute(req, out); } catch (rejection) { if (rejection instanceof Error) throw rejection; return rejection; }\n" +
+          "try { yield* this.execute(req, out); } catch (rejection) { if (rejection instanceof Error) throw rejection; return rejection; }\n" +
           "return undefined;",
       },
     ],
@@ -53,8 +53,8 @@ export const MVCC_BUGS: readonly PlantedBug[] = [
       ...DROP_LAST_TOMBSTONES,
       {
         file: "mvcc/restore.js",
-        find: "restoreIndex(state), finished, scheduled)",
-        replace: "restoreIndex(state), finished)",
+        find: "built.revision, finished, scheduled)",
+        replace: "built.revision, finished)",
       },
       {
         file: "mvcc/restore.js",

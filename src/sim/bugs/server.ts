@@ -56,6 +56,17 @@ export const SERVER_BUGS: readonly PlantedBug[] = [
     ],
   },
   {
+    name: "halfRevisionCommitted",
+    breaks: "a database commit between two slices of an entry contains what the entry has written so far",
+    patches: [
+      {
+        file: "replica/apply-loop.js",
+        find: "this.log.origin.backend.withholdAfter(this.state.revision);",
+        replace: "",
+      },
+    ],
+  },
+  {
     name: "deposedLeaderRevoke",
     breaks: "a revocation that a leader decided on is forwarded to the next leader",
     patches: [{ file: "replica/proposals.js", find: "onlyAsLeader ? this.node.term : 0", replace: "0" }],

@@ -9,7 +9,7 @@
 // the in-memory disks of embedded servers and of tests.
 
 import { type Disk, type DiskFile, Panic } from "#base";
-import type { Backend, BucketName, DatabaseSnapshot } from "#proto";
+import type { Backend, BucketName, DatabaseSnapshot, RevisionLog } from "#proto";
 
 /** The name of the bucket that holds the revision log in etcd's file. */
 export const REVISION_BUCKET = "key";
@@ -49,6 +49,15 @@ export interface StorageBackend extends Backend {
   readonly pendingBytes: number;
   /** As `pendingBytes`, plus the operations of commits that have not finished. */
   readonly uncommittedBytes: number;
+  /** The newest revision among the pending operations, or 0 if they append none. */
+  readonly pendingRevision: number;
+  /**
+   * Keeps the records after revision `main`, and all that are appended later, out of commits, views and the
+   * figures above. Reads still see them. None of them may have been committed yet.
+   */
+  withholdAfter(main: number): void;
+  /** Makes the withheld records part of the next commit. */
+  releaseWithheld(): void;
   /**
    * Makes everything written before the call durable in one transaction, off the main thread. Writes made
    * meanwhile belong to a later one. Rejects with a DiskError if the disk fails; the writes then stay pending
@@ -84,8 +93,13 @@ export interface StorageBackend extends Backend {
    * Installs a snapshot: replaces the database by a file that `checkFile` has accepted, and drops all pending
    * writes. After a crash at any moment, the member has either the old content or the new.
    * @param onReplaced called synchronously at the moment when reads begin to see the new content
+   * @param prepare may read the new revisions before that, while all other reads see the old content
    */
-  replaceWith(snapshotPath: string, onReplaced?: () => void): Promise<void>;
+  replaceWith(
+    snapshotPath: string,
+    onReplaced?: () => void,
+    prepare?: (log: RevisionLog) => Promise<void>,
+  ): Promise<void>;
   /** Fails if another program has deleted, moved or replaced the file. */
   checkInPlace(): Promise<void>;
   /** Closes without committing what is pending. Nothing may be called afterwards. */

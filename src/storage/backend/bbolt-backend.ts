@@ -4,10 +4,11 @@
 //
 // Reads check the newest data first: the open batch, then the sealed batches, then the B+tree (bbolt/).
 
-import { copyBytes, type DiskFile, latin1Text, Panic, panic, WorkQueue } from "#base";
+import { copyBytes, type DiskFile, latin1Text, Panic, panic, runSteps, WorkQueue } from "#base";
 import {
   type BucketName,
   type EntryVisitor,
+  type RevisionLog,
   type RevisionVisitor,
   type RevisionWalker,
   writeRevisionKey,
@@ -25,6 +26,7 @@ import { exchangeMain, exchangeSub } from "./exchange.js";
 import { OpenTree, type TreeOptions } from "./open-tree.js";
 import { PendingWrites } from "./pending-writes.js";
 import { RecordCache } from "./record-cache.js";
+import { revisionLogOf } from "./revision-log.js";
 import { openCommitter, startCommitter, type TreeCommitter } from "./tree-committer.js";
 import { readInThread } from "./worker-host.js";
 import type { BucketChanges, Entry } from "./write-batch.js";
@@ -104,13 +106,25 @@ export class BboltBackend implements StorageBackend {
     return this.pending.active.bytes + this.pending.sealedBytes;
   }
 
+  get pendingRevision(): number {
+    return this.pending.active.mainAt();
+  }
+
+  withholdAfter(main: number): void {
+    this.pending.withholdAfter(main);
+  }
+
+  releaseWithheld(): void {
+    this.pending.releaseWithheld();
+  }
+
   appendRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
     if (main < this.lastMain || (main === this.lastMain && sub <= this.lastSub)) {
       panic("revision appended out of order", { main, sub, lastMain: this.lastMain, lastSub: this.lastSub });
     }
     this.lastMain = main;
     this.lastSub = sub;
-    this.pending.active.appendRevision(main, sub, tombstone, value);
+    (this.pending.withheld ?? this.pending.active).appendRevision(main, sub, tombstone, value);
   }
 
   readRevision(main: number, sub: number): Uint8Array | undefined {
@@ -242,26 +256,34 @@ export class BboltBackend implements StorageBackend {
     else await readInThread("check", path, path);
   }
 
-  async replaceWith(snapshotPath: string, onReplaced = (): void => {}): Promise<void> {
+  async replaceWith(
+    snapshotPath: string,
+    onReplaced = (): void => {},
+    prepare?: (log: RevisionLog) => Promise<void>,
+  ): Promise<void> {
     const { disk, path } = this.options;
     await this.transactions.run(async () => {
       const old = this.tree;
       this.isReplacing = true;
+      let tree: OpenTree | undefined;
       try {
         await this.stopCommitter();
         // A crash leaves the old file or the new one.
         await disk.rename(snapshotPath, path);
         await disk.syncDirectory(parentOf(path));
-        this.tree = await OpenTree.open(this.options);
-        const { reader } = this.tree;
+        tree = await OpenTree.open(this.options);
+        const { reader } = tree;
         reader.pagesWritten = old.reader.pagesWritten + reader.fileBytes / reader.pageSize;
+        await prepare?.(revisionLogOf(reader, this.leafCache));
       } catch (error) {
         // It is now unknown which file is in place, and a commit into the wrong one would be lost.
         this.broken = new Panic("cannot go on after replacing the database file", {}, error);
+        await tree?.close();
         throw this.broken;
       } finally {
         this.isReplacing = false;
       }
+      this.tree = tree;
       this.pending.dropAll();
       this.cache = undefined;
       this.findRightEdge();
@@ -300,7 +322,7 @@ export class BboltBackend implements StorageBackend {
     const from = new Uint8Array(REVISION_KEY);
     writeRevisionKey(from, fromMain, fromSub, false);
     const { reader } = this.tree;
-    if (heads !== undefined) heads.walk(reader, each);
+    if (heads !== undefined) runSteps(heads.walk(reader, each));
     else reader.walk(REVISION_BUCKET, fromMain + fromSub === 0 ? undefined : from, each);
     if (goOn) pending.walkAppended(from, each);
   }

@@ -1,6 +1,8 @@
 // Holds the writes that are not in the database file yet, and lets reads see them. They consist of the sealed
 // batches that are being committed, oldest first, and the open batch that receives new writes. Appended
 // revisions are newer than everything in the file, so a scan visits the file's records and then these.
+//
+// The records of a revision that is written in slices are withheld in one more batch, which is never sealed.
 
 import { latin1Text } from "#base";
 import type { BucketName } from "#proto";
@@ -12,6 +14,8 @@ import { type Entry, WriteBatch } from "./write-batch.js";
 export class PendingWrites {
   /** The open batch, which receives new writes. */
   active = new WriteBatch();
+  withheld: WriteBatch | undefined = undefined;
+  /** The sealed batches, the open one, and the withheld one if there is one. */
   private batches: WriteBatch[] = [this.active];
   /** An emptied batch, kept for its memory. */
   private spare: WriteBatch | undefined;
@@ -24,6 +28,23 @@ export class PendingWrites {
     return this.batches.length === 1 && this.active.count === 0;
   }
 
+  private get sealedCount(): number {
+    return this.batches.length - (this.withheld === undefined ? 1 : 2);
+  }
+
+  withholdAfter(main: number): void {
+    if (this.withheld !== undefined) return;
+    this.withheld = this.active.splitAfter(main);
+    this.batches.push(this.withheld);
+  }
+
+  releaseWithheld(): void {
+    if (this.withheld === undefined) return;
+    this.active.join(this.withheld);
+    this.batches.pop();
+    this.withheld = undefined;
+  }
+
   /**
    * Ends the batch being filled and begins another, unless it is empty. Returns how many batches have ever
    * been sealed.
@@ -33,14 +54,14 @@ export class PendingWrites {
       this.sealedBytes += this.active.bytes;
       this.active = this.spare ?? new WriteBatch();
       this.spare = undefined;
-      this.batches.push(this.active);
+      this.batches.splice(this.sealedCount + 1, 0, this.active);
     }
-    return this.dropped + this.batches.length - 1;
+    return this.dropped + this.sealedCount;
   }
 
   /** The sealed batches among the first `total` ever sealed. */
   sealed(total: number): WriteBatch[] {
-    return this.batches.slice(0, Math.min(total - this.dropped, this.batches.length - 1));
+    return this.batches.slice(0, Math.min(total - this.dropped, this.sealedCount));
   }
 
   /** Forgets the oldest `count` batches: the file holds them now. */
@@ -54,7 +75,8 @@ export class PendingWrites {
   }
 
   dropAll(): void {
-    this.dropped += this.batches.length - 1;
+    this.dropped += this.sealedCount;
+    this.withheld = undefined;
     this.active = new WriteBatch();
     this.batches = [this.active];
     this.spare = undefined;

@@ -8,6 +8,7 @@ import { type ChangeFields, ChangeList, DELETED } from "../bbolt/changes.js";
 import { REVISION_KEY } from "../bbolt/keys.js";
 import { ScratchMemory } from "../bbolt/scratch-memory.js";
 import { REVISION_BUCKET } from "./backend.js";
+import { exchangeMain, exchangeSub } from "./exchange.js";
 
 /** A record of a small bucket. A null value marks a deletion. */
 export interface Entry {
@@ -53,6 +54,36 @@ export class WriteBatch {
     entries.set(latin1Text(key), { key, value });
     this.count++;
     this.bytes += key.length + (value?.length ?? 0);
+  }
+
+  /** Returns the main revision of an appended record, by default of the last; 0 if there is none. */
+  mainAt(at = this.appended.count - 1): number {
+    return at < 0 ? 0 : exchangeMain(this.appended.sourceOf(at), this.appended.starts[at]);
+  }
+
+  /** Moves the records after revision `main` into a new batch. */
+  splitAfter(main: number): WriteBatch {
+    const { appended } = this;
+    const rest = new WriteBatch();
+    let kept = appended.count;
+    while (this.mainAt(kept - 1) > main) kept--;
+    for (let at = kept; at < appended.count; at++) {
+      const [bytes, key, keyLength] = [appended.sourceOf(at), appended.starts[at], appended.keyLengths[at]];
+      const value = bytes.subarray(key + keyLength, key + keyLength + appended.valueLengths[at]);
+      rest.appendRevision(this.mainAt(at), exchangeSub(bytes, key), keyLength > REVISION_KEY, value);
+    }
+    appended.truncate(kept);
+    this.count -= rest.count;
+    this.bytes -= rest.bytes;
+    return rest;
+  }
+
+  /** Takes over the records of a batch from `splitAfter`, without copying their bytes. */
+  join(rest: WriteBatch): void {
+    this.appended.addAll(rest.appended, rest.appended.count);
+    this.memory.adopt(rest.memory);
+    this.count += rest.count;
+    this.bytes += rest.bytes;
   }
 
   /** Returns all changes, for the transaction. */

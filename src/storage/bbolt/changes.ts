@@ -50,9 +50,8 @@ export class ChangeList {
     this.count = n + 1;
   }
 
-  addAll({ parts, partOf, starts, keyLengths, valueLengths }: ChangeFields): void {
-    for (let i = 0; i < starts.length; i++)
-      this.add(parts[partOf[i]], starts[i], keyLengths[i], valueLengths[i]);
+  addAll({ parts, partOf, starts, keyLengths, valueLengths }: ChangeFields, count = starts.length): void {
+    for (let i = 0; i < count; i++) this.add(parts[partOf[i]], starts[i], keyLengths[i], valueLengths[i]);
   }
 
   fields(): ChangeFields {
@@ -64,6 +63,12 @@ export class ChangeList {
       keyLengths: this.keyLengths.slice(0, count),
       valueLengths: this.valueLengths.slice(0, count),
     };
+  }
+
+  /** Discards all but the first `count` changes. */
+  truncate(count: number): void {
+    this.count = count;
+    this.sorted = Math.min(this.sorted, count);
   }
 
   /** Discards all changes. */

@@ -18,7 +18,17 @@
 // A leaf with small values is stored without content, because reading it from the database is almost as fast.
 // A corrupt block is treated as the end of the file.
 
-import { copyInto, crc32c, type Disk, DiskError, type DiskFile, EMPTY_BYTES, WireReader } from "#base";
+import {
+  copyInto,
+  crc32c,
+  type Disk,
+  DiskError,
+  type DiskFile,
+  EMPTY_BYTES,
+  runSteps,
+  type Steps,
+  WireReader,
+} from "#base";
 import { passValue } from "#proto";
 import { ELEMENT, PAGE_HEADER, viewOf } from "./format.js";
 import { compareKeys, REVISION_KEY } from "./keys.js";
@@ -54,8 +64,8 @@ export class LeafHeads {
   constructor(private file: DiskFile | undefined) {}
 
   /** Visits all records of the revision log. Those that come from the cache lack their values. */
-  walk(reader: TreeReader, visit: PlaceVisitor): void {
-    const isLarge = reader.eachLeaf(BUCKET, (page, branch, at) => {
+  *walk(reader: TreeReader, visit: PlaceVisitor): Steps {
+    const isLarge = yield* reader.eachLeaf(BUCKET, (page, branch, at) => {
       const isKept = this.find(reader, page, branch, at) && this.end > this.start;
       if (isKept) visitLeaf(this.block, undefined, REVISION_KEY, visit, this.start);
       else visitLeaf(reader.load(page), undefined, REVISION_KEY, visit);
@@ -137,11 +147,12 @@ export async function saveHeads(
   try {
     const heads = new LeafHeads(present);
     const writer = new HeadsWriter(file, state.pages * (state.pageSize + HEAD_BYTES));
-    reader.eachLeaf(BUCKET, (page, branch, at) => {
+    const copying = reader.eachLeaf(BUCKET, (page, branch, at) => {
       const isFound = heads.find(reader, page, branch, at);
       const length = isFound ? writer.copy(heads.content) : writer.copyHeads(reader.load(page));
       writer.add(page, reader.entryOf(page)!, length);
     });
+    runSteps(copying);
     writer.flush();
     isWhole = true;
   } finally {

@@ -46,6 +46,12 @@ export class ScratchMemory {
     this.used -= bytes;
   }
 
+  /** Takes over the allocations of an arena that is not used any more. */
+  adopt({ chunks }: ScratchMemory): void {
+    this.chunks = [...chunks, ...this.chunks];
+    this.count += chunks.length;
+  }
+
   /** Releases all allocations. */
   reset(): void {
     const keptBytes = Math.min(KEPT_BYTES, ScratchMemory.limitBytes * KEPT_SHARE_OF_LIMIT);

@@ -2,7 +2,7 @@
 // pages are cached in memory. Leaves are read from the OS page cache. When they are accessed sequentially, as
 // in a scan or a range of keys that were written together, the readahead doubles with each read.
 
-import { DiskError, type DiskFile, panic } from "#base";
+import { DiskError, type DiskFile, panic, type Steps } from "#base";
 import { type Bucket, bucketsOf } from "./buckets.js";
 import { ELEMENT, PAGE_HEADER, viewOf } from "./format.js";
 import { significantBytes } from "./keys.js";
@@ -191,24 +191,25 @@ export class TreeReader {
   }
 
   /**
-   * Visits a bucket's leaves in order, without reading them. Returns false, and visits nothing, if the bucket
+   * Visits a bucket's leaves in order, one per step, without reading them. Returns false, and visits nothing, if the bucket
    * has no branch page.
    */
-  eachLeaf(bucket: string, visit: LeafVisitor): boolean {
+  *eachLeaf(bucket: string, visit: LeafVisitor): Steps<boolean> {
     const root = this.known().get(bucket)?.root;
     if (root === undefined) return false;
     let height = 0;
     for (let page = this.load(root); !isLeaf(page); page = this.load(childAt(page, 0))) height++;
-    if (height > 0) this.eachLeafBelow(this.load(root), height, visit);
+    if (height > 0) yield* this.eachLeafBelow(this.load(root), height, visit);
     return height > 0;
   }
 
-  private eachLeafBelow(branch: TreePage, height: number, visit: LeafVisitor): void {
+  private *eachLeafBelow(branch: TreePage, height: number, visit: LeafVisitor): Steps {
     const count = branch.view.getUint16(10, true);
     for (let at = 0; at < count; at++) {
       const child = childAt(branch, at);
-      if (height === 1) visit(child, branch, at);
-      else this.eachLeafBelow(height === 2 ? this.loadOnce(child) : this.load(child), height - 1, visit);
+      if (height === 1) yield visit(child, branch, at);
+      else
+        yield* this.eachLeafBelow(height === 2 ? this.loadOnce(child) : this.load(child), height - 1, visit);
     }
   }
 

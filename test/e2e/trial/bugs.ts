@@ -40,8 +40,8 @@ export const BUGS: readonly StateBug[] = [
   {
     name: "a range delete spares its last key",
     file: "mvcc/write-txn.js",
-    find: "this.delete(this.toDelete[i])",
-    replace: "i > 0 && i === count - 1 || this.delete(this.toDelete[i])",
+    find: "this.delete(refs[i])",
+    replace: "i > 0 && i === refs.length - 1 || this.delete(refs[i])",
     ...WRITES,
     kinds: ["DeleteRange"],
   },
@@ -55,9 +55,9 @@ export const BUGS: readonly StateBug[] = [
   },
   {
     name: "a revoked lease keeps its keys",
-    file: "lease/lessor.js",
-    find: "return lease.sortedKeys()",
-    replace: "return []",
+    file: "state/apply.js",
+    find: "store.deleteKeys(lease.eachKey())",
+    replace: "store.deleteKeys([])",
     ...WRITES,
     kinds: ["LeaseRevoke"],
   },
