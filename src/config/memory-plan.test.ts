@@ -6,13 +6,12 @@ const MIB = 1024 * 1024;
 const REQUEST_BYTES = 2 * MIB;
 const LIMITS = [256, 300, 512, 1024, 4096, 65_536].map((mib) => mib * MIB);
 
-test.each(LIMITS)("a leader's queues fit below the shedding threshold at a limit of %d", (limit) => {
+test.each(LIMITS)("a leader's queues fit below the threshold for collections at a limit of %d", (limit) => {
   const plan = planMemory(limit, REQUEST_BYTES);
   const log = plan.snapshotLogBytes + plan.laggingLogBytes + 2 * plan.inflightBytes;
   const queues =
     plan.requestBytes + plan.recordCacheBytes + plan.archiveCacheBytes + plan.diskBacklogBytes / 2;
-  expect(log + queues).toBeLessThan(plan.shedAtBytes);
-  expect(plan.shedAtBytes).toBeLessThan(plan.collectAtBytes);
+  expect(log + queues).toBeLessThan(plan.collectAtBytes);
   expect(plan.collectAtBytes).toBeLessThan(limit);
   // The same relations as between the constants in replica/limits.ts.
   expect(4 * plan.commitBacklogBytes).toBeLessThan(plan.diskBacklogBytes);
@@ -34,7 +33,7 @@ test.each([
   [1024, 20_000],
 ])("a limit of %d MiB admits %d waiting Lock calls", (mib, calls) => {
   const { waitingRequestBytes } = planMemory(mib * MIB, REQUEST_BYTES);
-  expect(waitingRequestBytes / BUDGETS.competingCallBytesMin / calls).toBeCloseTo(1, 1);
+  expect(waitingRequestBytes / BUDGETS.competingCallBytes).toBeGreaterThan(calls);
 });
 
 test("the largest request always fits", () => {

@@ -2,24 +2,19 @@
 // an upper bound: the part that it applies to uses the lower of it and its own constant. With a few GiB,
 // those constants are therefore in force again.
 //
-// The shares add up to less than the memory that is available, because a queue's garbage stays in memory
-// until it is collected. embed/memory-guard.ts covers what no single queue bounds.
+// No load fills all queues at once, so the shares add up to more than is available. embed/memory-guard.ts
+// watches the sum.
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /** What a member needs outside the main thread's heap and buffers: Node's code, other threads, the kernel. */
-const RUNTIME_BYTES = 96 * MIB;
+export const RUNTIME_BYTES = 96 * MIB;
 /** Below this limit, a member may be killed under load. Its queues are not made any smaller. */
 export const MEMORY_LIMIT_MIN = 256 * MIB;
 
 /** What a member that sends a huge revision uses besides it. Any revision that can be sent should be. */
 const REVISION_RESERVE_BYTES = 64 * MIB;
-/** The heap and buffers of a member under a light load. */
-const BASE_HEAP_BYTES = 24 * MIB;
-/** What a flood of JSON requests leaves for their responses. */
-const RESPONSE_RESERVE_BYTES = 20 * MIB;
-
 /** A flood of the largest requests takes up to this many times their size, in queues, copies and garbage. */
 const REQUEST_COPIES = 48;
 
@@ -28,19 +23,9 @@ export interface MemoryPlan {
   readonly limitBytesMin: number;
   /** What the main thread's heap and buffers may grow to before their garbage is collected. */
   readonly collectAtBytes: number;
-  /** What they may hold after a collection before the connections with the most unread output are closed. */
-  readonly shedAtBytes: number;
-  /** The requests of all clients that are being received, queued or served. */
+  /** The requests that are being received or served, and those that wait (fairness/memory-budget.ts). */
   readonly requestBytes: number;
-  /**
-   * The requests of the Lock and Election services, each of which is copied into calls of the KV service. The
-   * calls that wait may take most of `shedAtBytes`. The rest is for cancelling them all at once.
-   */
   readonly waitingRequestBytes: number;
-  /** The open HTTP/2 requests other than gRPC, such as those to the JSON gateway. */
-  readonly bridgedRequestBytes: number;
-  /** The same, if none is a call that stays open. A flood of such requests must leave memory for responses. */
-  readonly shortRequestBytes: number;
   /** The number of pipelined HTTP/1.1 requests that wait on one client port. */
   readonly pipelinedRequests: number;
   /** The stored values that one transaction or delete copies into its response, or writes again. */
@@ -76,16 +61,12 @@ export interface MemoryPlan {
 export function planMemory(limitBytes: number, requestBytesMax: number): MemoryPlan {
   const available = Math.max(limitBytes, MEMORY_LIMIT_MIN) - RUNTIME_BYTES;
   const share = (divisor: number): number => Math.floor(available / divisor);
-  const shedAtBytes = share(2);
   const revisionBytes = Math.floor((available - REVISION_RESERVE_BYTES) / 5.5);
   return {
     limitBytesMin: RUNTIME_BYTES + REQUEST_COPIES * requestBytesMax,
     collectAtBytes: Math.floor(available * 0.6),
-    shedAtBytes,
     requestBytes: Math.max(share(12), 2 * requestBytesMax),
-    waitingRequestBytes: Math.floor((shedAtBytes - BASE_HEAP_BYTES) / 7.5),
-    bridgedRequestBytes: shedAtBytes,
-    shortRequestBytes: shedAtBytes - BASE_HEAP_BYTES - RESPONSE_RESERVE_BYTES,
+    waitingRequestBytes: share(2),
     pipelinedRequests: share(16 * KIB),
     writeCopyBytes: revisionBytes,
     connections: share(128 * KIB),

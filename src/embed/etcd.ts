@@ -122,7 +122,10 @@ export class Etcd {
     let parts: MemberParts | undefined;
     let guard: MemoryGuard | undefined;
     const { memoryLimit } = options;
-    const plan = memoryLimit && planMemory(memoryLimit.bytes, config.maxRequestBytes + GRPC_OVERHEAD_BYTES);
+    const limitBytes = memoryLimit?.bytes ?? Number.POSITIVE_INFINITY;
+    const plan = Number.isFinite(limitBytes)
+      ? planMemory(limitBytes, config.maxRequestBytes + GRPC_OVERHEAD_BYTES)
+      : undefined;
     try {
       certificates = await loadCertificates(config, logger);
       listeners = await Listeners.bind(config, certificates, logger, plan?.connections);
@@ -139,7 +142,7 @@ export class Etcd {
         plan,
       );
       const etcd = new Etcd(config, logger, parts, listeners, auditLog);
-      if (memoryLimit !== undefined && plan !== undefined) guard = etcd.guardMemory(memoryLimit, plan);
+      if (memoryLimit !== undefined) guard = etcd.guardMemory(memoryLimit);
       await unlessAborted(etcd.startServing(autoJoin, plan), options.signal);
       return etcd;
     } catch (error) {
@@ -215,19 +218,14 @@ export class Etcd {
     return this.stop();
   }
 
-  private guardMemory(limit: MemoryLimit, plan: MemoryPlan): MemoryGuard {
+  private guardMemory(limit: MemoryLimit): MemoryGuard {
     const connections = this.rpc.group;
-    connections.requests.limit = plan.requestBytes;
-    connections.waiting.limit = plan.waitingRequestBytes;
-    connections.abandoned.limit = plan.waitingRequestBytes;
-    connections.bridged.limit = plan.bridgedRequestBytes;
-    connections.shortRequestWeight = plan.bridgedRequestBytes / plan.shortRequestBytes;
-    const member = { store: this.server.state.store, connections };
-    this.memoryGuard = new MemoryGuard(limit, plan, member, BACKGROUND_CLOCK, this.logger);
+    const { store, watch } = this.server.state;
+    const member = { store, watch, connections, requestBytesMax: this.rpc.options.maxReceiveBytes };
+    this.memoryGuard = new MemoryGuard(limit, member, BACKGROUND_CLOCK, this.logger);
     this.server.services.scheduler.afterResponse = this.memoryGuard.afterTraffic;
     connections.afterRead = this.memoryGuard.afterTraffic;
-    connections.isMemoryShort = this.memoryGuard.isShort;
-    member.store.limitCopiesBy(this.memoryGuard.copyRoom);
+    store.limitCopiesBy(this.memoryGuard.copyRoom);
     this.memoryGuard.start();
     return this.memoryGuard;
   }

@@ -1,11 +1,13 @@
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { SILENT } from "#base";
 import { Client, op } from "#client";
-import { planMemory } from "#config";
-import type { RpcServer } from "#rpc";
+import { planMemory, RUNTIME_BYTES } from "#config";
+import { RpcServer } from "#rpc";
 import { ManualClock } from "#testing";
 import { Etcd } from "./etcd.js";
-import { MemoryGuard } from "./memory-guard.js";
+import { MemoryGuard, type MemoryLimit } from "./memory-guard.js";
 
 const MIB = 1024 * 1024;
 
@@ -13,8 +15,10 @@ const MIB = 1024 * 1024;
 function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, requestMib = 2) {
   const heap = {
     fixed: 20 * MIB,
-    resident: 250 * MIB,
-    anonymous: 0,
+    /** What only the kernel counts, or 0 if it reports nothing. */
+    native: 0,
+    sockets: 0,
+    unread: 0,
     output: 0,
     garbage: 0,
     collections: 0,
@@ -26,18 +30,17 @@ function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, reques
   const plan = planMemory(limitMib * MIB, requestMib * MIB);
   const limit = {
     bytes: limitMib * MIB,
-    used: () => heap.fixed + heap.output + heap.garbage,
-    resident: () => heap.resident,
-    anonymous: () => heap.anonymous,
+    used: () => heap.fixed + heap.output + heap.unread + heap.garbage,
+    anonymous: (): number => heap.native && heap.native + limit.used(),
+    sockets: () => heap.sockets,
     heapFill: () => (heap.fixed + heap.output + heap.garbage) / (heapLimitMib * MIB),
     collect: () => {
       heap.collections++;
       heap.garbage = 0;
     },
   };
-  const shed = (bytes: number, _streamBytesMin: number, sparedBytes: number): number => {
-    if (sparedBytes > MIB && heap.output <= sparedBytes) return 0;
-    const freed = Math.min(bytes, heap.output);
+  const shed = (bytes: number, sparedBytes: number): number => {
+    const freed = Math.max(0, Math.min(bytes, heap.output - sparedBytes));
     heap.output -= freed;
     heap.garbage += freed;
     heap.closed += Math.ceil(freed / MIB);
@@ -46,11 +49,17 @@ function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, reques
   const warn = (message: string, fields?: Readonly<Record<string, unknown>>): void =>
     void warnings.push(`${message}: ${fields?.["remedy"]}`);
   const logger = Object.assign(Object.create(SILENT), { warn });
-  const counters = { bytesRead: 0, messageBytesSent: 0 };
-  const member = { store, connections: { members: { size: 0 }, counters, shed } };
-  const guard = new MemoryGuard(limit, plan, member, clock, logger);
+  const { counters, memory } = new RpcServer().group;
+  const connections = { counters, memory, shed, windowBytes: 0 };
+  const watch = { releaseUnread: () => (heap.unread = 0) };
+  const guard = new MemoryGuard(
+    limit,
+    { store, watch, connections, requestBytesMax: requestMib * MIB },
+    clock,
+    logger,
+  );
   guard.start();
-  return { heap, store, warnings, clock, plan, guard, counters };
+  return { heap, store, warnings, clock, plan, guard, counters, limit, memory };
 }
 
 test("collects garbage only above the plan, and closes no connection if that is enough", () => {
@@ -68,7 +77,7 @@ test.each([
   [8192, 2144],
 ])("at a limit of %i MiB, closes connections before V8's heap reaches %i MiB", (limitMib, heapLimitMib) => {
   const { heap, clock } = guarded(limitMib, heapLimitMib);
-  [heap.output, heap.garbage] = [0.75 * heapLimitMib * MIB, 0.15 * heapLimitMib * MIB];
+  [heap.output, heap.garbage] = [0.7 * heapLimitMib * MIB, 0.15 * heapLimitMib * MIB];
   clock.advance(1000);
   expect([heap.collections, heap.closed]).toEqual([1, 0]);
   heap.output = 0.85 * heapLimitMib * MIB;
@@ -77,66 +86,63 @@ test.each([
 });
 
 test.each([
-  ["is kept while half of the limit is free", 130, 500, 8],
-  ["is dropped close to the limit", 210, 500, 0],
-  ["is dropped close to V8's heap limit", 130, 130, 0],
-  ["is dropped if the free memory is unknown", 0, 500, 0],
-])("when the keys fill the plan, a response %s", (_, anonymousMib, heapLimitMib, keptMib) => {
-  const { heap, clock } = guarded(256, heapLimitMib);
-  [heap.fixed, heap.output, heap.anonymous] = [90 * MIB, 8 * MIB, anonymousMib * MIB];
+  ["is kept while memory is free", 40, 0, false],
+  ["is dropped if native buffers fill the rest", 100, 0, true],
+  ["is dropped if socket buffers fill the rest", 40, 60, true],
+])("beyond the plan, output %s", (_, nativeMib, socketMib, isDropped) => {
+  const { heap, clock } = guarded();
+  [heap.output, heap.native, heap.sockets] = [100 * MIB, nativeMib * MIB, socketMib * MIB];
   clock.advance(1000);
-  expect(heap.output).toBe(keptMib * MIB);
+  expect(heap.closed > 0).toBe(isDropped);
+});
+
+test("drops the events that watchers have not read before it closes a connection", () => {
+  const { heap, clock } = guarded();
+  [heap.output, heap.unread] = [50 * MIB, 80 * MIB];
+  clock.advance(1000);
+  expect([heap.unread, heap.closed]).toEqual([0, 0]);
+});
+
+test("follows a limit that is set, lowered and lifted", () => {
+  const { heap, clock, guard, limit, memory } = guarded(Number.POSITIVE_INFINITY);
+  const outcomes = [Number.POSITIVE_INFINITY, 1024, 256, Number.POSITIVE_INFINITY].map((mib) => {
+    [limit.bytes, heap.output, heap.closed] = [mib * MIB, 200 * MIB, 0];
+    clock.advance(1000);
+    return [memory.waiting.limit / MIB, heap.closed > 0, guard.copyRoom(100 * MIB) >= 100 * MIB];
+  });
+  expect(outcomes).toEqual([
+    [2048, false, true],
+    [464, false, true],
+    [80, true, false],
+    [2048, false, true],
+  ]);
 });
 
 test("closes no connection for memory that the key index has not touched", () => {
   const { heap, store, clock } = guarded();
-  [heap.fixed, heap.output, heap.garbage] = [90 * MIB, 10 * MIB, 40 * MIB];
+  [heap.fixed, heap.output, heap.garbage] = [90 * MIB, 30 * MIB, 40 * MIB];
   store.untouchedIndexBytes = 30 * MIB;
   clock.advance(1000);
   expect([heap.collections, heap.closed]).toEqual([1, 0]);
-});
-
-test("memory is short only while a collection cannot free it", () => {
-  const { heap, clock, guard } = guarded();
-  heap.garbage = 100 * MIB;
-  expect(guard.isShort()).toBe(false);
-  heap.fixed = 100 * MIB;
-  clock.advance(1000);
-  expect(guard.isShort()).toBe(true);
-  heap.fixed = 20 * MIB;
-  expect(guard.isShort()).toBe(false);
 });
 
 test("sheds only as much output as necessary", () => {
   const { heap, warnings, clock, plan } = guarded();
   heap.output = 150 * MIB;
   clock.advance(1000);
-  expect(heap.fixed + heap.output + heap.garbage).toBeLessThan(plan.shedAtBytes);
+  expect(heap.fixed + heap.output + heap.garbage).toBeLessThan(plan.collectAtBytes);
   expect(heap.output).toBeGreaterThan(40 * MIB);
   expect(warnings).toEqual([expect.stringContaining("close to the memory limit")]);
 });
 
 test("memory that cannot be freed lowers what a transaction may copy, and garbage does not", () => {
-  const { heap, clock, plan, guard } = guarded();
+  const { heap, plan, guard } = guarded();
   heap.garbage = 100 * MIB;
-  expect(guard.copyRoom(15 * MIB)).toBe(plan.writeCopyBytes);
-  heap.fixed = plan.shedAtBytes + 40 * MIB;
-  clock.advance(1000);
-  expect(guard.copyRoom(15 * MIB)).toBe(plan.writeCopyBytes - 10 * MIB);
-  expect(heap.collections).toBe(2);
+  expect(guard.copyRoom(15 * MIB)).toBeGreaterThan(plan.writeCopyBytes);
+  heap.fixed = 120 * MIB;
+  expect([guard.copyRoom(15 * MIB), heap.collections]).toEqual([10 * MIB, 1]);
   heap.fixed = 1000 * MIB;
-  expect(guard.copyRoom(MIB)).toBe(plan.wholeResponseBytes);
-  [heap.fixed, heap.garbage] = [20 * MIB, 100 * MIB];
-  clock.standStill(1000);
-  expect(guard.copyRoom(15 * MIB)).toBe(plan.writeCopyBytes);
-});
-
-test("buffers that are not resident do not lower what a transaction may copy", () => {
-  const { heap, guard } = guarded();
-  heap.fixed = 150 * MIB;
-  expect(guard.copyRoom(15 * MIB)).toBe(MIB);
-  heap.resident = 170 * MIB;
-  expect(guard.copyRoom(15 * MIB)).toBe(15 * MIB);
+  expect(guard.copyRoom(15 * MIB)).toBe(plan.wholeResponseBytes);
 });
 
 test("does not keep collecting when nothing can be freed", () => {
@@ -149,22 +155,14 @@ test("does not keep collecting when nothing can be freed", () => {
   expect(heap.collections).toBe(2);
 });
 
-test("backs off from closing connections while that frees next to nothing, unless the use grows", () => {
-  const { heap, clock, warnings } = guarded();
-  heap.fixed = 100 * MIB;
-  // A client reconnects at once, and there is always garbage.
-  const runFor = (seconds: number, outputBytes: number): number => {
-    heap.closed = 0;
-    for (let i = 0; i < seconds; i++) {
-      Object.assign(heap, { output: outputBytes, garbage: 20 * MIB });
-      clock.advance(1000);
-    }
-    return heap.closed;
-  };
-  expect(runFor(100, 100_000)).toBe(4);
-  expect(runFor(100, 100_000)).toBe(1);
-  expect(warnings.filter((warning) => warning.includes("did not lower"))).toHaveLength(5);
-  expect(runFor(1, 20 * MIB)).toBe(20);
+test("closes no connection in vain when the keys fill the memory", () => {
+  const { heap, clock } = guarded();
+  [heap.fixed, heap.output] = [120 * MIB, 8 * MIB];
+  clock.advance(1000);
+  expect([heap.collections, heap.closed]).toEqual([1, 0]);
+  heap.output = 30 * MIB;
+  clock.advance(1000);
+  expect(Math.round(heap.output / MIB)).toBe(10);
 });
 
 test("warns once about a limit that is too low for the keys, and names a sufficient one", () => {
@@ -172,7 +170,7 @@ test("warns once about a limit that is too low for the keys, and names a suffici
   store.indexBytes = 80_000_000;
   clock.advance(10_000);
   expect(warnings).toEqual([expect.stringMatching(/too low.*at least 402 MiB$/)]);
-  expect(guarded(128).warnings).toEqual([expect.stringMatching(/too low.*at least 256 MiB$/)]);
+  expect(guarded(192).warnings).toEqual([expect.stringMatching(/too low.*at least 256 MiB$/)]);
 });
 
 test("warns about a limit that is too low for the largest request", () => {
@@ -190,12 +188,12 @@ test("does nothing after it was stopped", () => {
 });
 
 test("sheds output that is built faster than its timer fires", () => {
-  const { heap, counters, guard, plan } = guarded();
+  const { heap, counters, guard, limit } = guarded();
   for (let i = 0; i < 1000; i++) {
     heap.output += MIB;
     counters.messageBytesSent += MIB;
     guard.afterTraffic();
-    expect(heap.fixed + heap.output).toBeLessThan(1.2 * plan.collectAtBytes);
+    expect(heap.fixed + heap.output + RUNTIME_BYTES).toBeLessThan(0.87 * limit.bytes);
   }
 });
 
@@ -209,6 +207,47 @@ test("collects the garbage of input that is read faster than its timer fires", (
   }
 });
 
+async function startLimited(probes: Partial<MemoryLimit> = {}): Promise<Etcd> {
+  const memoryLimit = { bytes: 256 * MIB, used: () => 0, collect: () => {}, ...probes };
+  const settings = { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [] };
+  const etcd = await Etcd.start(settings, { memory: true, memoryLimit });
+  onTestFinished(() => etcd.stop());
+  return etcd;
+}
+
+test("at the lowest limit, a burst of large writes needs no retry", async () => {
+  const etcd = await startLimited();
+  const failures: unknown[] = [];
+  const put = async (): Promise<void> => {
+    const onAttemptFailed = (failure: unknown): void => void failures.push(failure);
+    const client = new Client({
+      endpoints: [`127.0.0.1:${etcd.clientPort()}`],
+      callTimeoutMs: 60_000,
+      onAttemptFailed,
+    });
+    onTestFinished(() => client.close());
+    await Promise.all(Array.from({ length: 20 }, () => client.kv.put("large", new Uint8Array(500_000))));
+  };
+  await Promise.all([put(), put(), put()]);
+  expect(failures).toEqual([]);
+});
+
+test("resets the JSON watcher whose output fills the kernel's socket buffers", async () => {
+  let bytes = 0;
+  const etcd = await startLimited({
+    sockets: () => bytes,
+    socketQueues: () => (socket) => (socket.remotePort === watcher.localPort ? bytes : 0),
+  });
+  const watcher: Socket = connect(etcd.clientPort(), "127.0.0.1");
+  const body = '{"create_request":{"key":"aw=="}}';
+  watcher.write(
+    `POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
+  );
+  await once(watcher, "data");
+  bytes = 150 * MIB;
+  await expect(once(watcher, "close")).rejects.toMatchObject({ code: "ECONNRESET" });
+});
+
 test("samples in between the responses of one batch of entries", async () => {
   let sentBytes = (): number => 0;
   const samples = [0];
@@ -216,10 +255,7 @@ test("samples in between the responses of one batch of entries", async () => {
     samples.push(sentBytes());
     return 0;
   };
-  const memoryLimit = { bytes: 256 * MIB, used, collect: () => {} };
-  const settings = { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [] };
-  const etcd = await Etcd.start(settings, { memory: true, memoryLimit });
-  onTestFinished(() => etcd.stop());
+  const etcd = await startLimited({ used });
   const { rpc } = etcd as unknown as { rpc: RpcServer };
   sentBytes = () => rpc.group.counters.messageBytesSent;
   const client = new Client({ endpoints: [`127.0.0.1:${etcd.clientPort()}`] });

@@ -1,43 +1,44 @@
-// Keeps a member below its memory limit. The memory plan (config/memory-plan.ts) bounds each queue, but two
-// things are left. V8 does not know that buffers count against the limit, and collects them too late. And the
-// output for clients that read slowly is bounded only per stream, because streams share much of it.
+// Keeps a member below its memory limit. The memory plan (config/memory-plan.ts) bounds each queue, and makes
+// requests wait. But V8 collects buffers too late, and nothing bounds the sum of all output and socket buffers.
 //
-// So the guard samples the memory of the main thread, and collects garbage when that exceeds the plan. If too
-// much is still in use afterwards, it closes the connections that hold the most. Their clients reconnect, and
-// their watches resume where they were. The next sample shows whether that has helped. If not, the memory is
-// in something else, such as the keys, and the guard backs off until it has grown further. What it cannot free
-// is taken from the room for a transaction's response.
+// So the guard samples one figure, the fill: the part of the limit that the kernel cannot reclaim, or the part of
+// V8's heap limit that is in use. When that is high, it drops the events that watchers can read again from history,
+// and collects garbage. If it is still high afterwards, it closes the connections that hold the most.
+// Their clients reconnect, and their watches resume where they were.
 
-import { type Backoff, backoffMs, type Clock, LimitedLog, type Logger, type Timer } from "#base";
-import { type MemoryPlan, memoryNeeded } from "#config";
-import { CrowdGuard, type GuardedConnections } from "./crowd-guard.js";
+import type { Socket } from "node:net";
+import { type Clock, LimitedLog, type Logger, type Timer } from "#base";
+import { type MemoryPlan, memoryNeeded, planMemory, RUNTIME_BYTES } from "#config";
+import type { ConnectionGroup } from "#rpc";
 
 const MIB = 1024 * 1024;
-/** How fast a member can allocate. It samples often enough to grow by a tenth of its plan in between. */
+/** How fast a member can allocate. */
 const ALLOCATED_BYTES_PER_MS = MIB;
 const SAMPLE_MS_MAX = 1000;
-/** The memory of a TLS connection outside V8's heap. */
-const CONNECTION_BYTES = 32 * 1024;
-/** Closing connections has helped if it freed this much. */
-const RELIEF_BYTES_MIN = MIB;
 /** A transaction's response is in memory about this many times while it is built and sent. */
 const RESPONSE_COPIES = 4;
-/** V8 aborts at a heap limit of its own, which can be below the plan. These parts of it count as the plan's marks. */
-const HEAP_FILL = { shed: 0.8, collect: 0.85 };
-/** Below these parts of the memory limit and of V8's heap limit, there is room for more output than planned. */
-const ROOMY_FILL = { limit: 0.85, heap: 0.6 };
-/** The backoff after closing connections in vain. It doubles each time. */
-const IN_VAIN: Backoff = { firstMs: 10_000, maxMs: 3_600_000 };
+/** Memory is short above this fill. The rest of the limit is for the program's code and for the page cache. */
+const SHORT_FILL = 0.78;
+/**
+ * The part of the limit by which the use may grow between two samples or collections. Connections may always hold
+ * this much together, so none is closed in vain when the keys fill the memory.
+ */
+const STEP = 0.04;
 
 /** The memory limit of the process in which a member runs. */
 export interface MemoryLimit {
+  /** It may change while the member runs, and is Infinity while there is no limit. */
   readonly bytes: number;
   /** Returns the size of this thread's heap and buffers in bytes, including garbage. */
   used(): number;
-  /** Returns the resident memory of the process. Unlike `used`, it leaves out pages that were never touched. */
+  /** @deprecated It is not called. Provide `anonymous`. */
   resident?(): number;
   /** Returns the resident memory that the kernel cannot reclaim, or 0 if that is unknown. */
   anonymous?(): number;
+  /** Returns the size of the kernel's socket buffers that count against the limit. */
+  sockets?(): number;
+  /** Returns a function that tells how many bytes the kernel queues for a socket at this moment. */
+  socketQueues?(): (socket: Pick<Socket, "localPort" | "remotePort">) => number;
   /** Returns the part of V8's heap limit that is in use, including garbage. */
   heapFill?(): number;
   /** Runs a full garbage collection. */
@@ -50,46 +51,35 @@ export interface GuardedMember {
     readonly indexBytes: number;
     readonly untouchedIndexBytes: number;
   };
-  readonly connections: GuardedConnections & {
-    readonly counters: { readonly bytesRead: number; readonly messageBytesSent: number };
-  };
+  readonly connections: Pick<ConnectionGroup, "counters" | "memory" | "shed" | "windowBytes">;
+  readonly watch: { releaseUnread(): void };
+  readonly requestBytesMax: number;
 }
 
 export class MemoryGuard {
   private timer: Timer | undefined;
-  private collectAtBytes: number;
+  /** The limit at the last sample, and the plan for it. */
+  private limitBytes = Number.POSITIVE_INFINITY;
+  private plan: MemoryPlan;
   /** The value of `trafficBytes` at the last sample. */
   private sampledTrafficBytes = 0;
   /** The need that the last warning named. The next warning comes when the need has grown by a quarter. */
   private warnedBytes = 0;
-  /** The memory in use when connections were closed, until the effect has been checked. */
-  private shedFromBytes: number | undefined;
-  /** Set if that has not helped. No connection is closed before `untilMs`, unless the use exceeds `bytes`. */
-  private backoff: { readonly retries: number; readonly untilMs: number; readonly bytes: number } | undefined;
-  /** The time of the last collection, and the memory in use after it. */
-  private collectedMs = Number.NEGATIVE_INFINITY;
-  private liveBytes = 0;
+  /** The time of the last collection, and the lowest use since. Another one is useless until that has grown. */
+  private collected = { atMs: Number.NEGATIVE_INFINITY, usedBytes: 0, fill: 0 };
   private readonly log: LimitedLog;
-  private readonly crowd: CrowdGuard;
 
   constructor(
     private readonly limit: MemoryLimit,
-    private readonly plan: MemoryPlan,
     private readonly member: GuardedMember,
     private readonly clock: Clock,
     private readonly logger: Logger,
   ) {
-    this.collectAtBytes = plan.collectAtBytes;
+    this.plan = planMemory(this.limitBytes, member.requestBytesMax);
     this.log = new LimitedLog(logger, clock);
-    this.crowd = new CrowdGuard(limit, member.connections);
   }
 
   start(): void {
-    this.logger.info("sized caches and queues for the memory limit", {
-      "limit-bytes": this.limit.bytes,
-      "request-bytes-max": this.plan.requestBytes,
-      "connections-max": this.plan.connections,
-    });
     this.sample();
   }
 
@@ -106,32 +96,15 @@ export class MemoryGuard {
     this.sample();
   };
 
-  /** Whether more is in use than the plan allows, and the last collection has not changed that. */
-  readonly isShort = (): boolean => Math.min(this.liveBytes, this.usedBytes) > this.plan.shedAtBytes;
-
   /** Returns how many stored bytes a transaction may copy now. Garbage does not count against `neededBytes`. */
   readonly copyRoom = (neededBytes: number): number => {
-    // This much always fits, so most transactions need no sample of the heap.
-    if (neededBytes <= this.plan.wholeResponseBytes) return this.plan.wholeResponseBytes;
-    const roomBytes = this.copyRoomBeside(this.usedBytes);
-    if (neededBytes <= roomBytes) return roomBytes;
-    const freeBytes = this.limit.bytes - (this.limit.resident?.() ?? this.limit.bytes);
-    if (neededBytes * RESPONSE_COPIES <= freeBytes) return neededBytes;
-    if (this.clock.now() - this.collectedMs >= SAMPLE_MS_MAX) this.collect();
-    return this.copyRoomBeside(this.liveBytes);
+    const { wholeResponseBytes } = this.plan;
+    // This much always fits, so most transactions need no sample.
+    if (neededBytes <= wholeResponseBytes) return wholeResponseBytes;
+    const room = (): number => Math.floor((this.limitBytes - this.heldBytes) / RESPONSE_COPIES);
+    if (neededBytes > room() && this.clock.now() - this.collected.atMs >= SAMPLE_MS_MAX) this.collect();
+    return Math.max(wholeResponseBytes, room());
   };
-
-  private copyRoomBeside(usedBytes: number): number {
-    const { shedAtBytes, wholeResponseBytes, writeCopyBytes } = this.plan;
-    const lostBytes = Math.ceil(Math.max(0, usedBytes - shedAtBytes) / RESPONSE_COPIES);
-    return Math.max(wholeResponseBytes, writeCopyBytes - lostBytes);
-  }
-
-  private collect(): void {
-    this.limit.collect();
-    this.collectedMs = this.clock.now();
-    this.liveBytes = this.usedBytes;
-  }
 
   private get trafficBytes(): number {
     const { bytesRead, messageBytesSent } = this.member.connections.counters;
@@ -139,85 +112,79 @@ export class MemoryGuard {
   }
 
   private get usedBytes(): number {
-    const { connections, store } = this.member;
-    const bytes = this.limit.used() - store.untouchedIndexBytes + connections.members.size * CONNECTION_BYTES;
-    return Math.max(bytes, this.heapPressureBytes);
+    return this.limit.used() - this.member.store.untouchedIndexBytes;
   }
 
-  /** How full V8's heap is, on the scale of the plan. */
-  private get heapPressureBytes(): number {
-    const { collectAtBytes, shedAtBytes } = this.plan;
-    const excess = ((this.limit.heapFill?.() ?? 0) - HEAP_FILL.shed) / (HEAP_FILL.collect - HEAP_FILL.shed);
-    return Math.round(shedAtBytes + excess * (collectAtBytes - shedAtBytes));
+  private get heldBytes(): number {
+    return (this.limit.anonymous?.() || RUNTIME_BYTES + this.usedBytes) + (this.limit.sockets?.() ?? 0);
+  }
+
+  private get fill(): number {
+    return Math.max(this.heldBytes / this.limitBytes, this.limit.heapFill?.() ?? 0);
   }
 
   private sample(): void {
-    const intervalMs = Math.min(this.plan.collectAtBytes / 10 / ALLOCATED_BYTES_PER_MS, SAMPLE_MS_MAX);
-    this.timer = this.clock.setTimer(intervalMs, () => this.sample());
+    if (this.limit.bytes !== this.limitBytes) this.resize(this.limit.bytes);
+    const roomBytes = Number.isFinite(this.limitBytes) ? this.check() : 0;
+    const intervalMs = Math.max(roomBytes, STEP * this.limitBytes) / ALLOCATED_BYTES_PER_MS;
+    this.timer = this.clock.setTimer(Math.min(intervalMs, SAMPLE_MS_MAX), () => this.sample());
+  }
+
+  /** Returns by how much the use may grow before the next check. */
+  private check(): number {
     this.sampledTrafficBytes = this.trafficBytes;
     this.checkLimit();
-    if (this.usedBytes > this.collectAtBytes || this.shedFromBytes !== undefined) this.relieve();
-    const closed = this.crowd.check();
-    if (closed > 0) this.warn(closed);
-  }
-
-  private relieve(): void {
-    const { collectAtBytes, shedAtBytes } = this.plan;
-    const garbageBytesMin = collectAtBytes - shedAtBytes;
+    const { collected, fill, limitBytes, plan, usedBytes } = this;
+    collected.fill = Math.min(collected.fill, fill);
+    collected.usedBytes = Math.min(collected.usedBytes, usedBytes);
+    const roomBytes = Math.min(
+      Math.max(plan.collectAtBytes, collected.usedBytes + 2 * STEP * limitBytes) - usedBytes,
+      (Math.max(SHORT_FILL, collected.fill) + STEP - fill) * limitBytes,
+    );
+    if (roomBytes > 0) return roomBytes;
+    if (fill > SHORT_FILL) this.member.watch.releaseUnread();
     this.collect();
-    const { liveBytes } = this;
-    const isOver = liveBytes > shedAtBytes;
-    this.checkRelief(liveBytes, garbageBytesMin / 2);
-    const excessBytes = liveBytes - shedAtBytes + garbageBytesMin;
-    const mayShed = isOver && !this.backsOff(liveBytes);
-    const { connections } = this.member;
-    const closed = mayShed ? connections.shed(excessBytes, garbageBytesMin / 2, this.sparedBytes) : 0;
-    if (closed > 0) this.shedFromBytes = liveBytes;
-    // If nothing could be freed, another collection is useless until there is new garbage.
-    this.collectAtBytes = isOver && closed === 0 ? liveBytes + garbageBytesMin : collectAtBytes;
-    if (isOver) this.warn(closed);
+    if (this.collected.fill > SHORT_FILL) this.shed();
+    return 0;
   }
 
-  /** What connections may hold beyond the plan. Many keys alone can fill the plan, while half of the limit is free. */
-  private get sparedBytes(): number {
-    const { limit } = this;
-    const anonymousBytes = limit.anonymous?.() ?? 0;
-    if (anonymousBytes === 0 || (limit.heapFill?.() ?? 0) > ROOMY_FILL.heap) return RELIEF_BYTES_MIN;
-    return Math.max(RELIEF_BYTES_MIN, (ROOMY_FILL.limit * limit.bytes - anonymousBytes) / RESPONSE_COPIES);
+  private collect(): void {
+    this.limit.collect();
+    this.collected = { atMs: this.clock.now(), usedBytes: this.usedBytes, fill: this.fill };
   }
 
-  private warn(closed: number): void {
+  private shed(): void {
+    const { collected, limit, limitBytes } = this;
+    // If V8's heap is what is full, the fill is a part of that, which can be far below the limit.
+    const fullBytes = this.heldBytes / collected.fill;
+    const queuedFor = limit.sockets?.() ? limit.socketQueues?.() : undefined;
+    const closed = this.member.connections.shed(
+      (collected.fill - SHORT_FILL + STEP) * fullBytes,
+      STEP * fullBytes,
+      ({ heldBytes, remoteSocket }) => heldBytes + (queuedFor?.(remoteSocket) ?? 0),
+    );
+    // What they held is garbage now.
+    if (closed > 0) collected.fill = 0;
     this.log.warn("memory use is close to the memory limit", () => ({
-      "limit-bytes": this.limit.bytes,
+      "limit-bytes": limitBytes,
       "closed-connections": closed,
       remedy: "raise the memory limit, or find the clients that cause the load with `etcdctl top`",
     }));
   }
 
-  /** @param growthBytes by how much the use may grow during a backoff */
-  private checkRelief(liveBytes: number, growthBytes: number): void {
-    const { shedFromBytes, backoff } = this;
-    if (shedFromBytes === undefined) return;
-    this.shedFromBytes = undefined;
-    if (liveBytes <= shedFromBytes - RELIEF_BYTES_MIN) {
-      this.backoff = undefined;
-      return;
-    }
-    const nowMs = this.clock.now();
-    // Memory that grows faster than it is freed must not raise the threshold step by step.
-    if (backoff !== undefined && nowMs < backoff.untilMs) return;
-    const retries = backoff === undefined ? 0 : backoff.retries + 1;
-    const ms = backoffMs(IN_VAIN, retries);
-    this.backoff = { retries, untilMs: nowMs + ms, bytes: shedFromBytes + growthBytes };
-    this.logger.warn("closing connections did not lower the memory use; keeping them open unless it grows", {
-      "used-bytes": liveBytes,
-      backoff: `${ms / 1000}s`,
+  private resize(limitBytes: number): void {
+    const { connections, requestBytesMax } = this.member;
+    this.limitBytes = limitBytes;
+    this.plan = planMemory(limitBytes, requestBytesMax);
+    connections.memory.resize(this.plan.requestBytes, this.plan.waitingRequestBytes);
+    connections.windowBytes = this.plan.requestBytes / 2;
+    const fields = { "limit-bytes": limitBytes, "request-bytes-max": connections.memory.serving.limit };
+    if (this.timer !== undefined)
+      return this.logger.info("the memory limit has changed; caches keep their size until a restart", fields);
+    this.logger.info("sized caches and queues for the memory limit", {
+      ...fields,
+      "connections-max": this.plan.connections,
     });
-  }
-
-  private backsOff(liveBytes: number): boolean {
-    const { backoff } = this;
-    return backoff !== undefined && this.clock.now() < backoff.untilMs && liveBytes <= backoff.bytes;
   }
 
   private checkLimit(): void {

@@ -30,10 +30,10 @@ export {
   USAGE_PERIOD_MS,
   WINDOW_MAX,
 } from "./limits.js";
+export { ConnectionMemory, MemoryBudget, Reservation } from "./memory-budget.js";
 export { OverloadLog } from "./overload-log.js";
 export { PipelineGate } from "./pipeline-gate.js";
 export { RateLimiter } from "./rate-limiter.js";
 export { SlotGate } from "./slot-gate.js";
-export { Holding, Stock } from "./stock.js";
 export { ClientUsage, type Rates, UsageRow, UsageTable, weightOf } from "./usage.js";
 export { AdaptiveWindow } from "./window.js";

@@ -35,8 +35,11 @@ export const IDLE_CLIENTS_KEPT = 4096;
 export const STOCK_RESERVE = 0.5;
 /** The part of that reserve that provisional accounts may use. It is above CONNECTION_RESERVE. */
 export const PROVISIONAL_RESERVE = 0.75;
-/** A connection may always hold this much of a memory budget, which is enough for a few small calls. */
-export const HOLDING_MIN = 16 * KIB;
+/** The two classes of request memory (memory-budget.ts). A memory limit lowers both. */
+export const SERVING_BYTES = 32 * MIB;
+export const WAITING_BYTES = 2048 * MIB;
+/** What one connection may reserve: its calls in flight, and as much again that arrives meanwhile. */
+export const CONNECTION_SERVING_BYTES = 8 * MIB;
 
 /**
  * The window on top of what the measured latency calls for. It keeps the pipeline busy between two batches.

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { seeds } from "#testing";
 import type { Account } from "./account.js";
-import { HOLDING_MIN, STOCK_RESERVE } from "./limits.js";
+import { STOCK_RESERVE } from "./limits.js";
 import { Holding, Stock } from "./stock.js";
 
 const LIMIT = 32 * 1024 * 1024;
@@ -50,7 +50,7 @@ test("floods stay within the limit and its reserve, and a light client or connec
   }
 });
 
-test("a crowd of clients cannot exceed the reserve, but may still make small calls", () => {
+test("a crowd of clients cannot exceed the reserve", () => {
   const stock = new Stock(LIMIT);
   holdingOf(stock, "first").add(LIMIT);
   for (let i = 0; i < 1000; i++) {
@@ -58,7 +58,6 @@ test("a crowd of clients cannot exceed the reserve, but may still make small cal
     while (holding.admits(100_000)) holding.add(100_000);
   }
   expect(stock.bytes).toBeLessThanOrEqual(LIMIT * (1 + STOCK_RESERVE) + 100_000);
-  expect(holdingOf(stock, "late").admits(HOLDING_MIN)).toBe(true);
 });
 
 test("a user who keeps opening connections leaves a part of the reserve to the others", () => {

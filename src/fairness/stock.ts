@@ -1,16 +1,11 @@
 // Shares a budget that is held instead of served, such as the memory of requests. Below the limit, every client
-// may take more. Above it, the heaviest are rejected first, and a reserve is left to the others: to a
+// may take more. Above it, the heaviest get no more, and a reserve is left to the others: to a
 // client that holds no more than an equal share, and to a connection that holds far less than an equal part
 // of its client's share.
 
+import { assert } from "#base";
 import { type Account, ClientTable } from "./account.js";
-import {
-  CONNECTION_RESERVE,
-  HOLDING_MIN,
-  LIGHT_RATIO,
-  PROVISIONAL_RESERVE,
-  STOCK_RESERVE,
-} from "./limits.js";
+import { CONNECTION_RESERVE, LIGHT_RATIO, PROVISIONAL_RESERVE, STOCK_RESERVE } from "./limits.js";
 
 /** What one client holds, and on how many connections. */
 class Holder {
@@ -29,6 +24,10 @@ export class Stock {
   readonly holders = new ClientTable(() => new Holder());
 
   constructor(public limit: number) {}
+
+  get isFull(): boolean {
+    return this.bytes > this.limit;
+  }
 }
 
 /** What one connection holds of a stock. */
@@ -44,18 +43,13 @@ export class Holding {
     private readonly owner: { readonly account: Account },
   ) {}
 
-  /**
-   * Whether the connection may take this much more.
-   * @param promised what it was admitted to take, and may still take. Only for a client above its share does that
-   *   count against the minimum, which each of its new connections would otherwise get for any number of calls.
-   */
-  admits(more: number, promised = 0): boolean {
+  /** Whether the connection may take this much more. */
+  admits(more: number): boolean {
     const { bytes, clients, holders, limit } = this.stock;
-    if (bytes <= limit || this.bytes + promised + more <= HOLDING_MIN) return true;
+    if (bytes <= limit) return true;
     const { client, isProvisional } = this.owner.account;
     const holder = holders.rowOf(client);
     const share = limit / (clients + Number(holder.isIdle));
-    if (holder.bytes <= share && this.bytes + more <= HOLDING_MIN) return true;
     const reserve = STOCK_RESERVE * (isProvisional ? PROVISIONAL_RESERVE : 1);
     if (holder.bytes + more <= share) return bytes <= limit * (1 + reserve);
     const part = share / (holder.connections + Number(this.bytes === 0));
@@ -82,5 +76,6 @@ export class Holding {
     stock.bytes += bytes - this.bytes;
     holder.bytes += bytes - this.bytes;
     this.bytes = bytes;
+    assert(bytes >= 0 && holder.bytes >= bytes && stock.bytes >= holder.bytes, "memory is given back once");
   }
 }

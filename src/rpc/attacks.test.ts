@@ -129,6 +129,12 @@ async function pass(seconds: number): Promise<void> {
   }
 }
 
+/** Fills more than half of the memory for waiting requests. */
+function makeMemoryTight(): void {
+  const { waiting } = server.group.memory;
+  waiting.bytes += 0.75 * waiting.limit;
+}
+
 test("a rapid reset attack is disconnected (CVE-2023-44487)", async () => {
   const client = await open();
   await flood(client, 20_000, (i) =>
@@ -235,11 +241,14 @@ test("a CONTINUATION flood of empty frames is disconnected", async () => {
   await expectCut(client, "header-block");
 });
 
-test("a client that never finishes a header block is disconnected", async () => {
+test("a client that never finishes a header block is disconnected once memory is tight", async () => {
   const client = await open();
   client.send(frame(HEADERS, 0, 1, block(requestFields())));
   await turns();
   await pass(BUDGETS.partialFrameMs / 1_000 + 1);
+  expect(logLines).toEqual([]);
+  makeMemoryTight();
+  await pass(1);
   await expectCut(client, "partial-frame");
 });
 
@@ -252,11 +261,14 @@ test("a connection lost inside a header block leaves nothing behind", async () =
   await expect.poll(() => server.group.members.size).toBe(1);
 });
 
-test("a client that never finishes a frame is disconnected", async () => {
+test("a client that never finishes a frame is disconnected once memory is tight", async () => {
   const client = await open();
   client.send(data(1, Buffer.alloc(100)).subarray(0, 50));
   await turns();
   await pass(BUDGETS.partialFrameMs / 1_000 + 3);
+  expect(logLines).toEqual([]);
+  makeMemoryTight();
+  await pass(1);
   await expectCut(client, "partial-frame");
 });
 
@@ -465,7 +477,7 @@ test("a peer's offer of a huge dynamic table changes nothing, and its use of one
   await expectCut(client, "protocol-error", 9);
 });
 
-test("a client that never reads its responses holds bounded memory, and is disconnected", async () => {
+test("a client that never reads its responses holds bounded memory, and is disconnected once memory is tight", async () => {
   const client = await open([4, 0x7fff_ffff]);
   client.send(windowUpdate(0, 0x7fff_0000));
   client.stopReading();
@@ -473,7 +485,10 @@ test("a client that never reads its responses holds bounded memory, and is disco
   await pass(1);
   // 2,000 replies of a MiB were asked for.
   expect(server.group.queuedBytes).toBeLessThan(BUDGETS.parkCallsBytes + 2 * MIB);
-  await pass(BUDGETS.heavyStallMs / 1_000 + 1);
+  await pass((2 * BUDGETS.socketStallMs) / 1_000);
+  expect(logLines).toEqual([]);
+  makeMemoryTight();
+  await pass(1);
   await expect.poll(() => server.group.members.size).toBe(1);
   expect(server.group.counters.cuts.get("socket-stalled")).toBe(1);
   expect(logLines).toHaveLength(1);
@@ -501,13 +516,15 @@ test("a client that reads nothing and half-closes its connection leaves no socke
   client.destroy();
 });
 
-test("with windows that stay closed, calls wait their turn and stalled streams are reset (CVE-2019-9517)", async () => {
+test("with windows that stay closed, calls wait for as long as it takes, and hold up nobody (CVE-2019-9517)", async () => {
   const client = await open([4, 0]);
   await flood(client, 500, (i) => call(1 + 2 * i, "x", "/test.Service/Large"));
   await expect.poll(() => server.group.queuedBytes).toBeGreaterThan(BUDGETS.parkCallsBytes);
   expect(server.group.queuedBytes).toBeLessThan(BUDGETS.parkCallsBytes + 2 * MIB);
-  await pass(BUDGETS.streamStallMs / 1_000 + 2);
-  expect(await client.until((f) => f.type === RST_STREAM)).toBeDefined();
+  await pass(120);
+  expect(server.group.memory.serving.bytes).toBe(0);
+  client.send(windowUpdate(1, KIB));
+  expect(await client.until((f) => f.type === DATA || f.type === RST_STREAM)).toMatchObject({ type: DATA });
 });
 
 test("many calls whose responses wait for a window are not treated as abuse", async () => {
@@ -520,15 +537,16 @@ test("many calls whose responses wait for a window are not treated as abuse", as
 });
 
 test("streams that are not read hold up no other call, until they take too much memory", async () => {
-  server.register("test.Service", "Pour", "serverStream", (rpc) => void rpc.send(Buffer.alloc(MIB)));
+  const body = Buffer.alloc(MIB);
+  server.register("test.Service", "Pour", "serverStream", (rpc) => void rpc.sendWithBody(body, 0, 0, body));
   const client = await open([4, 0]);
   await flood(client, 20, (i) => call(1 + 2 * i, "x", "/test.Service/Pour"));
   client.send(call(41), windowUpdate(41, KIB));
   expect(await client.until((f) => f.type === DATA && f.streamId === 41)).toBeDefined();
-  await flood(client, 200, (i) => call(43 + 2 * i, "x", "/test.Service/Pour"));
-  await expect.poll(() => server.group.queuedBytes).toBeGreaterThan(BUDGETS.parkBehindStreamsBytes);
+  await flood(client, 600, (i) => call(43 + 2 * i, "x", "/test.Service/Pour"));
+  await expect.poll(() => server.group.queuedBytes).toBeGreaterThan(BUDGETS.queuedBytesTotal);
   await pass(1);
-  expect(server.group.queuedBytes).toBeLessThan(BUDGETS.parkBehindStreamsBytes + 2 * MIB);
+  expect(server.group.queuedBytes).toBeLessThan(BUDGETS.queuedBytesTotal + 2 * MIB);
 });
 
 test("parked calls are served when the reader comes back", async () => {
@@ -610,43 +628,44 @@ test("memory is allocated for the bytes received, not for the claimed length", a
   await flood(client, 2_000, (i) => Buffer.concat([headers(1 + 2 * i), data(1 + 2 * i, lie)]));
   await expect.poll(() => server.group.counters.streamsOpened).toBeGreaterThanOrEqual(2_000);
   // 4 GiB were claimed.
-  expect(server.group.partial.bytes).toBeLessThanOrEqual(2_000 * BUDGETS.assemblyFirstBytes);
+  const { serving, waiting } = server.group.memory;
+  expect(serving.bytes + waiting.bytes).toBeLessThan(48 * MIB);
   await pass(BUDGETS.halfSentCallMs / 1_000 + 2);
-  expect(server.group.partial.bytes).toBe(0);
+  expect(await client.until((f) => f.type === RST_STREAM)).toMatchObject({ streamId: 1 });
 });
 
 test("the first frames of many requests stay within the memory for requests", async () => {
-  const { counters, requests } = server.group;
-  requests.limit = MIB;
+  const { counters, memory } = server.group;
+  memory.resize(MIB, MIB);
   const client = await open();
   const first = message(Buffer.alloc(100_000)).subarray(0, 1000);
   const before = counters.streamsOpened;
   await flood(client, 300, (i) => Buffer.concat([headers(1 + 2 * i), data(1 + 2 * i, first)]));
   await expect.poll(() => counters.streamsOpened).toBeGreaterThanOrEqual(before + 300);
-  expect(requests.bytes).toBeLessThanOrEqual(MIB + BUDGETS.assemblyFirstBytes);
+  expect(memory.serving.bytes + memory.waiting.bytes).toBeLessThan(2.2 * MIB);
   const refused = await client.until((f) => f.type === RST_STREAM);
   expect(refused?.payload).toEqual(uint32(ErrorCode.RefusedStream));
 });
 
-test("streams are rejected once half-sent messages exceed the budget", async () => {
+test("a client that ignores the narrowed windows is rejected once its messages exceed the budget", async () => {
+  const { memory } = server.group;
+  memory.resize(MIB, 4 * MIB);
   const client = await open();
-  const part = message(Buffer.alloc(2 * MIB)).subarray(0, 2 * MIB - 10);
-  const streams = Math.ceil(BUDGETS.assemblyBytesPerConnection / part.length) + 2;
-  for (let i = 0; i < streams; i++) {
-    const stream = 1 + 2 * i;
+  const part = message(Buffer.alloc(MIB)).subarray(0, MIB - 10);
+  for (let stream = 1; stream < 20; stream += 2) {
     client.send(headers(stream));
     for (let at = 0; at < part.length; at += 16_384)
       client.send(data(stream, part.subarray(at, at + 16_384)));
     await client.drained();
   }
-  // An honest client may have sent many messages in turns, and repeats the call.
   const refused = await client.until((f) => f.type === RST_STREAM);
   expect(refused?.payload).toEqual(uint32(ErrorCode.RefusedStream));
-  expect(server.group.partial.bytes).toBeLessThanOrEqual(BUDGETS.assemblyBytesPerConnection + 2 * MIB);
+  expect(memory.waiting.bytes).toBeLessThanOrEqual(5 * MIB);
 });
 
-test("a unary request that is never finished is reset", async () => {
+test("a unary request that is never finished is reset once memory is tight", async () => {
   const client = await open();
+  makeMemoryTight();
   client.send(headers(1));
   await turns();
   await pass(BUDGETS.halfSentCallMs / 1_000 + 1);

@@ -42,8 +42,11 @@ export const BUDGETS = {
   streamWindowBytes: MIB,
   /** The receive window of a connection. */
   connectionWindowBytes: 2 * MIB,
-  /** How many connections may pause after a rejection even while memory is short. Each buffers up to 200 KiB. */
-  restingConnections: 64,
+  /**
+   * A larger message needs its memory reserved before it gets its window. While one waits for that, this is the
+   * receive window of its connection's streams. A connection may always have this much in calls.
+   */
+  smallMessageBytes: 16 * KIB,
   /** The number of concurrent streams on one connection, unless the configuration allows fewer. */
   concurrentStreams: 131_072,
   /**
@@ -52,11 +55,6 @@ export const BUDGETS = {
    */
   headBytesPerConnection: 256 * MIB,
   headBytesTotal: 512 * MIB,
-  /** The memory for partially received messages, per connection and per server. */
-  assemblyBytesPerConnection: 64 * MIB,
-  assemblyBytesTotal: 256 * MIB,
-  /** The first allocation for a message that spans frames. Its declared length alone allocates nothing. */
-  assemblyFirstBytes: 16 * KIB,
   /** When a stream has this much output queued, `send` tells its caller to wait for onDrain. */
   streamQueueHighBytes: 64 * KIB,
   /**
@@ -65,15 +63,10 @@ export const BUDGETS = {
   socketBufferBytes: 512 * KIB,
   /** When a connection has this much of unary responses queued, its next calls are not dispatched. */
   parkCallsBytes: 4 * MIB,
-  /**
-   * The same for all of its output. It is far higher, because an application may make a call before it reads
-   * the next message of a stream, and would then wait for itself.
-   */
-  parkBehindStreamsBytes: 64 * MIB,
   /** When all connections together have this much output queued, the sweep closes those that do not read. */
   queuedBytesTotal: 512 * MIB,
   /**
-   * When this many calls, or bytes of their messages, wait for dispatch, the connection is no longer read. If
+   * When this many calls, or bytes of small messages, wait for dispatch, the connection is no longer read. If
    * it must be read because its responses wait for a WINDOW_UPDATE, its window is not replenished instead.
    */
   queuedCalls: 4_096,
@@ -87,25 +80,17 @@ export const BUDGETS = {
   /** The number and total message size of one connection's calls in flight. */
   callsInFlight: 1_024,
   callBytesInFlight: 4 * MIB,
-  /** The memory of all calls in flight, above which those of the heaviest clients are not dispatched. */
-  callBytesInFlightTotal: 32 * MIB,
   /** The approximate memory of a call, without its messages. */
   callOverheadBytes: KIB,
-  /** The same for the handler of a Lock or a Campaign, which makes calls of its own. */
-  waitingCallOverheadBytes: 8 * KIB,
   /** The approximate memory of an HTTP/2 request other than gRPC, which gets connections in memory. */
   bridgedStreamBytes: 96 * KIB,
   /** The requests of one HTTP/1.1 connection that are served at a time. */
   pipelinedRequests: 8,
   /** Those that wait behind them on one server, at a few KiB each. One read of a socket can add 2000 or more. */
   waitingPipelinedRequestsTotal: 100_000,
-  /**
-   * A waiting Lock or Campaign counts as a request of at least this size. With its handler and its watch it takes
-   * about six times as much.
-   */
-  competingCallBytesMin: 3 * KIB,
-  /** Any other call of the Lock and Election services up to this size is never rejected for the size of others. */
-  smallWaitingCallBytes: KIB,
+  /** A Lock or a Campaign takes this much for its handler, watch and cleanup, and this many copies of its request. */
+  competingCallBytes: 23 * KIB,
+  waitingCallCopies: 10,
   /** How many urgent calls of one connection may overtake its queue, and the maximum size of each. */
   urgentCalls: 16,
   urgentCallBytes: KIB,
@@ -167,22 +152,14 @@ export const BUDGETS = {
   handshakeMs: 4_000,
   /** The connections of a listener that have not revealed their protocol or finished their handshake. */
   undecidedConnections: 4_096,
-  /** The timeout from the first byte of a frame or header block to its last. */
+  /** The timeout from the first byte of a frame or header block to its last: see `endsStalls`. */
   partialFrameMs: 10_000,
   /** How long after the end of an HTTP response a request that is still sending its body is reset. */
   bodyAfterResponseMs: 10_000,
-  /** The timeout from the headers of a unary request to the end of its message. */
+  /** The timeout from the headers of a unary request to the end of its message, while memory is contended. */
   halfSentCallMs: 60_000,
-  /** How long a socket may accept no data while output is waiting. */
+  /** How long a socket may accept no data while output is waiting: see `endsStalls`. */
   socketStallMs: 20_000,
-  /**
-   * The same for a server connection with more than heavyQueueBytes queued, which a brief pause does not
-   * cause.
-   */
-  heavyStallMs: 3_000,
-  heavyQueueBytes: MIB,
-  /** How long a stream's window may stay closed while output is waiting. */
-  streamStallMs: 60_000,
   /**
    * While queuedBytesTotal is exceeded, a connection must read fast enough to empty its queue within
    * queueDrainMs. One that has been slower for unreadMs counts as not reading.
@@ -277,23 +254,13 @@ assert(
   "an escaped status fits into a buffer",
 );
 assert(
-  BUDGETS.assemblyBytesPerConnection <= BUDGETS.assemblyBytesTotal,
-  "one connection's share is not above the total",
-);
-assert(
   BUDGETS.headBytesPerConnection >= BUDGETS.concurrentStreams * 2 * KIB &&
     BUDGETS.headBytesPerConnection < BUDGETS.headBytesTotal,
   "all streams of a connection may have headers of usual size, and one connection does not take it all",
 );
-assert(BUDGETS.parkBehindStreamsBytes < BUDGETS.queuedBytesTotal, "calls wait before connections are cut");
 assert(
   BUDGETS.resetBurst >= BUDGETS.concurrentStreams * BUDGETS.lateResetCost,
   "a client may give up all of its calls at once",
-);
-assert(
-  BUDGETS.callBytesInFlight + BUDGETS.callsInFlight * BUDGETS.callOverheadBytes <
-    BUDGETS.callBytesInFlightTotal,
-  "one connection does not take it all",
 );
 assert(
   BUDGETS.streamQueueHighBytes < BUDGETS.parkCallsBytes,

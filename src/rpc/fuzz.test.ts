@@ -213,7 +213,7 @@ test(`the server survives ${SESSIONS} corrupt sessions`, () => {
   }
   expect(server.group.members.size).toBe(0);
   expect(server.group.queuedBytes).toBe(0);
-  expect(server.group.requests.bytes).toBe(0);
+  expect(server.group.memory.serving.bytes + server.group.memory.waiting.bytes).toBe(0);
   expect(server.group.deadlines["count"]).toBe(0);
   expect(server.group.counters.streamsOpened).toBeGreaterThan(SESSIONS / 2);
 });

@@ -18,7 +18,7 @@ export type { ClientCall, ClientObserver } from "./grpc/client-call.js";
 export { type CallMetadata, type CallOptions, ClientConnection } from "./grpc/client-connection.js";
 export { parseTimeout } from "./grpc/grpc-timeout.js";
 export { tiedPair } from "./grpc/http-bridge.js";
-export { type Caller, connectInProcess, holdRequestMemory } from "./grpc/in-process.js";
+export { type Caller, connectInProcess } from "./grpc/in-process.js";
 export { Metadata } from "./grpc/metadata.js";
 export { RpcServer, type RpcServerOptions } from "./grpc/server.js";
 export type { CallObserver, CallTimer, Handler, Method, ServerCall } from "./grpc/server-call.js";
@@ -26,6 +26,7 @@ export { callerAccount, type ServerConnection } from "./grpc/server-connection.j
 export { remoteName } from "./http2/connection.js";
 export { type ConnectionGroup, TransportCounters } from "./http2/connection-group.js";
 export { HeaderField } from "./http2/header-field.js";
+export { resetSocket } from "./http2/reset-socket.js";
 export { BoundPort, type ListenAddress, listenOn } from "./net/bound-port.js";
 export { type ConnectOptions, dial, type ServerAddress } from "./net/dial.js";
 export { BoundedHttpServer } from "./net/http-server.js";

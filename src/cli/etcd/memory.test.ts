@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { collectWhenIdle } from "./memory.js";
+import { collectWhenIdle, effectiveLimit } from "./memory.js";
 
 test("a member collects garbage once after each burst of load, and never during one", () => {
   vi.useFakeTimers({ toFake: ["setInterval"] });
@@ -19,4 +19,12 @@ test("a member collects garbage once after each burst of load, and never during 
     expect(run(30, 0.5)).toEqual([]);
     expect(run(30, 0.01)).toEqual(["minor", "full"]);
   }
+});
+
+test("a limit that equals the total memory counts, and a higher one does not", () => {
+  expect([255, 256, 257].map((limit) => effectiveLimit(limit, 256))).toEqual([
+    255,
+    256,
+    Number.POSITIVE_INFINITY,
+  ]);
 });

@@ -5,7 +5,7 @@ import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { Logger } from "#base";
 import type { EmbedOptions } from "#embed";
-import { anonymousMemory, cgroupMemoryLimit, ScratchMemory } from "#storage";
+import { anonymousMemory, cgroupMemoryLimit, ScratchMemory, socketMemory, socketQueues } from "#storage";
 import { findTrimmer, mapLargeBuffers } from "./allocator.js";
 import { type Collect, findCollector } from "./node-internals.js";
 
@@ -17,17 +17,24 @@ const BUSY_SHARE = 0.05;
 /** Memory that was returned costs page faults when it is used again, so that is done only this close to the limit. */
 const TRIMMED_FROM_SHARE = 0.7;
 
-/** Returns the memory limit of the process's cgroup or its ancestors, or undefined if there is none. */
+/** Returns the memory limit of the process's cgroup or its ancestors, which may be set or changed at any time. */
 export function findMemoryLimit(logger: Logger): EmbedOptions["memoryLimit"] {
-  const bytes = cgroupMemoryLimit();
-  if (bytes >= totalmem()) return undefined;
-  ScratchMemory.limitBytes = bytes;
-  mapLargeBuffers(logger);
-  const collect = findCollector(logger);
-  const trim = findTrimmer(logger);
+  if (process.platform !== "linux") return undefined;
+  let tools: { collect: Collect | undefined; trim: (() => void) | undefined } | undefined;
+  let bytes = Number.POSITIVE_INFINITY;
+  const readLimit = (): void => {
+    bytes = ScratchMemory.limitBytes = effectiveLimit(cgroupMemoryLimit(), totalmem());
+    if (tools !== undefined || !Number.isFinite(bytes)) return;
+    mapLargeBuffers(logger);
+    tools = { collect: findCollector(logger), trim: findTrimmer(logger) };
+  };
+  readLimit();
+  setInterval(readLimit, CHECK_MS).unref();
   let collectedBytes = 0;
   return {
-    bytes,
+    get bytes() {
+      return bytes;
+    },
     used: () => {
       const heap = getHeapStatistics();
       return heap.total_physical_size + heap.external_memory + ScratchMemory.discardedBytes - collectedBytes;
@@ -36,16 +43,22 @@ export function findMemoryLimit(logger: Logger): EmbedOptions["memoryLimit"] {
       const heap = getHeapStatistics();
       return heap.used_heap_size / heap.heap_size_limit;
     },
-    resident: () => process.memoryUsage.rss(),
     anonymous: anonymousMemory,
+    sockets: socketMemory(),
+    socketQueues,
     collect: () => {
       collectedBytes = ScratchMemory.discardedBytes;
-      collect?.();
+      tools?.collect?.();
       // V8 frees buffers in the background. The next collection waits for that, and a minor one is cheap.
-      collect?.({ type: "minor" });
-      if (anonymousMemory() > TRIMMED_FROM_SHARE * bytes) trim?.();
+      tools?.collect?.({ type: "minor" });
+      if (anonymousMemory() > TRIMMED_FROM_SHARE * bytes) tools?.trim?.();
     },
   };
+}
+
+/** A limit above the machine's memory is none. LXC and gVisor show the limit itself as the machine's memory. */
+export function effectiveLimit(limitBytes: number, totalBytes: number): number {
+  return limitBytes <= totalBytes ? limitBytes : Number.POSITIVE_INFINITY;
 }
 
 /**

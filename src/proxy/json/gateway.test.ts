@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import { type Duplex, duplexPair } from "node:stream";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { messageBytes, rpcpb } from "#proto";
-import { holdRequestMemory, RpcServer } from "#rpc";
+import { RpcServer } from "#rpc";
 import { until } from "#testing";
 import { JsonGateway } from "./gateway.js";
 import { CHUNK_CHARS, JsonPrinter } from "./json-writer.js";
@@ -50,68 +50,37 @@ test.each([
   const { rpc, socket } = await unread(path);
   const [served] = rpc.group.members;
   expect(served.outputBytes).toBeGreaterThan(bytes);
-  expect(rpc.group.shed(1)).toBe(1);
+  expect(rpc.group.shed(1, 0, ({ heldBytes }) => heldBytes)).toBe(1);
   expect(socket.destroyed).toBe(true);
 });
 
-test("a body takes all its request memory at once, and one that does not fit gets no connection", async () => {
-  const rpc = new RpcServer();
-  rpc.group.requests.limit = 100_000;
-  const gateway = new JsonGateway(rpc, () => false);
-  const http = createServer((request, response) => {
-    // The first body is still incomplete when the test ends.
-    gateway.serve(request, response, "kv/put").catch((error: Error) => expect(error.message).toBe("aborted"));
-  });
-  onTestFinished(() => {
-    http.close();
-    rpc.close();
-  });
-  const begin = (): Duplex => {
-    const [client, socket] = duplexPair();
-    onTestFinished(() => void socket.destroy());
-    http.emit("connection", socket);
-    client.write(`POST / HTTP/1.1\r\nHost: test\r\nContent-Length: 200000\r\n\r\n{${" ".repeat(2000)}`);
-    return client;
-  };
-  begin();
-  await until(() => rpc.group.requests.bytes === 200_000, "the memory of the first body");
-  const second = begin();
-  expect(String(await once(second, "data"))).toMatch(/^HTTP.1.1 429 /);
-  expect([rpc.group.members.size, rpc.group.requests.bytes]).toEqual([1, 200_000]);
-  const readBytes = rpc.group.counters.bytesRead;
-  second.write("a".repeat(100_000));
-  await until(() => rpc.group.counters.bytesRead >= readBytes + 100_000, "the rejected body");
-});
+const BODY = JSON.stringify({ value: "a".repeat(60_000) });
+const PUT = `POST / HTTP/1.1\r\nHost: test\r\nContent-Length: ${BODY.length}\r\n\r\n${BODY}`;
 
-test("a body that has got its request memory is served, although later bodies have exceeded the limit", async () => {
+test("large bodies wait for their memory, and give up their place when their client leaves", async () => {
   const rpc = new RpcServer();
-  rpc.group.requests.limit = 100_000;
+  const { memory } = rpc.group;
+  memory.serving.limit = -1;
   rpc.register("etcdserverpb.KV", "Put", "unary", (call) => call.reply(new Uint8Array()));
-  const body = JSON.stringify({ value: "a".repeat(60_000) });
-  const { client } = connect(rpc, "kv/put");
-  client.write(
-    `POST / HTTP/1.1\r\nHost: test\r\nContent-Length: ${body.length}\r\n\r\n${body.slice(0, 2000)}`,
-  );
-  await until(() => rpc.group.members.size === 1 && rpc.group.counters.bytesRead >= 2000, "the body");
-  const [served] = rpc.group.members;
-  expect(holdRequestMemory(rpc, served.account!, 200_000)).toBeDefined();
-  client.write(body.slice(2000));
-  expect(String(await once(client, "data"))).toMatch(/^HTTP.1.1 200 /);
+  const [lost, ...others] = Array.from({ length: 10 }, () => connect(rpc, "kv/put"));
+  for (const { client } of [lost, ...others]) client.write(PUT);
+  await until(() => memory.claimants.length === 10, "the claims");
+  const { bytes } = memory.waiting;
+  lost.socket.destroy();
+  await until(() => memory.waiting.bytes < bytes, "the withdrawal");
+  memory.resize(1, bytes);
+  for (const { client } of others) expect(String(await once(client, "data"))).toMatch(/^HTTP.1.1 200 /);
+  expect([memory.serving.bytes, memory.waiting.bytes]).toEqual([0, 0]);
 });
 
-test("rejections wait for their turn, on one account for each connection", async () => {
+test("a body is rejected in its turn if there is no memory to wait with", async () => {
   const rpc = new RpcServer();
-  rpc.group.requests.limit = -1;
+  rpc.group.memory.resize(-1, -1);
   const turnFor = vi.spyOn(rpc.group.dispatcher, "turnFor");
   const { client } = connect(rpc, "kv/put");
-  const body = JSON.stringify({ value: "a".repeat(12_000) });
-  for (let i = 1; i <= 2; i++) {
-    turnFor.mockImplementationOnce(() => new Promise(() => {}));
-    client.write(`POST / HTTP/1.1\r\nHost: test\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
-    await until(() => turnFor.mock.calls.length === i, "the request for a turn");
-  }
-  expect(client.read()).toBeNull();
-  expect(turnFor.mock.calls[1][0]).toBe(turnFor.mock.calls[0][0]);
+  client.write(PUT);
+  expect(String(await once(client, "data"))).toMatch(/^HTTP.1.1 429 /);
+  expect([turnFor.mock.calls.length, rpc.group.memory.waiting.bytes]).toEqual([1, 0]);
 });
 
 test("an HTTP connection does not retain the in-process connections that were closed under it", async () => {

@@ -10,19 +10,19 @@ import type { TLSSocket } from "node:tls";
 import type { DescMessage, DescMethod } from "@bufbuild/protobuf";
 import { EMPTY_BYTES, WireReader } from "#base";
 import { pathOf } from "#client";
-import { ErrRequestTooManyRequests, StatusCode } from "#proto";
+import { StatusCode } from "#proto";
 import {
   type CallMetadata,
   type ClientConnection,
   callerAccount,
   connectInProcess,
   dial,
-  holdRequestMemory,
   MESSAGE_BYTES_MAX,
   parseTimeout,
   type Relay,
   type RpcServer,
   remoteName,
+  resetSocket,
   type ServerConnection,
 } from "#rpc";
 import { errorJson, failure, httpStatusOf, statusOf } from "./errors.js";
@@ -43,8 +43,6 @@ const JSON_BYTES_PER_BYTE = 4;
  * disconnected.
  */
 const DROPPED_BYTES_MAX = 64 * 1024 * 1024;
-/** How much of a body Node reads from a socket before anything consumes it. */
-const READ_AHEAD_BYTES = 64 * 1024;
 const IGNORED_NAME =
   "CommonName of client sending a request against gateway will be ignored and not used as expected";
 
@@ -55,11 +53,13 @@ const PLAIN_TEXT = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Typ
 class Link implements Relay {
   /** The size of the responses that are being converted or sent. */
   replyBytes = 0;
+  /** If so, the kernel may hold much unread output. */
+  hasStreamed = false;
 
   constructor(
     readonly connection: ClientConnection,
     readonly served: ServerConnection,
-    private readonly socket: Socket,
+    readonly socket: Socket,
   ) {}
 
   get outputBytes(): number {
@@ -68,7 +68,9 @@ class Link implements Relay {
 
   /** A response that has not begun can still become an error status. */
   onCut(): void {
-    if (this.replyBytes + this.socket.writableLength > 0) this.socket.destroy();
+    const isIdle = this.served.openStreams === 0;
+    if (isIdle || this.hasStreamed || this.replyBytes + this.socket.writableLength > 0)
+      resetSocket(this.socket);
   }
 }
 
@@ -140,6 +142,7 @@ export class JsonGateway {
       method.methodKind === "server_streaming"
         ? [await this.oneMessage(method.input, request, served)]
         : this.allMessages(method.input, request, served);
+    link.hasStreamed = true;
     const stream = new GatewayStream(method, response, link);
     const call = await connection.stream(pathOf(method), stream, options);
     await stream.run(call, messages);
@@ -202,20 +205,14 @@ export class JsonGateway {
     return this.rpc.options.maxReceiveBytes * JSON_BYTES_PER_BYTE;
   }
 
-  /**
-   * Returns the in-process RPC connection for an HTTP connection, creating it if necessary. The start of the
-   * body waits meanwhile, so it counts as request memory.
-   */
-  private async linkOf({ socket, headers }: IncomingMessage): Promise<Link> {
+  /** Returns the in-process RPC connection for an HTTP connection, creating it if necessary. */
+  private async linkOf({ socket }: IncomingMessage): Promise<Link> {
     const known = this.links.get(socket);
     if (known?.connection.usable === true) return known;
-    const bytes = Math.min(Number(headers["content-length"] ?? 0), READ_AHEAD_BYTES);
-    const holding = holdRequestMemory(this.rpc, this.accountOf(socket), bytes);
-    if (holding === undefined) throw failure(StatusCode.ResourceExhausted, ErrRequestTooManyRequests.message);
     const link =
       this.connecting.get(socket) ?? this.connect(socket).finally(() => this.connecting.delete(socket));
     this.connecting.set(socket, link);
-    return link.finally(() => holding.add(-bytes));
+    return link;
   }
 
   private async connect(socket: Socket): Promise<Link> {

@@ -1,10 +1,10 @@
 // Splits a request body into a sequence of JSON objects. Reading pauses while the consumer is busy, so a body
-// of any length needs only the memory for one object. The bodies count toward the server's memory for requests,
-// and reading them toward its client's share of the event loop.
+// of any length needs only the memory for one object. A large object is read on once its memory is reserved,
+// and reading counts toward its client's share of the event loop.
 
 import type { IncomingMessage } from "node:http";
-import { StatusCode } from "#proto";
-import type { ServerConnection } from "#rpc";
+import { ErrRequestTooManyRequests, StatusCode } from "#proto";
+import { BUDGETS, type ServerConnection } from "#rpc";
 import { failure } from "./errors.js";
 
 /**
@@ -22,8 +22,8 @@ const SPACE: ReadonlySet<number> = new Set(Buffer.from(" \t\r\n"));
 export const JSON_BYTES_PER_MS = 128 * 1024;
 /** About how long it takes to translate a request and its response, apart from their bytes. */
 export const REQUEST_MS = 0.5;
-/** A body takes memory for at most this multiple of what has arrived, so a false length alone takes none. */
-const AHEAD_FACTOR = 128;
+/** The memory of a request whose body waits: its connections, and what Node has read ahead. */
+const WAITING_BODY_BYTES = 192 * 1024;
 /** Small objects that arrive together share a turn, up to this size. A turn for each would starve renewals. */
 const TURN_BYTES = 4096;
 
@@ -40,9 +40,9 @@ export async function* jsonObjects(
 ): AsyncGenerator<Uint8Array> {
   let held: Buffer[] = [];
   let length = 0;
-  let counted = 0;
+  const reservation = served.newReservation();
   let paidBytes = 0;
-  const bodyBytes = Math.min(Number(body.headers["content-length"] ?? 0), bytesMax);
+  const bodyBytes = Math.min(Number(body.headers["content-length"] ?? served.maxReceiveBytes), bytesMax);
   const end = new ObjectEnd();
   try {
     for await (const chunk of body.iterator({ destroyOnReturn: false })) {
@@ -54,12 +54,11 @@ export async function* jsonObjects(
         held.push(part);
         length += part.length;
         if (length > bytesMax) throw tooLong(length, bytesMax);
-        if (length > counted) {
-          // If many large bodies took their memory chunk by chunk, none might get all that it needs.
-          const expected = at === undefined ? Math.min(bodyBytes, length * AHEAD_FACTOR) : 0;
-          const more = Math.max(length, expected) - counted;
-          hold(served, more);
-          counted += more;
+        if (length > BUDGETS.smallMessageBytes) {
+          if (!reservation.isServing)
+            await reserve(reservation, at === undefined ? bodyBytes : length, body, served);
+          if (length > reservation.bytes) reservation.reserve(length);
+          served.receivedAt = served.group.second;
         }
         if (part.length > paidBytes) {
           paidBytes = part.length + Math.min(rest.length + body.readableLength, TURN_BYTES);
@@ -69,14 +68,13 @@ export async function* jsonObjects(
         if (at === undefined) continue;
         yield Buffer.concat(held);
         held = [];
-        served.holdPartial(-counted);
+        reservation.release();
         length = 0;
-        counted = 0;
       }
     }
     if (end.isInside) throw failure(StatusCode.InvalidArgument, "unexpected EOF");
   } finally {
-    served.holdPartial(-counted);
+    reservation.release();
   }
 }
 
@@ -125,12 +123,23 @@ function tooLong(bytes: number, bytesMax: number): Error {
   return failure(StatusCode.ResourceExhausted, text);
 }
 
-/** Counts more bytes as request memory, or throws if the client may not have them. */
-function hold(served: ServerConnection, bytes: number): void {
-  if (served.queue.memory.admits(bytes)) {
-    if (served.holdPartial(bytes)) return;
-    served.holdPartial(-bytes);
+/** Waits for the memory of an object. Throws if there is none to wait with, or if the client has left. */
+async function reserve(
+  reservation: ReturnType<ServerConnection["newReservation"]>,
+  bytes: number,
+  body: IncomingMessage,
+  served: ServerConnection,
+): Promise<void> {
+  let settle = (): void => {};
+  const settled = new Promise<void>((resolve) => (settle = resolve));
+  reservation.claim(bytes, settle);
+  if (reservation.isServing) return;
+  if (!reservation.hold(WAITING_BODY_BYTES)) {
+    served.group.overloadLog.rejected(served.account, "request memory");
+    throw failure(StatusCode.ResourceExhausted, ErrRequestTooManyRequests.message);
   }
-  served.group.overloadLog.rejected(served.account, "request memory");
-  throw failure(StatusCode.ResourceExhausted, "etcdserver: too many requests");
+  body.socket.once("close", settle);
+  await settled;
+  body.socket.off("close", settle);
+  if (!reservation.isServing) throw failure(StatusCode.Canceled, "context canceled");
 }

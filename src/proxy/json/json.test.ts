@@ -33,7 +33,7 @@ async function read<D extends DescMessage>(schema: D, text: string | Buffer, siz
   } catch (error) {
     return errorText(error);
   } finally {
-    expect(server.group.requests.bytes).toBe(0);
+    expect(server.group.memory.serving.bytes).toBe(0);
   }
   return messages;
 }

@@ -1,6 +1,7 @@
 // Hooks through which the owner of a server measures what each client costs, for fair scheduling and usage
 // metrics, and follows calls for its audit log. The rpc module knows only connections and calls, not clients.
 
+import type { Socket } from "node:net";
 import type { Account } from "#fairness";
 
 /** Receives the costs of one call. Its methods must not throw. */
@@ -29,6 +30,7 @@ export interface CallOrigin {
 
 /** Passes the responses of an in-process connection on to a remote client, which may read them slowly. */
 export interface Relay {
+  readonly socket: Socket;
   /** What it holds for that client. It counts as the connection's output. */
   readonly outputBytes: number;
   /** The connection was closed to free its memory, so the relay must free its own too. */

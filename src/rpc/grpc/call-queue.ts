@@ -3,18 +3,18 @@
 // other calls wait here.
 //
 // A client that floods the server therefore fills only its own connections' queues. The memory of the calls
-// is counted in budgets that all clients share (fairness/stock.ts).
+// is counted in a budget that all clients share (fairness/memory-budget.ts).
 
-import { copyBytes, isAlone, Ring } from "#base";
-import { type Account, Holding } from "#fairness";
+import { assert, copyBytes, isAlone, Ring } from "#base";
+import type { ConnectionMemory, MemoryBudget, Reservation } from "#fairness";
 import { BUDGETS } from "../budgets.js";
-import type { ConnectionGroup } from "../http2/connection-group.js";
 import type { CallMeter } from "./call-meter.js";
 
 /** The part of `ServerCall` that the queue uses. */
 interface QueuedCall {
   pending: Uint8Array | undefined;
   readonly messageBytes: number;
+  readonly reservation: Reservation;
   readonly ended: boolean;
   readonly method: { readonly isUrgent: boolean };
   readonly meter: CallMeter | undefined;
@@ -27,35 +27,24 @@ export class CallQueue {
   private readonly urgent = new Ring<QueuedCall>(2);
   /** Handlers that have waited and can go on. They arrived before all queued calls, so they go first. */
   readonly resumed = new Ring<() => void>(2);
-  /** The total size of the queued messages, and how many calls at the front have their own copy of theirs. */
+  /** The total size of the small queued messages, and how many calls at the front have their own copy of theirs. */
   private bytes = 0;
   private owned = 0;
   /** The number of calls in flight, and the total size of their messages. */
-  private callsInFlight = 0;
+  callsInFlight = 0;
   private bytesInFlight = 0;
   private urgentInFlight = 0;
+  /** The memory of the calls in flight for which the budget had no room. */
+  private unreservedBytes = 0;
   /** How many of the calls that waited at the last sweep are still waiting. */
   private waitingSinceSweep = 0;
   /** True while the queue is long and does not move: see `BUDGETS.stuckCallBytesPerConnection`. */
   private isStuck = false;
 
-  /** The connection's part of the memory of all requests, of those in flight, and of those that wait for others. */
-  readonly memory: Holding;
-  private readonly inFlight: Holding;
-  readonly waiting: Holding;
-  readonly abandoned: Holding;
-  /** What the connection's open calls would add to `abandoned` if it were closed now. */
-  abandonableBytes = 0;
-
   constructor(
-    private readonly group: ConnectionGroup,
-    connection: { readonly account: Account },
-  ) {
-    this.memory = new Holding(group.requests, connection);
-    this.inFlight = new Holding(group.inFlight, connection);
-    this.waiting = new Holding(group.waiting, connection);
-    this.abandoned = new Holding(group.abandoned, connection);
-  }
+    private readonly budget: MemoryBudget,
+    private readonly memory: ConnectionMemory,
+  ) {}
 
   get length(): number {
     return this.calls.length + this.urgent.length;
@@ -65,23 +54,31 @@ export class CallQueue {
   get isFull(): boolean {
     if (!this.isStuck || !this.isLong) return this.isLong;
     return (
-      this.memory.bytes >= BUDGETS.stuckCallBytesPerConnection ||
-      this.group.requests.bytes >= BUDGETS.stuckCallBytesTotal
+      this.memory.waiting.bytes >= BUDGETS.stuckCallBytesPerConnection ||
+      this.budget.waiting.bytes >= BUDGETS.stuckCallBytesTotal
     );
   }
 
   private get isLong(): boolean {
+    if (this.budget.isTight && !this.isShort) return true;
     return this.calls.length >= BUDGETS.queuedCalls || this.bytes >= BUDGETS.queuedCallBytes;
+  }
+
+  private get isShort(): boolean {
+    return this.bytes + this.calls.length * BUDGETS.callOverheadBytes < BUDGETS.smallMessageBytes;
   }
 
   /** Whether a call waits that may be dispatched. It always may if none is in flight. */
   get hasNext(): boolean {
     if (this.urgent.length > 0) return true;
+    const call = this.calls.peek();
     return (
-      this.calls.length > 0 &&
+      call !== undefined &&
       this.callsInFlight < BUDGETS.callsInFlight &&
       this.bytesInFlight < BUDGETS.callBytesInFlight &&
-      this.inFlight.admits(0)
+      (this.unreservedBytes < BUDGETS.smallMessageBytes ||
+        call.reservation.isServing ||
+        this.memory.serving.admits(memoryOf(call)))
     );
   }
 
@@ -91,22 +88,24 @@ export class CallQueue {
     this.waitingSinceSweep = this.calls.length;
   }
 
-  /** Whether there is memory to queue the call. */
-  accepts(call: QueuedCall): boolean {
-    return this.memory.admits(memoryOf(call)) || this.mayOvertake(call);
-  }
-
   /** Drops the queued calls of a closed connection. */
   clear(): void {
     while (this.length > 0) this.shift();
   }
 
-  push(call: QueuedCall): void {
-    this.bytes += call.messageBytes;
-    this.memory.add(memoryOf(call));
-    if (!this.mayOvertake(call)) return this.calls.push(call);
-    call.pending = copyBytes(call.pending!);
-    this.urgent.push(call);
+  /** Queues a call. Returns false if there is no memory for it, not even to wait. */
+  add(call: QueuedCall): boolean {
+    const { reservation } = call;
+    const overtakes = this.mayOvertake(call);
+    if (!reservation.isServing) {
+      const isSpared = overtakes || (this.isShort && call.messageBytes <= BUDGETS.smallMessageBytes);
+      if (this.memory.admits(memoryOf(call))) reservation.reserve(memoryOf(call));
+      else if (!reservation.hold(memoryOf(call)) && !isSpared) return false;
+    }
+    this.bytes += smallBytesOf(call);
+    if (overtakes) call.pending = copyBytes(call.pending!);
+    (overtakes ? this.urgent : this.calls).push(call);
+    return true;
   }
 
   /** Urgent calls have a small allowance of their own. Beyond it, they queue like any other call. */
@@ -120,8 +119,7 @@ export class CallQueue {
     if (this.urgent.length === 0 && this.owned > 0) this.owned--;
     if (this.urgent.length === 0 && this.waitingSinceSweep > 0) this.waitingSinceSweep--;
     const call = this.urgent.shift() ?? this.calls.shift()!;
-    this.bytes -= call.messageBytes;
-    this.memory.add(-memoryOf(call));
+    this.bytes -= smallBytesOf(call);
     return call.pending !== undefined && !call.ended ? call : undefined;
   }
 
@@ -140,11 +138,18 @@ export class CallQueue {
     if (call.method.isUrgent) this.urgentInFlight += by;
     this.callsInFlight += by;
     this.bytesInFlight += by * call.messageBytes;
-    this.memory.add(by * memoryOf(call));
-    this.inFlight.add(by * memoryOf(call));
+    if (call.reservation.isServing) return;
+    if (by === 1 && this.memory.serving.admits(memoryOf(call))) call.reservation.reserve(memoryOf(call));
+    else this.unreservedBytes += by * memoryOf(call);
+    assert(this.unreservedBytes >= 0, "a call leaves the class in which it was dispatched");
   }
 }
 
 function memoryOf({ messageBytes }: QueuedCall): number {
   return messageBytes + BUDGETS.callOverheadBytes;
+}
+
+/** Large messages are held back by the windows of their streams, so they are no reason to stop reading. */
+function smallBytesOf({ messageBytes }: QueuedCall): number {
+  return messageBytes <= BUDGETS.smallMessageBytes ? messageBytes : 0;
 }

@@ -233,14 +233,6 @@ export class ClientConnection extends Http2Connection {
   }
 
   /**
-   * A client needs no total limit on partial messages: it limits each message, and opens the calls itself.
-   */
-  override countAssembly(bytes: number): boolean {
-    super.countAssembly(bytes);
-    return true;
-  }
-
-  /**
    * The server may still send frames for streams that were cancelled long ago. That is neither an error nor
    * charged as abuse, because thousands of responses may be in flight when all calls are cancelled at once.
    */

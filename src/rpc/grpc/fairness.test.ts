@@ -25,7 +25,7 @@ import type { ServerConnection } from "./server-connection.js";
 vi.mock("../budgets.js", async (original) => {
   const budgets = await original<typeof import("../budgets.js")>();
   // No timer fires on this clock, so a client that rests would never go on. dispatcher.test.ts tests the rests.
-  const changed = { callBytesInFlightTotal: 6 * 1024 * 1024, dispatchLongMs: Number.POSITIVE_INFINITY };
+  const changed = { dispatchLongMs: Number.POSITIVE_INFINITY };
   return { ...budgets, BUDGETS: { ...budgets.BUDGETS, ...changed } };
 });
 
@@ -55,6 +55,7 @@ const clients: RawClient[] = [];
 beforeEach(async () => {
   clock = new WorkClock();
   server = new RpcServer({ clock });
+  server.group.memory.serving.limit = 6 * 1024 * 1024;
   costly = 0;
   onCostly = () => {};
   held = [];
@@ -81,7 +82,7 @@ afterEach(async () => {
   clients.length = 0;
   server.close();
   await listener.close();
-  expect([server.group.inFlight.bytes, server.group.requests.bytes]).toEqual([0, 0]);
+  expect([server.group.memory.serving.bytes, server.group.memory.waiting.bytes]).toEqual([0, 0]);
 });
 
 async function open(): Promise<RawClient> {
@@ -228,29 +229,29 @@ test("a connection whose calls are stuck is read on, so that its streams are ser
     headers(chat, requestFields("/t.S/Chat")),
     data(chat, message("renewal")),
   );
-  const { queue } = [...server.group.members][0] as ServerConnection;
+  const { memory, queue } = [...server.group.members][0] as ServerConnection;
   await expect.poll(() => queue.isFull && held.length).toBe(BUDGETS.callsInFlight);
   for (let i = 0; i < 2; i++) clock.advance(BUDGETS.sweepMs);
   expect(queue.isFull).toBe(false);
   expect(await answered(client, chat)).toBe(true);
   expect(held.length).toBe(BUDGETS.callsInFlight + 1);
-  queue.memory.add(BUDGETS.stuckCallBytesPerConnection);
+  memory.waiting.add(BUDGETS.stuckCallBytesPerConnection);
   expect(queue.isFull).toBe(true);
-  queue.memory.add(-BUDGETS.stuckCallBytesPerConnection);
+  memory.waiting.add(-BUDGETS.stuckCallBytesPerConnection);
 });
 
 test("the calls in flight of all connections are bounded, and a light client may always send a burst", async () => {
   const flooders = await Promise.all(Array.from({ length: 10 }, open));
   for (const client of flooders) client.send(all(1_000, (stream) => call(stream, "x", "/t.S/Hold")));
-  const { inFlight } = server.group;
-  await expect.poll(() => inFlight.bytes).toBeGreaterThan(inFlight.limit);
+  const { serving } = server.group.memory;
+  await expect.poll(() => serving.bytes).toBeGreaterThan(serving.limit);
   const bystander = await openAs("light");
   bystander.send(
     all(20, (i) => call(i + 2, Buffer.alloc(2_000), "/t.S/Hold")),
     call(43, "x", "/t.S/Echo"),
   );
   expect(await answered(bystander, 43)).toBe(true);
-  expect(inFlight.bytes).toBeLessThan(1.25 * inFlight.limit);
+  expect(held.length * BUDGETS.callOverheadBytes).toBeLessThan(1.25 * serving.limit);
   for (let replies = 0; replies < 10 * 1_000 + 20; ) {
     await expect.poll(() => held.length).toBeGreaterThan(0);
     for (const rpc of held.splice(0)) {
@@ -290,7 +291,7 @@ test("a flood of urgent calls on many connections takes turns with another clien
 });
 
 test("connections whose calls are rejected for lack of memory are read only in their turns", async () => {
-  server.group.requests.limit = 110_000;
+  server.group.memory.resize(110_000, -1);
   const holder = await open();
   holder.send(all(7, (stream) => call(stream, Buffer.alloc(16_000), "/t.S/Hold")));
   await expect.poll(() => held.length).toBe(7);
@@ -299,11 +300,14 @@ test("connections whose calls are rejected for lack of memory are read only in t
   let [before, most] = [0, 0];
   for (const client of greedy)
     client.send(all(40, (stream) => call(stream, Buffer.alloc(16_000), "/t.S/Hold")));
-  while (before < 400) {
+  const { counters } = server.group;
+  while (counters.streamsOpened < 407) {
+    clock.advance(BUDGETS.sweepMs);
     await new Promise(setImmediate);
     most = Math.max(most, rejected.mock.calls.length - before);
     before = rejected.mock.calls.length;
   }
+  expect(before).toBeGreaterThan(300);
   expect(most).toBeLessThan(100);
 });
 

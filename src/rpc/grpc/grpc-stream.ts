@@ -49,17 +49,21 @@ export abstract class GrpcStream extends Http2Stream {
     return this.queuedBytes < BUDGETS.streamQueueHighBytes;
   }
 
+  protected get wantsMessages(): boolean {
+    return !this.ended;
+  }
+
   override receiveData(buf: Buffer, start: number, end: number, last: boolean): void {
     let pos = start;
     if (this.partial !== undefined) pos = this.continuePartial(buf, start, end, this.partial);
-    while (this.partial === undefined && end - pos >= MESSAGE_PREFIX_BYTES && !this.ended) {
+    while (this.partial === undefined && end - pos >= MESSAGE_PREFIX_BYTES && this.wantsMessages) {
       const length = readUint32(buf, pos + 1);
       if (length > this.maxReceiveBytes || length > end - pos - MESSAGE_PREFIX_BYTES) break;
       const message = new Uint8Array(buf.buffer, buf.byteOffset + pos + MESSAGE_PREFIX_BYTES, length);
       this.deliver(buf[pos], message);
       pos += MESSAGE_PREFIX_BYTES + length;
     }
-    if (pos < end && !this.ended) {
+    if (pos < end && this.wantsMessages) {
       this.partial = new PartialMessage(this.connection.group.second);
       this.continuePartial(buf, pos, end, this.partial);
     }
@@ -74,16 +78,12 @@ export abstract class GrpcStream extends Http2Stream {
   /** Frees the memory of the partial message. */
   protected dropPartial(): void {
     if (this.partial === undefined) return;
-    this.connection.countAssembly(-this.partial.counted);
+    this.connection.assemblyBytes -= this.partial.counted;
     this.partial = undefined;
   }
 
   /** Appends bytes to the partial message, and returns the offset after those that it used. */
   private continuePartial(buf: Buffer, start: number, end: number, partial: PartialMessage): number {
-    if (partial.outgrows(end - start) && !this.mayAssemble(partial.need)) {
-      this.onCrowded();
-      return end;
-    }
     let pos = partial.append(buf, start, end);
     if (!partial.bodyExpected && partial.length === MESSAGE_PREFIX_BYTES) {
       const length = readUint32(partial.bytes, 1);
@@ -93,11 +93,7 @@ export abstract class GrpcStream extends Http2Stream {
         return end;
       }
       partial.expectBody(length);
-      // A client sends its streams in turns, so thousands of messages may begin before one grows.
-      if (length > BUDGETS.urgentCallBytes && !this.mayAssemble(partial.need)) {
-        this.onCrowded();
-        return end;
-      }
+      this.onLength(partial);
       pos = partial.append(buf, pos, end);
     }
     if (partial.bodyExpected && partial.length === partial.need) {
@@ -107,20 +103,18 @@ export abstract class GrpcStream extends Http2Stream {
     }
     const grown = partial.bytes.length - partial.counted;
     partial.counted += grown;
-    if (this.connection.countAssembly(grown)) return pos;
-    this.onCrowded();
-    return end;
+    this.connection.assemblyBytes += grown;
+    if (grown > 0) this.onGrown(partial);
+    return pos;
   }
 
-  /** Whether the buffer of a partial message of this size may be allocated, or grow. */
-  protected mayAssemble(_bytes: number): boolean {
-    return true;
+  /** Called when the length of a message that spans frames is known. */
+  protected onLength(partial: PartialMessage): void {
+    partial.isExpected = true;
   }
 
-  /** Called when the peer's partial messages exceed the memory limit. */
-  protected onCrowded(): void {
-    this.failReceive("grpc: too many bytes of unfinished messages");
-  }
+  /** Called when the buffer of such a message has grown. */
+  protected onGrown(_partial: PartialMessage): void {}
 
   private failReceive(text: string): void {
     this.dropPartial();
@@ -209,7 +203,7 @@ function writePrefix(out: Uint8Array, at: number, size: number): void {
 /** The compressed flag (1 byte) and the length (4 bytes). */
 export const MESSAGE_PREFIX_BYTES = 5;
 
-/** The buffer's growth factor. With a smaller one, a message of 1 MB would be copied once more. */
+/** The buffer's growth factor for an expected message. With a smaller one, 1 MB would be copied once more. */
 const GROWTH = 64;
 
 export class PartialMessage {
@@ -219,20 +213,17 @@ export class PartialMessage {
   /** The length of prefix and body, or of the prefix alone until `expectBody` is called. */
   need = MESSAGE_PREFIX_BYTES;
   bodyExpected = false;
-  /** How many bytes the owner has counted against the memory limits. */
+  /** Whether there is memory for all of it. Until then, its buffer only doubles. */
+  isExpected = false;
+  /** Its part of the connection's `assemblyBytes`. */
   counted = 0;
 
-  /** @param startedAt the second in which its first byte arrived */
-  constructor(readonly startedAt: number) {}
+  /** @param startedAt the second in which its first byte arrived, or it got its window */
+  constructor(public startedAt: number) {}
 
   expectBody(bytes: number): void {
     this.bodyExpected = true;
     this.need = MESSAGE_PREFIX_BYTES + bytes;
-  }
-
-  /** Whether appending this many bytes would allocate a larger buffer. */
-  outgrows(count: number): boolean {
-    return Math.min(this.need, this.length + count) > this.bytes.length;
   }
 
   /** Appends bytes until `need` is reached, and returns the offset after those that it used. */
@@ -248,10 +239,10 @@ export class PartialMessage {
   private grow(newLength: number): void {
     const size = Math.min(
       this.need,
-      Math.max(newLength, this.bytes.length * GROWTH, BUDGETS.assemblyFirstBytes),
+      Math.max(newLength, this.bytes.length * (this.isExpected ? GROWTH : 2), BUDGETS.smallMessageBytes),
     );
     const grown =
-      size > BUDGETS.assemblyFirstBytes ? allocateWithHeadroom(size) : Buffer.allocUnsafeSlow(size);
+      size > BUDGETS.smallMessageBytes ? allocateWithHeadroom(size) : Buffer.allocUnsafeSlow(size);
     this.bytes.copy(grown, 0, 0, this.length);
     this.bytes = grown;
   }

@@ -3,13 +3,13 @@
 // HTTP server, over an in-memory connection, so those endpoints only need to be implemented for HTTP/1.1.
 //
 // Backpressure works end to end: the client's window is replenished only when the HTTP server has read the
-// body, and a response is paused while the client does not read it. A window is large, and is not counted as
-// request memory, so the connection is not read either while a body waits.
+// body, and a response is paused while the client does not read it. A request may be a watch, and the
+// gateway reserves the memory for its body, so it always counts as waiting (fairness/memory-budget.ts).
 
 import { type ClientRequest, type Server as HttpServer, type IncomingMessage, request } from "node:http";
 import { type Duplex, duplexPair } from "node:stream";
 import type { TLSSocket } from "node:tls";
-import type { Holding } from "#fairness";
+import { type ConnectionMemory, Reservation } from "#fairness";
 import { BUDGETS } from "../budgets.js";
 import type { Http2Connection } from "../http2/connection.js";
 import { writeHeaders } from "../http2/frame-writer.js";
@@ -17,6 +17,7 @@ import { FieldKind } from "../http2/header-field.js";
 import { type HeaderPair, literalBlock } from "../http2/hpack-encoder.js";
 import { ErrorCode } from "../http2/protocol.js";
 import { Http2Stream } from "../http2/stream.js";
+import type { BridgeQueue } from "./bridge-queue.js";
 import type { RequestHead } from "./request-head.js";
 
 /** The connection-specific response headers, which HTTP/2 forbids. */
@@ -31,37 +32,48 @@ export function isBridgeable(head: RequestHead): boolean {
 const METHOD = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
 const PATH = /^\/[\x21-\xff]*$/;
 
-/** The calls of the JSON gateway that stay open, mostly idle, for as long as their client runs. */
-const LONG_LIVED = /\/(watch|lease\/keepalive|lock\/lock|election\/(campaign|observe))(\?|$)/;
-
-/** What the request counts toward the memory of bridged requests. */
-export function bridgedBytes({ path }: RequestHead, shortRequestWeight: number): number {
-  return Math.round(BUDGETS.bridgedStreamBytes * (LONG_LIVED.test(path) ? 1 : shortRequestWeight));
-}
-
 /** The part of `ServerConnection` that a bridged stream uses. */
 interface BridgeOwner extends Http2Connection {
-  waitingBodies: number;
-  readonly bridged: Holding;
+  readonly memory: ConnectionMemory;
+  narrowWindows(): void;
+  refuse(stream: Http2Stream): void;
   countHead(head: RequestHead, by: 1 | -1): number;
 }
 
 export class HttpBridgeStream extends Http2Stream {
-  private readonly outgoing: ClientRequest;
+  private outgoing: ClientRequest | undefined = undefined;
   private incoming: IncomingMessage | undefined = undefined;
-  private inputPaused = false;
+  private readonly reservation: Reservation;
+  /** The body that has arrived before the start. */
+  private readonly early: Buffer[] = [];
+  /** The size of the body that the HTTP server has not taken yet. */
+  private unreadBytes = 0;
 
   constructor(
     private readonly connection: BridgeOwner,
     id: number,
     private readonly head: RequestHead,
-    /** The result of `bridgedBytes`. */
-    private readonly bytes: number,
-    hasBody: boolean,
-    http: HttpServer,
+    private readonly bridges: BridgeQueue,
+    private readonly hasBody: boolean,
+    private readonly http: HttpServer,
   ) {
     super(id);
     this.contentLeft = head.contentLength;
+    this.reservation = new Reservation(connection.memory);
+  }
+
+  /** Counts more memory. Without any, a request that has not started is rejected, and false is returned. */
+  count(bytes: number): boolean {
+    const { connection, reservation } = this;
+    if (connection.memory.isContended) connection.narrowWindows();
+    if (reservation.hold(reservation.bytes + bytes)) return true;
+    if (this.outgoing === undefined) connection.refuse(this);
+    return !this.closed;
+  }
+
+  start(): void {
+    if (!this.count(BUDGETS.bridgedStreamBytes)) return;
+    const { connection, hasBody, head, http } = this;
     const [near, far] = tiedPair(connection.socket);
     http.emit("connection", far);
     this.outgoing = request({
@@ -72,39 +84,46 @@ export class HttpBridgeStream extends Http2Stream {
       setHost: false,
     });
     this.outgoing.on("response", (response) => this.onResponse(response));
-    this.outgoing.on("drain", () => {
-      this.pauseInput(false);
-      connection.replenishStreamWindow(this);
-    });
     this.outgoing.on("error", () => this.onFailure());
-    connection.bridged.add(bytes);
+    for (const chunk of this.early.splice(0)) this.write(chunk);
+    if (this.remoteClosed) this.outgoing.end();
   }
 
   override receiveData(buf: Buffer, start: number, end: number, last: boolean): void {
     // Request data that arrives after the response has ended is dropped.
-    if (this.localClosed) this.pauseInput(false);
-    else if (end > start && !this.outgoing.write(Buffer.from(buf.subarray(start, end))))
-      this.pauseInput(true);
+    if (!this.localClosed && end > start) {
+      if (!this.count(end - start)) return;
+      this.unreadBytes += end - start;
+      this.write(Buffer.from(buf.subarray(start, end)));
+    }
     if (last) this.receiveEnd();
-    else if (!this.inputPaused) this.connection.replenishStreamWindow(this);
+    else if (this.localClosed || this.unreadBytes === 0) this.connection.replenishStreamWindow(this);
+  }
+
+  private write(chunk: Buffer): void {
+    if (this.outgoing === undefined) return void this.early.push(chunk);
+    this.outgoing.write(chunk, () => {
+      if (this.closed) return;
+      this.count(-chunk.length);
+      this.unreadBytes -= chunk.length;
+      if (this.unreadBytes === 0) this.connection.replenishStreamWindow(this);
+    });
   }
 
   override receiveEnd(): void {
-    // A request that has ended emits no "drain".
-    this.pauseInput(false);
-    if (!this.localClosed) this.outgoing.end();
+    if (!this.localClosed) this.outgoing?.end();
     else if (!this.hasQueued) this.connection.forget(this);
   }
 
   override receiveReset(): void {
-    this.outgoing.destroy();
+    this.outgoing?.destroy();
     this.incoming?.destroy();
   }
 
   override onForgotten(): void {
-    this.pauseInput(false);
     this.connection.countHead(this.head, -1);
-    this.connection.bridged.add(-this.bytes);
+    this.reservation.release();
+    this.bridges.remove(this);
   }
 
   override onDrained(): void {
@@ -113,8 +132,7 @@ export class HttpBridgeStream extends Http2Stream {
 
   override onSent(): void {
     if (this.closed || !this.localClosed) return;
-    this.outgoing.destroy();
-    this.pauseInput(false);
+    this.outgoing?.destroy();
     if (this.remoteClosed) return this.connection.forget(this);
     // The response ended before the request. Common versions of curl discard a response that comes with a
     // reset, so the rest of the request body gets some time to arrive first.
@@ -127,16 +145,10 @@ export class HttpBridgeStream extends Http2Stream {
     this.connection.resetStream(this, ErrorCode.NoError);
   }
 
-  private pauseInput(isPaused: boolean): void {
-    if (isPaused === this.inputPaused) return;
-    this.inputPaused = isPaused;
-    this.connection.waitingBodies += isPaused ? 1 : -1;
-    this.connection.touch();
-  }
-
   private onResponse(response: IncomingMessage): void {
     if (this.closed) return;
     this.incoming = response;
+    this.bridges.remove(this);
     const fields: HeaderPair[] = [[":status", String(response.statusCode ?? 502)]];
     for (let i = 0; i + 1 < response.rawHeaders.length; i += 2) {
       const name = response.rawHeaders[i].toLowerCase();

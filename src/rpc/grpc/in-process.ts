@@ -5,7 +5,6 @@
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { NODE_CLOCK } from "#base";
-import { type Account, Holding } from "#fairness";
 import type { CallOrigin } from "./call-meter.js";
 import type { RpcServer } from "./server.js";
 import type { ServerConnection } from "./server-connection.js";
@@ -35,21 +34,6 @@ export function connectInProcess(server: RpcServer, caller: Caller = {}): InProc
   connection.origin = caller.origin;
   NODE_CLOCK.setNext(() => near.emit("connect"));
   return Object.assign(near as unknown as Socket, { served: connection });
-}
-
-/**
- * Takes request memory for a caller whose connection does not exist yet. Returns undefined if the caller must
- * be rejected. Otherwise the bytes have to be given back to the result.
- */
-export function holdRequestMemory(
-  { group }: RpcServer,
-  account: Account,
-  bytes: number,
-): Pick<Holding, "add"> | undefined {
-  const holding = new Holding(group.requests, { account });
-  if (!holding.admits(bytes)) return void group.overloadLog.rejected(account, "request memory");
-  holding.add(bytes);
-  return holding;
 }
 
 /** One end of the pair. It implements the part of `Socket` that this module uses. */

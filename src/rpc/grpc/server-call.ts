@@ -8,7 +8,8 @@
 // call first, it is marked as `cancelled`, and anything that the handler does with it afterwards has no
 // effect.
 
-import { assert, EMPTY_BYTES, errorStack, errorText, isAlone, Panic, WireError } from "#base";
+import { assert, EMPTY_BYTES, errorStack, errorText, Panic, WireError } from "#base";
+import { type ConnectionMemory, Reservation } from "#fairness";
 import { messageTooLarge, type RpcError, StatusCode } from "#proto";
 import { BUDGETS } from "../budgets.js";
 import type { Http2Connection } from "../http2/connection.js";
@@ -17,12 +18,11 @@ import { ErrorCode } from "../http2/protocol.js";
 import type { CallAudit, CallMeter, CallOrigin, ConnectionSlot } from "./call-meter.js";
 import type { CallQueue } from "./call-queue.js";
 import { OK_TRAILERS, RESPONSE_HEADERS, statusBlock } from "./grpc-status.js";
-import { GrpcStream, MESSAGE_PREFIX_BYTES } from "./grpc-stream.js";
+import { GrpcStream, MESSAGE_PREFIX_BYTES, type PartialMessage } from "./grpc-stream.js";
 import type { Metadata } from "./metadata.js";
 import type { RequestHead } from "./request-head.js";
 import type { InboxCall, StreamInbox } from "./stream-inbox.js";
 import { writeUnaryResponse } from "./unary-response.js";
-import { WaitingMemory } from "./waiting-memory.js";
 
 export type MethodKind = "unary" | "serverStream" | "clientStream" | "bidi";
 
@@ -107,6 +107,7 @@ const UNMARSHAL_STREAM = "grpc: failed to unmarshal the received message";
 /** The part of `ServerConnection` that a call uses. */
 interface CallOwner extends Http2Connection, ConnectionSlot {
   readonly relay: object | undefined;
+  readonly memory: ConnectionMemory;
   readonly queue: CallQueue;
   readonly inbox: StreamInbox;
   readonly maxReceiveBytes: number;
@@ -115,7 +116,8 @@ interface CallOwner extends Http2Connection, ConnectionSlot {
   readonly origin: CallOrigin | undefined;
   readonly onPanic: ((panic: Panic) => void) | undefined;
   awaitTurn(): void;
-  onRejected(): void;
+  narrowWindows(): void;
+  refuse(call: ServerCall): void;
   countHead(head: RequestHead, by: 1 | -1): number;
 }
 
@@ -153,8 +155,8 @@ export class ServerCall extends GrpcStream implements InboxCall {
   waitingMessages = 0;
   /** The call is counted against its connection's `callsInFlight`. */
   private isInFlight = false;
-  /** For a method that waits for other calls, from the call of its handler on. */
-  private waitingMemory: WaitingMemory | undefined = undefined;
+  /** The memory of the request, or of the message that a stream is receiving. */
+  readonly reservation: Reservation;
   /** The second in which the call was opened. */
   readonly openedAt: number;
   private headersSent = false;
@@ -171,6 +173,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
     private readonly head: RequestHead,
   ) {
     super(owner, id, owner.maxReceiveBytes);
+    this.reservation = new Reservation(owner.memory);
     this.encoding = head.encoding;
     this.contentLeft = head.contentLength;
     this.openedAt = owner.group.second;
@@ -212,7 +215,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   /** Completes a unary call with `message[start, end)` and OK. The bytes are copied before this returns. */
   reply(message: Uint8Array, start = 0, end = message.length): void {
-    this.waitingMemory?.onHandlerDone();
+    if (this.method.cleansUp) this.reservation.release();
     if (this.ended) return;
     const size = end - start;
     if (size > this.owner.maxSendBytes) return this.failTooLarge(size);
@@ -335,7 +338,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   /** Ends the call with an error. */
   fail(code: StatusCode, text: string): void {
-    this.waitingMemory?.onHandlerDone();
+    if (this.method.cleansUp) this.reservation.release();
     this.endWith(code, text);
   }
 
@@ -378,18 +381,25 @@ export class ServerCall extends GrpcStream implements InboxCall {
     this.pending = undefined;
     const isLimited = this.deadline !== Number.POSITIVE_INFINITY;
     const isLate = isLimited && this.deadline <= this.owner.group.clock.now();
-    if (this.method.waitsForOthers && !isLate) {
-      this.waitingMemory = WaitingMemory.take(this.owner.queue, this.messageBytes, this.method.cleansUp);
-      if (this.waitingMemory === undefined) return this.onCrowded();
-    }
-    this.dispatched = true;
     if (isLate) return this.onDeadline();
+    if (!this.method.isBounded && !this.reservation.hold(this.waitingBytes)) return this.owner.refuse(this);
+    this.dispatched = true;
     if (this.method.isBounded) {
       this.isInFlight = true;
       this.owner.queue.countInFlight(1, this);
     }
     this.callHandler(message);
     if (isLimited) this.armDeadline();
+  }
+
+  /** What a call holds that stays open. A small one is free unless it competes, because it may be an Unlock. */
+  private get waitingBytes(): number {
+    const { cleansUp, waitsForOthers } = this.method;
+    const isCopied = waitsForOthers && this.messageBytes > BUDGETS.urgentCallBytes;
+    return (
+      (cleansUp ? BUDGETS.competingCallBytes : 0) +
+      (isCopied ? this.messageBytes * BUDGETS.waitingCallCopies : 0)
+    );
   }
 
   /** Continues a handler that has waited, in its connection's next turn on the event loop. */
@@ -469,15 +479,58 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   protected override onMessage(message: Uint8Array): void {
     this.method.stats.messagesReceived++;
-    if (!this.method.takesOneMessage) return this.owner.inbox.receive(this, message);
-    // Further messages are ignored, as in Go's gRPC.
-    if (this.dispatched || this.pending !== undefined) return;
+    const { owner, reservation } = this;
+    if (!this.method.takesOneMessage) {
+      reservation.release();
+      return owner.inbox.receive(this, message);
+    }
     this.pending = message;
     this.messageBytes = message.length;
-    // A message with a buffer of its own was accepted when that buffer was allocated.
-    const isAccepted = isAlone(message) || this.wasAdmittedByRelay(message.length);
-    if (isAccepted || this.owner.queue.accepts(this)) this.owner.queue.push(this);
-    else this.onCrowded();
+    // A compressed message has claimed too little.
+    if (this.encoding === "gzip") reservation.release();
+    const isAccepted = reservation.isClaiming ? reservation.hold(message.length) : owner.queue.add(this);
+    if (!isAccepted) owner.refuse(this);
+  }
+
+  /** Further messages of a call that takes one are ignored, as in Go's gRPC. */
+  protected override get wantsMessages(): boolean {
+    return !this.ended && !(this.method.takesOneMessage && this.messagesReceived > 0);
+  }
+
+  protected override get replenishes(): boolean {
+    return super.replenishes && !this.reservation.isClaiming;
+  }
+
+  /** A large request gets the window for its rest once its memory is reserved. */
+  protected override onLength(partial: PartialMessage): void {
+    if (!this.method.takesOneMessage || partial.need <= BUDGETS.smallMessageBytes) return;
+    const { owner, reservation } = this;
+    const bytes = partial.need + BUDGETS.callOverheadBytes;
+    if (owner.relay === undefined) reservation.claim(bytes, () => this.onReserved());
+    else {
+      // A relay has waited for the memory of the body that it translated into this message.
+      reservation.reserve(bytes);
+      this.onReserved();
+    }
+    if (reservation.isClaiming) owner.narrowWindows();
+  }
+
+  private onReserved(): void {
+    const { owner, partial } = this;
+    owner.replenishStreamWindow(this, partial === undefined ? 0 : partial.need - partial.length);
+    if (partial !== undefined) {
+      partial.isExpected = true;
+      partial.startedAt = owner.group.second;
+    } else if (owner.queue.add(this)) owner.awaitTurn();
+  }
+
+  protected override onGrown({ bytes, need }: PartialMessage): void {
+    const { owner, reservation } = this;
+    if (reservation.isServing || reservation.hold(bytes.length + BUDGETS.callOverheadBytes)) return;
+    // A renewal or another small message may happen to span two frames.
+    if (need <= BUDGETS.urgentCallBytes || owner.assemblyBytes <= BUDGETS.smallMessageBytes) return;
+    if (this.dispatched) this.onFault(StatusCode.Unavailable, "grpc: too many bytes of unfinished messages");
+    else owner.refuse(this);
   }
 
   override receiveEnd(): void {
@@ -523,30 +576,6 @@ export class ServerCall extends GrpcStream implements InboxCall {
     else this.owner.resetStream(this, ErrorCode.NoError);
   }
 
-  /** A stream that has begun could not be retried, so its messages are always received. */
-  protected override mayAssemble(bytes: number): boolean {
-    return this.dispatched || this.wasAdmittedByRelay(bytes) || this.owner.queue.memory.admits(bytes);
-  }
-
-  /**
-   * A relay has held memory for the body that it translated into this message. Newer bodies take that memory as
-   * soon as it is given back, so a second check could reject every request after the work of translating it.
-   */
-  private wasAdmittedByRelay(bytes: number): boolean {
-    return bytes > 0 && this.owner.relay !== undefined;
-  }
-
-  /**
-   * The client may have interleaved many large messages, or the server may be short of memory. REFUSED_STREAM
-   * lets the client retry a call that has not begun.
-   */
-  protected override onCrowded(): void {
-    this.owner.onRejected();
-    if (this.dispatched) return super.onCrowded();
-    this.owner.resetStream(this, ErrorCode.RefusedStream);
-    this.receiveReset(ErrorCode.RefusedStream, "");
-  }
-
   /** Fails the call without the handler's involvement, and notifies the handler so that it can clean up. */
   protected override onFault(code: StatusCode, text: string): void {
     this.fail(code, text);
@@ -562,7 +591,6 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   /** Records the final status. Nothing can be sent after it. */
   private close(code: StatusCode, text: string): void {
-    this.waitingMemory?.onClosed();
     this.localClosed = true;
     this.ended = true;
     if (this.isInFlight) {
@@ -571,7 +599,8 @@ export class ServerCall extends GrpcStream implements InboxCall {
       queue.countInFlight(-1, this);
       if (queue.length > 0) this.owner.awaitTurn();
     }
-    const { stats, timer } = this.method;
+    const { cleansUp, stats, timer } = this.method;
+    if (!cleansUp || !this.dispatched) this.reservation.release();
     stats.handled[code]++;
     this.audit?.onEnded(code, text);
     if (timer !== undefined) timer.onHandled(this, code, this.owner.group.clock.now() - this.beganMs, text);

@@ -5,7 +5,7 @@
 import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import type { Panic } from "#base";
-import { type Account, addressOf, Holding, targetOf } from "#fairness";
+import { type Account, addressOf, ConnectionMemory, Reservation, targetOf } from "#fairness";
 import { BUDGETS, DEFAULTS } from "../budgets.js";
 import type { CutReason } from "../http2/abuse.js";
 import { CLOSED_BY_US } from "../http2/closed-streams.js";
@@ -13,18 +13,19 @@ import { Http2Connection } from "../http2/connection.js";
 import { type ConnectionGroup, sweeps } from "../http2/connection-group.js";
 import { DelayedAck } from "../http2/delayed-ack.js";
 import type { FrameReader } from "../http2/frame-reader.js";
-import { writeGoaway, writeHeaders, writePing } from "../http2/frame-writer.js";
+import { writeGoaway, writeHeaders, writePing, writeSettings } from "../http2/frame-writer.js";
 import type { HeaderBlock } from "../http2/hpack-decoder.js";
 import { literalBlock } from "../http2/hpack-encoder.js";
 import { IncomingFrames } from "../http2/incoming-frames.js";
 import { Keepalive } from "../http2/keepalive.js";
 import { ErrorCode, Setting, STREAM_ID_MAX } from "../http2/protocol.js";
-import { QueueWatch, StallWatch } from "../http2/stall-watch.js";
+import { QueueWatch } from "../http2/stall-watch.js";
 import type { Http2Stream } from "../http2/stream.js";
 import { commonNameOf } from "../x509/certificate-names.js";
+import { BridgeQueue } from "./bridge-queue.js";
 import type { Attachment, CallOrigin, Relay } from "./call-meter.js";
 import { CallQueue } from "./call-queue.js";
-import { bridgedBytes, HttpBridgeStream, isBridgeable } from "./http-bridge.js";
+import { HttpBridgeStream, isBridgeable } from "./http-bridge.js";
 import { RequestHead } from "./request-head.js";
 import { type Method, ServerCall } from "./server-call.js";
 import { StreamInbox } from "./stream-inbox.js";
@@ -78,8 +79,10 @@ export class ServerConnection extends Http2Connection {
   private restsAfterRejection = false;
   /** The last second in which the queue was full, so that the client could not send its messages. */
   private fullAt = 0;
-  /** The number of bridged requests whose body arrives faster than the HTTP server reads it. */
-  waitingBodies = 0;
+  /** True while streams begin with a window of `smallMessageBytes`. */
+  private isNarrow = false;
+  /** So little that narrowing closes no window of a stream whose input is consumed. */
+  protected override readonly replenishBytes = BUDGETS.smallMessageBytes / 2;
   /** The memory used by the headers of open streams. */
   private headBytes = 0;
   /**
@@ -92,10 +95,9 @@ export class ServerConnection extends Http2Connection {
   relay: Relay | undefined = undefined;
   attachment: Attachment | undefined = undefined;
   private charged: Account | undefined = undefined;
-  private readonly partial: Holding;
-  readonly bridged: Holding;
+  readonly memory: ConnectionMemory;
+  private bridges: BridgeQueue | undefined = undefined;
   private readonly keepalive: Keepalive;
-  private readonly heavyWatch = new StallWatch(BUDGETS.heavyStallMs);
   private readonly queueWatch = new QueueWatch();
   private lastPingAt = Number.NEGATIVE_INFINITY;
   private readonly delayedAck: DelayedAck = new DelayedAck(this, this.group.clock);
@@ -113,9 +115,8 @@ export class ServerConnection extends Http2Connection {
     private readonly http: HttpServer | undefined,
   ) {
     super(socket, server.group);
-    this.queue = new CallQueue(server.group, this);
-    this.partial = new Holding(server.group.partial, this);
-    this.bridged = new Holding(server.group.bridged, this);
+    this.memory = new ConnectionMemory(server.group.memory, this);
+    this.queue = new CallQueue(server.group.memory, this.memory);
     this.maxReceiveBytes = server.options.maxReceiveBytes;
     this.maxSendBytes = server.options.maxSendBytes;
     this.onPanic = server.options.onPanic;
@@ -125,6 +126,7 @@ export class ServerConnection extends Http2Connection {
       true,
     );
     this.introduce(Setting.MaxConcurrentStreams, server.options.maxConcurrentStreams);
+    if (this.memory.isContended) this.narrowWindows();
     this.touch();
   }
 
@@ -175,16 +177,12 @@ export class ServerConnection extends Http2Connection {
 
   private openBridge(streamId: number, head: RequestHead, endStream: boolean, http: HttpServer): void {
     if (!isBridgeable(head)) return this.reject(streamId, BAD_REQUEST, endStream);
-    const bytes = bridgedBytes(head, this.group.shortRequestWeight);
-    if (!this.bridged.admits(bytes)) {
-      this.onRejected();
-      return this.resetUnopened(streamId, ErrorCode.RefusedStream);
-    }
     if (!this.holdHead(streamId, head)) return;
-    const stream = new HttpBridgeStream(this, streamId, head, bytes, !endStream, http);
+    this.bridges ??= new BridgeQueue(this.group.memory);
+    const stream = new HttpBridgeStream(this, streamId, head, this.bridges, !endStream, http);
     this.streams.add(stream);
     stream.remoteClosed = endStream;
-    if (endStream) stream.receiveEnd();
+    if (stream.count(BUDGETS.callOverheadBytes)) this.bridges.add(stream);
   }
 
   /**
@@ -262,38 +260,32 @@ export class ServerConnection extends Http2Connection {
     this.charged = account;
   }
 
-  override countAssembly(bytes: number): boolean {
-    const isWithinShare = this.holdPartial(bytes);
-    return super.countAssembly(bytes) && isWithinShare;
+  /** For a relay, whose requests take memory before they become calls. */
+  newReservation(): Reservation {
+    return new Reservation(this.memory);
+  }
+
+  /** Changes the window of every stream (RFC 9113 §6.9.2). A narrow one lets only small messages pass. */
+  narrowWindows(isNarrow = true): void {
+    if (isNarrow === this.isNarrow || this.stopped) return;
+    this.isNarrow = isNarrow;
+    const bytes = isNarrow ? BUDGETS.smallMessageBytes : BUDGETS.streamWindowBytes;
+    writeSettings(this.out, [[Setting.InitialWindowSize, bytes]]);
+    this.touch();
   }
 
   /**
-   * Counts bytes of a request that has not arrived completely, or gives them back.
-   * @returns false if the client now holds more than it may
+   * Rejects a request that has had no effect, because there is no memory for it to wait. Its client may send it
+   * again at once, and reading that takes time too, so the connection is not read before its next turn.
    */
-  holdPartial(bytes: number): boolean {
-    this.queue.memory.add(bytes);
-    this.partial.add(bytes);
-    return bytes <= 0 || this.partial.admits(0);
-  }
-
-  /**
-   * A call was rejected for lack of memory. Its client may send it again at once, and reading that takes time
-   * too, so the connection is not read before its next turn. Node and TLS buffer the input of a paused socket,
-   * however. If there is no memory for that either, the connection is closed.
-   */
-  onRejected(): void {
+  refuse(stream: Http2Stream): void {
     const { group } = this;
     group.overloadLog.rejected(this.account, "request memory");
+    this.resetStream(stream, ErrorCode.RefusedStream);
+    stream.receiveReset(ErrorCode.RefusedStream, "");
     if (this.restsAfterRejection) return;
     this.restsAfterRejection = true;
-    if (group.resting >= BUDGETS.restingConnections && group.isMemoryShort()) {
-      // The caller has yet to send the rejection.
-      return queueMicrotask(() => this.cut("queued-bytes", "the server is close to its memory limit"));
-    }
-    group.resting++;
     void group.dispatcher.turnFor(this.account, BUDGETS.dispatchQuantumMs).then(() => {
-      group.resting--;
       this.restsAfterRejection = false;
       this.touch();
     });
@@ -308,7 +300,7 @@ export class ServerConnection extends Http2Connection {
   protected override onChunkEnd(): void {
     const { inbox, queue } = this;
     inbox.onChunkEnd();
-    if (queue.length + inbox.length === 0) return;
+    if (queue.length + queue.resumed.length + inbox.length === 0) return;
     // After a large chunk there is more to read, and resets of these calls may be in it.
     if (this.chunkBytes >= BUDGETS.largeChunkBytes) this.awaitTurn();
     else if (!this.awaitsTurn) this.group.dispatcher.serveOnArrival(this);
@@ -332,7 +324,7 @@ export class ServerConnection extends Http2Connection {
       // Calls wait while the connection has too much unread output or too many calls in flight, and while
       // reading is paused, because their resets may not have been read yet.
       const mayCall = !this.hasMuchUnread && !this.restsFromReading;
-      const hasBegun = inbox.length + queue.resumed.length > 0;
+      const hasBegun = inbox.length > 0 || (queue.resumed.length > 0 && !this.hasMuchUnread);
       this.awaitsTurn = !this.stopped && (hasBegun || (mayCall && queue.hasNext));
       if (!this.awaitsTurn || nowMs >= endMs) break;
       if (hasBegun) {
@@ -360,6 +352,14 @@ export class ServerConnection extends Http2Connection {
     return streams.reduce((sum, stream) => sum + backlogOf(stream), bytes);
   }
 
+  override get heldBytes(): number {
+    return super.heldBytes + this.memory.waiting.bytes;
+  }
+
+  override get remoteSocket(): Socket {
+    return this.relay?.socket ?? this.socket;
+  }
+
   override cut(reason: CutReason, detail: string): void {
     this.relay?.onCut();
     super.cut(reason, detail);
@@ -367,7 +367,9 @@ export class ServerConnection extends Http2Connection {
 
   private get hasMuchUnread(): boolean {
     const { pacedBytes, queuedBytes } = this.sender;
-    return queuedBytes - pacedBytes > BUDGETS.parkCallsBytes || queuedBytes > BUDGETS.parkBehindStreamsBytes;
+    // An application may make a call before it reads the next message of a stream, and would wait for itself.
+    const exemptBytes = this.group.queuedBytes > BUDGETS.queuedBytesTotal ? 0 : pacedBytes;
+    return queuedBytes - exemptBytes > BUDGETS.parkCallsBytes;
   }
 
   protected override onReadingAgain(): void {
@@ -375,12 +377,11 @@ export class ServerConnection extends Http2Connection {
   }
 
   /**
-   * False while the client does not read its responses, or while the call queue is full or a body waits.
+   * False while the client does not read its responses, or while the call queue is full.
    * However, if output is blocked by flow control, the client's WINDOW_UPDATE must still be read.
    */
   protected override get wantsInput(): boolean {
     if (this.out.blocked || this.inbox.length > 0 || this.restsAfterRejection) return false;
-    if (this.waitingBodies > 0 && this.sender.queuedBytes === 0) return false;
     return !this.queue.isFull || this.sender.queuedBytes > BUDGETS.parkCallsBytes;
   }
 
@@ -469,11 +470,16 @@ export class ServerConnection extends Http2Connection {
     return this.queueWatch.unread;
   }
 
+  protected override get endsStalls(): boolean {
+    return this.group.memory.isTight;
+  }
+
   protected override onSweep(second: number): void {
-    const { sender, socket, out } = this;
-    const isHeavy = socket.writableLength > 0 && sender.queuedBytes > BUDGETS.heavyQueueBytes;
-    if (this.heavyWatch.isStuck(isHeavy, out.bytesWritten - socket.writableLength, second))
-      return this.cut("socket-stalled", "the peer does not read");
+    const { memory, queue, sender } = this;
+    const isSilent = second - this.receivedAt > 1 && queue.length + queue.callsInFlight === 0;
+    memory.setStalled(isSilent || this.hasMuchUnread);
+    if (!memory.isContended) this.narrowWindows(false);
+    this.bridges?.onSweep();
     this.queueWatch.sample(sender.queuedBytes, sender.bytesSent, second);
     this.queue.onSweep();
     // Queued calls may be waiting for capacity that other connections have freed in the meantime.
@@ -490,7 +496,7 @@ export class ServerConnection extends Http2Connection {
   private cutHalfSent(second: number): void {
     const limit = sweeps(BUDGETS.halfSentCallMs);
     if (!this.wantsData) this.fullAt = second;
-    if (second - this.fullAt < limit) return;
+    if (second - this.fullAt < limit || !this.memory.isContended) return;
     for (const stream of this.streams.all((one) => second - waitsSince(one) >= limit)) {
       this.streamError(stream, ErrorCode.Cancel, "the request was not finished in time");
       if (this.stopped) return;
@@ -503,9 +509,10 @@ export class ServerConnection extends Http2Connection {
  * not.
  */
 function waitsSince(stream: Http2Stream): number {
-  if (!(stream instanceof ServerCall) || stream.remoteClosed) return Number.POSITIVE_INFINITY;
+  if (!(stream instanceof ServerCall) || stream.remoteClosed || stream.reservation.isClaiming)
+    return Number.POSITIVE_INFINITY;
   if (stream.partial !== undefined) return stream.partial.startedAt;
-  return stream.dispatched ? Number.POSITIVE_INFINITY : stream.openedAt;
+  return stream.dispatched || stream.pending !== undefined ? Number.POSITIVE_INFINITY : stream.openedAt;
 }
 
 /**

@@ -5,8 +5,9 @@
 // The group also runs the sweep, a timer that fires once a second and checks every connection for timeouts
 // and stalls.
 
+import type { Socket } from "node:net";
 import { type Clock, LimitedLog, type Logger, type Timer } from "#base";
-import { type Account, OverloadLog, Stock } from "#fairness";
+import { type Account, MemoryBudget, OverloadLog } from "#fairness";
 import { BUDGETS } from "../budgets.js";
 import type { CutReason } from "./abuse.js";
 import { DeadlineWheel } from "./deadlines.js";
@@ -32,9 +33,9 @@ export interface GroupedConnection {
   /** Only the connections of a server have one. */
   readonly account?: Account;
   readonly sender: Sender;
-  readonly out: { readonly peakBytes: number };
+  readonly remoteSocket: Socket;
   readonly unread: boolean;
-  readonly inputBytes: number;
+  readonly heldBytes: number;
   readonly outputBytes: number;
   readonly openStreams: number;
   flush(): void;
@@ -51,21 +52,9 @@ export class ConnectionGroup {
   /** Totals over all connections: bytes of open streams' headers, and of queued output. */
   headBytes = 0;
   queuedBytes = 0;
-  /** How many connections are paused after a rejection. */
-  resting = 0;
-  /** The memory of partial messages, and of the calls in flight. */
-  readonly partial = new Stock(BUDGETS.assemblyBytesTotal);
-  readonly inFlight = new Stock(BUDGETS.callBytesInFlightTotal);
-  /** The memory of both and of the queued calls. Under a memory limit, the server's owner sets its limit. */
-  readonly requests = new Stock(Number.POSITIVE_INFINITY);
-  /** The same for the calls that wait for other calls, which could never get memory from a shared budget. */
-  readonly waiting = new Stock(Number.POSITIVE_INFINITY);
-  /** Such calls whose client has given up, until their handlers have cleaned up. */
-  readonly abandoned = new Stock(Number.POSITIVE_INFINITY);
-  /** The open HTTP/2 requests other than gRPC. They may be watches, so they have a budget of their own too. */
-  readonly bridged = new Stock(Number.POSITIVE_INFINITY);
-  /** How many times its memory such a request counts there, unless it is one that stays open. */
-  shortRequestWeight = 1;
+  readonly memory = new MemoryBudget();
+  /** The connections share this for their receive windows, which bound what arrives without a reservation. */
+  windowBytes = Number.POSITIVE_INFINITY;
   readonly overloadLog: OverloadLog;
   readonly dispatcher: Dispatcher;
   readonly members = new Set<GroupedConnection>();
@@ -75,8 +64,6 @@ export class ConnectionGroup {
   dirty: GroupedConnection[] = [];
   /** Lets the server's owner check its memory. No timer fires while the event loop reads all sockets. */
   afterRead = (): void => {};
-  /** The result of that check. */
-  isMemoryShort = (): boolean => false;
   private flushing: GroupedConnection[] = [];
   private timer: Timer | undefined = undefined;
   private readonly cutLog: LimitedLog;
@@ -131,27 +118,13 @@ export class ConnectionGroup {
   /**
    * Frees about `bytes` of memory by closing connections, and returns their number. Each time it takes the
    * heaviest one of the heaviest client. A connection that holds less than one stream may queue is never closed.
-   * @param streamBytesMin open streams count only if those of all connections together take this much memory
    * @param sparedBytes no more connections are closed once the remaining ones hold at most this together
-   * @param connectionBytes if set, the buffers that each socket keeps count too, as at least this much
+   * @param heldBy returns what closing a connection frees
    */
-  shed(bytes: number, streamBytesMin = 0, sparedBytes = 0, connectionBytes = 0): number {
-    const all = [...this.members];
-    const streamBytes =
-      all.reduce((sum, { openStreams }) => sum + openStreams, 0) * BUDGETS.callOverheadBytes;
-    const perStream = streamBytes >= streamBytesMin ? BUDGETS.callOverheadBytes : 0;
-    const bufferBytesOf = ({ out }: GroupedConnection): number =>
-      connectionBytes > 0 ? Math.max(connectionBytes, out.peakBytes) : 0;
+  shed(bytes: number, sparedBytes: number, heldBy: (connection: GroupedConnection) => number): number {
     const heldByClient = new Map<string | undefined, number>();
-    const heavy = all
-      .map((connection) => ({
-        connection,
-        held:
-          bufferBytesOf(connection) +
-          connection.inputBytes +
-          connection.outputBytes +
-          connection.openStreams * perStream,
-      }))
+    const heavy = [...this.members]
+      .map((connection) => ({ connection, held: heldBy(connection) }))
       .filter(({ held }) => held >= BUDGETS.streamQueueHighBytes)
       .sort((a, b) => a.held - b.held)
       .map(({ connection, held }) => {
@@ -166,7 +139,7 @@ export class ConnectionGroup {
     const freeable = heavy.reduce((sum, { held }) => sum + held, 0) - sparedBytes;
     for (let freed = 0; freed < Math.min(bytes, freeable); closed++) {
       freed += heavy[closed].held;
-      heavy[closed].connection.cut("queued-bytes", "the server is close to its memory limit");
+      heavy[closed].connection.cut("queued-bytes", "the server is short of memory");
     }
     return closed;
   }
@@ -177,23 +150,11 @@ export class ConnectionGroup {
     this.cutLog.warn("closed a misbehaving connection", () => ({ "remote-addr": remote, reason, detail }));
   }
 
-  /**
-   * Frees memory when too much output is queued, by closing the connections that have stopped reading,
-   * largest queue first. Connections that are reading are never closed, however much is queued for them.
-   */
-  private cutUnread(): void {
-    const unread = [...this.members].filter((connection) => connection.unread);
-    unread.sort((a, b) => b.sender.queuedBytes - a.sender.queuedBytes);
-    for (const connection of unread) {
-      if (this.queuedBytes <= BUDGETS.queuedBytesTotal) return;
-      connection.cut("queued-bytes", "the connection does not read what the server holds for it");
-    }
-  }
-
   private sweep(): void {
     this.second++;
     for (const connection of this.members) connection.sweep(this.second);
-    if (this.queuedBytes > BUDGETS.queuedBytesTotal) this.cutUnread();
+    const excessBytes = this.queuedBytes - BUDGETS.queuedBytesTotal;
+    if (excessBytes > 0) this.shed(excessBytes, 0, ({ sender, unread }) => (unread ? sender.queuedBytes : 0));
     trimOutputPools();
     if (this.members.size > 0 && this.timer === undefined) {
       this.timer = this.clock.setTimer(BUDGETS.sweepMs, this.onSweep);

@@ -18,12 +18,12 @@ import { HeaderAssembler } from "./header-assembler.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
 import { OutputBuffer } from "./output-buffer.js";
 import { DEFAULT_WINDOW_BYTES, ErrorCode, Setting } from "./protocol.js";
+import { resetSocket } from "./reset-socket.js";
 import { Sender } from "./sender.js";
 import { StallWatch } from "./stall-watch.js";
 import type { Http2Stream } from "./stream.js";
 import { StreamTable } from "./stream-table.js";
 
-const STREAM_STALL_SWEEPS = sweeps(BUDGETS.streamStallMs);
 const HANDSHAKE_SWEEPS = sweeps(BUDGETS.handshakeMs);
 const LINGER_SWEEPS = sweeps(BUDGETS.lingerMs);
 
@@ -53,9 +53,13 @@ export abstract class Http2Connection {
   frames = 0;
   readonly headers = new HeaderAssembler();
   /** The connection's flow-control window: how many bytes of DATA the peer may still send. */
-  receiveWindow: number = BUDGETS.connectionWindowBytes;
+  receiveWindow: number = DEFAULT_WINDOW_BYTES;
+  /** What streams were granted ahead, and the connection's window has yet to include. */
+  private aheadBytes = 0;
+  /** A stream's window is replenished once this much of it is used. */
+  protected readonly replenishBytes: number = BUDGETS.streamWindowBytes / 2;
   /** The second in which the last byte arrived. */
-  protected receivedAt: number;
+  receivedAt: number;
   /** When the last chunk arrived, on the group's clock. */
   receivedMs = 0;
   /** The size of the last chunk. */
@@ -143,6 +147,10 @@ export abstract class Http2Connection {
   protected get wantsData(): boolean {
     return true;
   }
+  /** Whether a peer is disconnected that stops reading, or stops in the middle of a frame. */
+  protected get endsStalls(): boolean {
+    return true;
+  }
   protected abstract onSweep(second: number): void;
   /** Called when the connection and all of its streams are closed. */
   protected abstract onClosed(reason: string): void;
@@ -159,9 +167,18 @@ export abstract class Http2Connection {
     return this.streams.size;
   }
 
-  /** The input that Node has buffered since the socket was paused. */
-  get inputBytes(): number {
-    return this.socket.readableLength;
+  /** The socket whose kernel buffers hold this connection's traffic. */
+  get remoteSocket(): Socket {
+    return this.socket;
+  }
+
+  /** About how much memory of the process closing the connection would free. */
+  get heldBytes(): number {
+    const { out, socket } = this;
+    // TLS keeps buffers as large as the largest read and write.
+    const tlsBytes =
+      "encrypted" in socket ? out.peakBytes + Math.min(socket.bytesRead, DEFAULT_WINDOW_BYTES) : 0;
+    return tlsBytes + socket.readableLength + this.outputBytes + this.openStreams * BUDGETS.callOverheadBytes;
   }
 
   /** The output that the other side has not read yet. */
@@ -176,7 +193,7 @@ export abstract class Http2Connection {
       [Setting.InitialWindowSize, BUDGETS.streamWindowBytes],
       [Setting.MaxHeaderListSize, BUDGETS.headerListBytes],
     ]);
-    writeWindowUpdate(this.out, 0, BUDGETS.connectionWindowBytes - DEFAULT_WINDOW_BYTES);
+    this.replenishWindow();
   }
 
   /** Processes bytes from the socket. An owner that has read the first bytes itself also passes them here. */
@@ -317,12 +334,6 @@ export abstract class Http2Connection {
   /** Called when reading resumes after `pauseReading`. */
   protected onReadingAgain(): void {}
 
-  /** Accounts for the memory of partial messages. Returns false if it exceeds the limits. */
-  countAssembly(bytes: number): boolean {
-    this.assemblyBytes += bytes;
-    return bytes <= 0 || this.assemblyBytes <= BUDGETS.assemblyBytesPerConnection;
-  }
-
   // -- output -------------------------------------------------------------------------------------------
 
   /** Schedules a flush, at the end of the current chunk or of the event-loop iteration. */
@@ -339,8 +350,7 @@ export abstract class Http2Connection {
       this.unspentAtFlush = false;
       this.resumeSending();
     }
-    const owesWindow = this.receiveWindow <= BUDGETS.connectionWindowBytes / 2;
-    if (owesWindow && this.wantsData && !this.stopped) this.grantWindow();
+    this.replenishWindow();
     this.out.flush();
     const reads = this.wantsInput && !this.restsFromReading;
     if (reads === this.socket.isPaused() && !this.stopped) {
@@ -371,15 +381,25 @@ export abstract class Http2Connection {
   }
 
   /** Replenishes the connection's window, with one WINDOW_UPDATE for many DATA frames. */
-  private grantWindow(): void {
-    writeWindowUpdate(this.out, 0, BUDGETS.connectionWindowBytes - this.receiveWindow);
-    this.receiveWindow = BUDGETS.connectionWindowBytes;
+  private replenishWindow(): void {
+    if (this.stopped) return;
+    const { members, windowBytes } = this.group;
+    const share = Math.max(DEFAULT_WINDOW_BYTES, Math.floor(windowBytes / members.size));
+    const more = Math.min(share + this.aheadBytes, BUDGETS.connectionWindowBytes) - this.receiveWindow;
+    if (more < this.receiveWindow || !this.wantsData) return;
+    writeWindowUpdate(this.out, 0, more);
+    this.receiveWindow += more;
+    this.aheadBytes = Math.max(0, this.aheadBytes - more);
   }
 
-  /** Replenishes a stream's window once half of it is used. Call it when the received bytes are consumed. */
-  replenishStreamWindow(stream: Http2Stream): void {
-    const used = BUDGETS.streamWindowBytes - stream.receiveWindow;
-    if (used < BUDGETS.streamWindowBytes / 2 || stream.closed || stream.remoteClosed) return;
+  /**
+   * Replenishes a stream's window. Call it when the received bytes are consumed.
+   * @param aheadBytes lets the peer send this much on top of the initial window
+   */
+  replenishStreamWindow(stream: Http2Stream, aheadBytes = 0): void {
+    const used = BUDGETS.streamWindowBytes - stream.receiveWindow + aheadBytes;
+    if (used < this.replenishBytes || stream.closed || stream.remoteClosed || this.stopped) return;
+    this.aheadBytes += Math.min(aheadBytes, used);
     stream.receiveWindow += used;
     writeWindowUpdate(this.out, stream.id, used);
     this.touch();
@@ -410,6 +430,7 @@ export abstract class Http2Connection {
   cut(reason: CutReason, detail: string): void {
     if (this.closed) return;
     if (!this.stopped) this.group.noteCut(this.remote, reason, detail);
+    if (reason === "queued-bytes") resetSocket(this.socket);
     this.destroy(detail);
   }
 
@@ -461,23 +482,13 @@ export abstract class Http2Connection {
     if (!this.hasSettings && second - this.openedAt >= this.handshakeSweeps) {
       return this.connectionError(ErrorCode.SettingsTimeout, "no SETTINGS in time", "handshake-timeout");
     }
-    if (isStuck) return this.cut("socket-stalled", "the peer does not read");
+    if (isStuck && this.endsStalls) return this.cut("socket-stalled", "the peer does not read");
     const isInBlock = this.headers.streamId !== 0;
     const isMidFrame = (isInBlock || this.reader.partial) && !this.socket.isPaused();
     // The frames of a header block count as progress only when the block is complete.
-    if (this.readWatch.isStuck(isMidFrame, isInBlock ? -1 : this.frames, second)) {
+    if (this.readWatch.isStuck(isMidFrame, isInBlock ? -1 : this.frames, second) && this.endsStalls) {
       return this.connectionError(ErrorCode.EnhanceYourCalm, "a frame was not finished", "partial-frame");
     }
-    if (this.sender.queuedStreams > 0) this.resetStalledStreams(second);
-    if (!this.stopped) this.onSweep(second);
-  }
-
-  private resetStalledStreams(second: number): void {
-    const isStalled = (stream: Http2Stream): boolean =>
-      stream.hasQueued && second - stream.queue!.progressAt >= STREAM_STALL_SWEEPS;
-    for (const stream of this.streams.all(isStalled)) {
-      this.streamError(stream, ErrorCode.EnhanceYourCalm, "the stream's window stayed shut");
-      if (this.stopped) return;
-    }
+    this.onSweep(second);
   }
 }

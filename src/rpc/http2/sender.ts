@@ -31,9 +31,8 @@ export class Sender {
   initialWindow = DEFAULT_WINDOW_BYTES;
   /** The total number of DATA bytes sent. */
   bytesSent = 0;
-  /** The bytes queued on all streams, and the number of streams that have queued output. */
+  /** The bytes queued on all streams. */
   queuedBytes = 0;
-  queuedStreams = 0;
   /** The part of `queuedBytes` that belongs to paced streams. */
   pacedBytes = 0;
   /** The number of frames sent that are part of a response: DATA frames and the ends of streams. */
@@ -49,7 +48,7 @@ export class Sender {
 
   constructor(
     readonly out: OutputBuffer,
-    private readonly group: { readonly second: number; queuedBytes: number },
+    private readonly group: { queuedBytes: number },
     private readonly abuse: AbuseMeter,
   ) {}
 
@@ -191,7 +190,6 @@ export class Sender {
    * socket may still hold views of them.
    */
   drop(stream: Http2Stream, queue: SendQueue): void {
-    if (stream.hasQueued) this.queuedStreams--;
     this.countQueued(stream, -queue.bytes);
     stream.queue = undefined;
   }
@@ -208,9 +206,7 @@ export class Sender {
       if (quantum <= 0) return true;
       this.sendFrame(stream, queue, sendable);
       quantum -= sendable;
-      queue.progressAt = this.group.second;
     }
-    this.queuedStreams--;
     const ending = queue.ending;
     queue.ending = undefined;
     if (ending !== undefined) this.writeEnding(stream, ending);
@@ -276,13 +272,8 @@ export class Sender {
   }
 
   private queueOf(stream: Http2Stream): SendQueue {
-    const queue = stream.queue ?? new SendQueue(this.group.second);
-    stream.queue = queue;
-    if (!stream.hasQueued) {
-      this.queuedStreams++;
-      queue.progressAt = this.group.second;
-    }
-    return queue;
+    stream.queue ??= new SendQueue();
+    return stream.queue;
   }
 
   private countQueued(stream: Http2Stream, bytes: number): void {

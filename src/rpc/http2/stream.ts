@@ -33,12 +33,6 @@ export class SendQueue {
   ending: StreamEnding = undefined;
   /** True while the stream is in the sender's list of streams that are blocked by the connection. */
   waiting = false;
-  /** The second in which bytes were last sent. */
-  progressAt: number;
-
-  constructor(second: number) {
-    this.progressAt = second;
-  }
 }
 
 export abstract class Http2Stream implements Deadline {
@@ -55,7 +49,7 @@ export abstract class Http2Stream implements Deadline {
   served = false;
   /** Bytes sent minus bytes granted by WINDOW_UPDATE. */
   sendUsed = 0;
-  /** The receive window: how many bytes the peer may still send. */
+  /** The receive window: how many bytes the peer may still send, if it ignores that windows were narrowed. */
   receiveWindow: number = BUDGETS.streamWindowBytes;
   /** How many bytes of content-length have not arrived yet, or -1 without that header. */
   contentLeft = -1;

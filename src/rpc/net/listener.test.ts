@@ -202,9 +202,10 @@ test("with TLS, HTTP/2 requests other than gRPC reach the HTTP server", async ()
 });
 
 test.each(["HTTP/1.1", "HTTP/2"])(
-  "a body that has no reader yet stays with its %s client",
+  "while memory is short, a body that has no reader yet stays with its %s client",
   async (protocol) => {
     const rpc = rpcServer();
+    rpc.group.memory.serving.limit = -1;
     const web = http.createServer();
     closers.push(() => web.closeAllConnections());
     const { port } = await listen({ rpc, http: web, tls: tlsServer, alsoPlain: true });
@@ -425,28 +426,47 @@ test("a connection is closed when too many pipelined requests wait", async () =>
   expect(await buffer(socket)).toHaveLength(0);
 });
 
-test.each([
-  ["/v3/watch", BUDGETS.bridgedStreamBytes],
-  ["/v3/kv/txn", 3 * BUDGETS.bridgedStreamBytes],
-])("HTTP/2 requests for %s are rejected beyond their budget, and give it back", async (path, bytes) => {
-  const rpc = rpcServer();
-  const { bridged } = rpc.group;
-  bridged.limit = 2.5 * bytes;
-  rpc.group.shortRequestWeight = 3;
+async function bridged(rpc: RpcServer): Promise<http2.ClientHttp2Session> {
   const { port } = await listen({ rpc, http: httpServer(), tls: tlsServer });
   const session = http2.connect(`https://127.0.0.1:${port}`, tlsClient);
   closers.push(() => session.destroy());
-  const requests = Array.from({ length: 10 }, () =>
-    session.request({ ":method": "POST", ":path": path }).resume(),
+  return session;
+}
+
+test("a burst of HTTP/2 requests waits for its memory", async () => {
+  const rpc = rpcServer();
+  const { waiting } = rpc.group.memory;
+  waiting.limit = 10 * BUDGETS.bridgedStreamBytes;
+  const session = await bridged(rpc);
+  const requests = Array.from({ length: 100 }, () =>
+    session.request({ ":method": "POST", ":path": "/" }).end("{}"),
   );
+  await Promise.all(requests.map((request) => buffer(request)));
+  await until(() => waiting.bytes === 0, "the end of the requests");
+});
+
+test("HTTP/2 requests that stay open are rejected beyond the budget, and give it back", async () => {
+  const rpc = rpcServer();
+  const { waiting } = rpc.group.memory;
+  waiting.limit = 2.5 * BUDGETS.bridgedStreamBytes;
+  const session = await bridged(rpc);
   let rejected = 0;
-  for (const request of requests)
+  for (let i = 0; i < 10; i++) {
+    const request = session.request({ ":method": "POST", ":path": "/" }).resume();
     request.on("error", () => {
       if (request.rstCode === http2.constants.NGHTTP2_REFUSED_STREAM) rejected++;
     });
+  }
   await until(() => rejected === 7, "the rejections");
-  requests[0].end();
-  await until(() => bridged.bytes === 2 * bytes, "the end of a request");
   session.destroy();
-  await until(() => bridged.bytes === 0, "the end of the connection");
+  await until(() => waiting.bytes === 0, "the end of the connection");
+});
+
+test("a TLS connection that is closed for its memory is reset, which frees the kernel's buffers", async () => {
+  const rpc = rpcServer();
+  const session = await bridged(rpc);
+  await buffer(session.request({ ":path": "/" }));
+  const failure = new Promise((resolve) => session.on("error", resolve).on("close", resolve));
+  expect(rpc.group.shed(1, 0, () => 1 << 20)).toBe(1);
+  expect(await failure).toMatchObject({ code: "ECONNRESET" });
 });

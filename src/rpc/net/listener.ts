@@ -14,6 +14,7 @@ import { type Clock, errorText, LimitedLog, type Logger, NODE_CLOCK, SILENT } fr
 import type { RpcServer } from "../grpc/server.js";
 import { remoteName } from "../http2/connection.js";
 import { PREFACE } from "../http2/protocol.js";
+import { TCP_SOCKETS } from "../http2/reset-socket.js";
 import { keepHttpPaused, startHttpTimeouts } from "../node-internals.js";
 import { beginHandshake } from "../tls/handshake.js";
 import type { ServerTls } from "../tls/tls.js";
@@ -134,6 +135,7 @@ export class RpcListener {
       onSecure: (secured, fault) => {
         this.undecided.settle(socket);
         this.undecided.add(secured);
+        TCP_SOCKETS.set(secured, socket);
         Promise.resolve()
           .then(() => rules.check(secured, fault))
           // A malformed certificate must not crash the process.

@@ -2,7 +2,7 @@
 // modules use.
 
 export { allOrNothing, temporaryName } from "./all-or-nothing.js";
-export { anonymousMemory, cgroupMemoryLimit } from "./cgroup-limit.js";
+export { anonymousMemory, cgroupMemoryLimit, socketMemory, socketQueues } from "./cgroup-limit.js";
 export { DirectFile } from "./direct-file.js";
 export { parentOf, syncAncestors, syncName } from "./directories.js";
 export { diskSpace } from "./free-space.js";

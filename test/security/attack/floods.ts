@@ -120,19 +120,16 @@ export const settingsFlood = untilCut((client) =>
   client.send(...Array.from({ length: 100 }, () => settings())),
 );
 
-/** Asks for large answers and reads nothing of them. */
+/** Asks for large answers and reads nothing of them. A paused program does that too, so it may last. */
 export const unreadAnswers: Attack = async (member) => {
   const clients = await openWide(member);
-  const cutAfterMs = await Promise.all(
-    clients.map((client) => {
-      client.stopReading();
-      askForMuch(client);
-      // A socket that does not read learns of its end only when it writes.
-      return timeToCut(client, (_, round) => round % 100 === 0 && client.send(windowUpdate(0, 1)));
-    }),
-  );
+  for (const client of clients) {
+    client.stopReading();
+    askForMuch(client);
+  }
+  await pause(member.size.floodMs);
   for (const client of clients) client.destroy();
-  return { saw: `${clients.length} x 20 answers`, cutAfterMs };
+  return { saw: `${clients.length} x 20 answers` };
 };
 
 /**

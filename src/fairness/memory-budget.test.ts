@@ -1,0 +1,71 @@
+import { expect, test } from "vitest";
+import { Panic, SeededRandom } from "#base";
+import { seeds } from "#testing";
+import { CONNECTION_SERVING_BYTES, STOCK_RESERVE } from "./limits.js";
+import { ConnectionMemory, MemoryBudget, Reservation } from "./memory-budget.js";
+
+const MIB = 1024 * 1024;
+
+const connect = (budget: MemoryBudget, client: string): ConnectionMemory =>
+  new ConnectionMemory(budget, { account: { client } });
+
+test.each([false, true])(
+  "every claim is granted or withdrawn, and all memory comes back (stalls: %s)",
+  (stalls) => {
+    for (const seed of seeds(0, 50)) {
+      const random = new SeededRandom(seed);
+      const budget = new MemoryBudget();
+      budget.resize(13 * MIB, 80 * MIB);
+      const connections = Array.from({ length: 1 + random.below(30) }, () =>
+        connect(budget, `${random.below(4)}`),
+      );
+      const claiming = new Set<Reservation>();
+      const granted: Reservation[] = [];
+      let peak = 0;
+      for (let step = 0; step < 500; step++) {
+        const connection = connections[random.below(connections.length)];
+        const request = new Reservation(connection);
+        claiming.add(request);
+        request.hold(random.below(16_000));
+        request.claim(1 + random.below(2 * MIB), () => {
+          claiming.delete(request);
+          granted.push(request);
+        });
+        if (random.below(5) === 0 && claiming.delete(request)) request.release();
+        if (random.below(2) === 0) granted.splice(random.below(granted.length), 1)[0]?.release();
+        if (stalls) connection.setStalled(random.below(3) === 0);
+        peak = Math.max(peak, budget.serving.bytes);
+      }
+      while (granted.length > 0) granted.pop()!.release();
+      expect([claiming.size, budget.serving.bytes, budget.waiting.bytes], `seed ${seed}`).toEqual([0, 0, 0]);
+      if (!stalls) expect(peak, `seed ${seed}`).toBeLessThanOrEqual(13 * MIB * (1 + STOCK_RESERVE) + 2 * MIB);
+    }
+  },
+);
+
+test("clients take turns, however many connections they have", () => {
+  const budget = new MemoryBudget();
+  budget.resize(1, MIB);
+  const granted: [string, Reservation][] = [];
+  for (const client of [...Array<string>(50).fill("heavy"), "light"]) {
+    const request = new Reservation(connect(budget, client));
+    request.claim(MIB, () => granted.push([client, request]));
+  }
+  for (const [, request] of granted) request.release();
+  expect(granted.slice(0, 3).map(([client]) => client)).toContain("light");
+});
+
+test("a stalled connection holds up no other one, and gets no more itself", () => {
+  const budget = new MemoryBudget();
+  budget.resize(1, 80 * MIB);
+  const [stalled, other] = [connect(budget, "a"), connect(budget, "a")];
+  const requests = [stalled, stalled, other].map((connection) => new Reservation(connection));
+  for (const request of requests) request.claim(CONNECTION_SERVING_BYTES, () => {});
+  expect(requests.map(({ isServing }) => isServing)).toEqual([true, false, false]);
+  stalled.setStalled(true);
+  expect(requests.map(({ isServing }) => isServing)).toEqual([true, false, true]);
+});
+
+test("giving back more than was taken is a panic", () => {
+  expect(() => connect(new MemoryBudget(), "a").giveBack(1)).toThrow(Panic);
+});

@@ -1,0 +1,155 @@
+// The memory of all requests, in two classes. A request is in exactly one of them at a time.
+//
+//   serving  requests that end without the help of any other request. While it is full, further ones wait.
+//   waiting  requests that wait for the first class, for their client, or for another request, as a Lock does.
+//            While it is full too, the heaviest clients are rejected.
+//
+// A request reserves all of its memory at once, and nothing in the first class waits for the budget. So that
+// class always drains, and there is no deadlock.
+
+import { assert } from "#base";
+import type { Account } from "./account.js";
+import { FairQueue } from "./fair-queue.js";
+import { CONNECTION_SERVING_BYTES, SERVING_BYTES, WAITING_BYTES } from "./limits.js";
+import { Holding, Stock } from "./stock.js";
+
+export class MemoryBudget {
+  readonly serving = new Stock(SERVING_BYTES);
+  readonly waiting = new Stock(WAITING_BYTES);
+  /** The connections whose oldest claim waits for other connections. */
+  readonly claimants = new FairQueue<ConnectionMemory>();
+
+  /** Whether input should be held back, so that nothing has to be rejected. */
+  get isTight(): boolean {
+    return this.waiting.bytes > this.waiting.limit / 2;
+  }
+
+  resize(servingBytes: number, waitingBytes: number): void {
+    this.serving.limit = Math.min(servingBytes, SERVING_BYTES);
+    this.waiting.limit = Math.min(waitingBytes, WAITING_BYTES);
+    this.grant();
+  }
+
+  grant(): void {
+    while (this.claimants.length > 0 && !this.serving.isFull) this.claimants.shift().onTurn();
+  }
+}
+
+/** One connection's part of the budget. */
+export class ConnectionMemory {
+  readonly serving: Holding;
+  readonly waiting: Holding;
+  /** The requests that wait for their memory, oldest first. */
+  readonly claims = new Map<Reservation, { readonly bytes: number; onGranted(): void }>();
+  /** Reserved bytes that count as waiting, because the client does not go on. */
+  private stalledBytes = 0;
+  private awaitsTurn = false;
+
+  constructor(
+    private readonly budget: MemoryBudget,
+    private readonly owner: { readonly account: Account },
+  ) {
+    this.serving = new Holding(budget.serving, owner);
+    this.waiting = new Holding(budget.waiting, owner);
+  }
+
+  /** Whether a further large request would probably have to wait. */
+  get isContended(): boolean {
+    return this.claims.size > 0 || this.budget.serving.isFull || this.budget.isTight;
+  }
+
+  private get hasRoom(): boolean {
+    return this.serving.bytes + this.stalledBytes < CONNECTION_SERVING_BYTES;
+  }
+
+  admits(bytes: number): boolean {
+    return this.hasRoom && this.serving.admits(bytes);
+  }
+
+  /** A client that has stopped sending or reading keeps its reservations, but nobody waits for them. */
+  setStalled(isStalled: boolean): void {
+    const bytes = isStalled ? this.serving.bytes : -this.stalledBytes;
+    if (bytes === 0 || (isStalled && !this.waiting.admits(bytes))) return;
+    this.stalledBytes += bytes;
+    this.waiting.add(bytes);
+    this.serving.add(-bytes);
+    this.budget.grant();
+  }
+
+  giveBack(bytes: number): void {
+    if (bytes > this.serving.bytes) this.setStalled(false);
+    this.serving.add(-bytes);
+    this.awaitTurn();
+    this.budget.grant();
+  }
+
+  awaitTurn(): void {
+    if (this.awaitsTurn || this.claims.size === 0 || !this.hasRoom) return;
+    this.awaitsTurn = true;
+    this.budget.claimants.push(this.owner.account, this);
+  }
+
+  onTurn(): void {
+    this.awaitsTurn = false;
+    if (this.claims.size === 0) return;
+    const [[reservation, { bytes, onGranted }]] = this.claims;
+    this.claims.delete(reservation);
+    this.budget.claimants.charge(this.owner.account, bytes);
+    reservation.reserve(bytes);
+    this.awaitTurn();
+    onGranted();
+  }
+}
+
+/** The memory of one request. */
+export class Reservation {
+  bytes = 0;
+  isServing = false;
+
+  constructor(private readonly memory: ConnectionMemory) {}
+
+  get isClaiming(): boolean {
+    return this.memory.claims.size > 0 && this.memory.claims.has(this);
+  }
+
+  /** Counts the request as waiting, with this size. Returns false if it has grown, and should be rejected. */
+  hold(bytes: number): boolean {
+    if (this.isServing) this.release();
+    const more = bytes - this.bytes;
+    const isAdmitted = more <= 0 || this.memory.waiting.admits(more);
+    if (more !== 0) this.memory.waiting.add(more);
+    this.bytes = bytes;
+    return isAdmitted;
+  }
+
+  /** Counts the request as being served, with this size, even if the budget is full. */
+  reserve(bytes: number): void {
+    if (!this.isServing) this.hold(0);
+    assert(bytes >= this.bytes, "a reservation does not shrink");
+    this.memory.serving.add(bytes - this.bytes);
+    this.bytes = bytes;
+    this.isServing = true;
+  }
+
+  /** Reserves the memory now or in the connection's turn, and then calls `onGranted`. */
+  claim(bytes: number, onGranted: () => void): void {
+    const { memory } = this;
+    assert(!this.isServing, "a request does not wait for the class that it is in");
+    if (memory.claims.size === 0 && memory.admits(bytes)) {
+      this.reserve(bytes);
+      return onGranted();
+    }
+    memory.claims.set(this, { bytes, onGranted });
+    memory.awaitTurn();
+  }
+
+  /** Gives back the memory, and withdraws a claim. */
+  release(): void {
+    const { bytes, isServing, memory } = this;
+    this.bytes = 0;
+    this.isServing = false;
+    if (isServing) return memory.giveBack(bytes);
+    memory.claims.delete(this);
+    if (bytes > 0) memory.waiting.add(-bytes);
+  }
+}
