@@ -177,6 +177,15 @@ export const SUITES = {
     command: "node test/reliability/memory/run.mjs",
     short: "--seconds 5 --only largePuts,slowWatchers",
   },
+  honest: {
+    shows:
+      "Bursts, large values, pauses, mass reconnects and raised flags that succeed on the Go etcd succeed here, also at 512 MiB.",
+    needs: "Go, OpenSSL, root, a memory cgroup",
+    takes: "10 minutes; 1 minute with --short",
+    ci: "--short",
+    command: "node test/reliability/honest/run.mjs",
+    short: "--short --members 1 --seed 1",
+  },
   backups: {
     shows: "No scheduled backup is missing or unusable while members are killed.",
     needs: "nothing",
