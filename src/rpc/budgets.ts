@@ -149,7 +149,7 @@ export const BUDGETS = {
    * The timeout from accept to the first bytes, the TLS handshake, and the client's preface and SETTINGS. It
    * also limits the time from the first byte of an HTTP/1.1 request to the end of its headers.
    */
-  handshakeMs: 4_000,
+  handshakeMs: 10_000,
   /** The connections of a listener that have not revealed their protocol or finished their handshake. */
   undecidedConnections: 4_096,
   /** The timeout from the first byte of a frame or header block to its last: see `endsStalls`. */
@@ -193,6 +193,8 @@ export const BUDGETS = {
   largeChunkBytes: 16 * KIB,
   /** How long the handlers of all waiting connections may run in one iteration. */
   dispatchTurnMs: 0.5,
+  /** The quanta that a new connection adds to the next turn, which is enough for its first calls. */
+  dispatchConnectQuanta: 8,
   /** How long the handlers of light clients may run on arrival, between two turns of the dispatcher. */
   dispatchReserveMs: 2,
   /** A quantum of this length makes its client rest. It is above that of a slice of a long range. */

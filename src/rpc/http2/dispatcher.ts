@@ -39,6 +39,8 @@ const SHORT_QUANTUM_RELIEF = 0.25;
 
 export class Dispatcher {
   private readonly queue = new FairQueue<Waiting>();
+  /** The quanta that the next turn serves even if its time is over. */
+  private quantaOwed = 0;
   private scheduled = false;
   /** The time spent in this turn, or between two turns since the last one. */
   private spentMs = 0;
@@ -65,6 +67,14 @@ export class Dispatcher {
       return connection.awaitTurn();
     this.serve(connection);
     if (this.spentMs >= BUDGETS.dispatchTurnMs) this.schedule();
+  }
+
+  /**
+   * Lengthens the next turn. Each iteration can complete a handshake, which takes milliseconds and brings more
+   * calls than a normal turn handles. In a mass reconnect, all calls would otherwise wait for the last handshake.
+   */
+  onConnected(): void {
+    this.quantaOwed = Math.min(this.quantaOwed + BUDGETS.dispatchConnectQuanta, this.queue.length);
   }
 
   /** Adds a connection, which must not be waiting already. */
@@ -135,9 +145,11 @@ export class Dispatcher {
   private readonly turn = (): void => {
     this.spentMs = 0;
     try {
-      while (this.queue.length > 0 && this.spentMs < BUDGETS.dispatchTurnMs) this.serve(this.queue.shift());
+      while (this.queue.length > 0 && (this.quantaOwed-- > 0 || this.spentMs < BUDGETS.dispatchTurnMs))
+        this.serve(this.queue.shift());
     } finally {
       this.scheduled = false;
+      this.quantaOwed = 0;
     }
     this.spentMs = 0;
     this.onTurnEnd();

@@ -22,7 +22,7 @@ import { type Advisory, type MistakenCopy, mistakenCopy } from "./mistaken-copy.
 
 const QUOTA_BYTES = 1_000_000;
 /** Longer than any client may take to begin. */
-const PATIENCE_MS = 6_000;
+const PATIENCE_MS = 13_000;
 const folder = mkdtempSync(join(tmpdir(), "etcd-surroundings-"));
 let authority: Authority;
 let server: Identity;
@@ -230,7 +230,7 @@ const ADVISORIES: readonly Advisory<Place>[] = [
   {
     id: "GHSA-6vch-q96h-7gc3 and etcd issue 22143",
     mistake: "handshakes and headers may take for ever",
-    patch: { file: "rpc/budgets.js", find: "handshakeMs: 4_000", replace: "handshakeMs: 4_000_000" },
+    patch: { file: "rpc/budgets.js", find: "handshakeMs: 10_000", replace: "handshakeMs: 4_000_000" },
     expected: ["cut", "cut", "cut"],
     mistaken: ["still open", "still open", "still open"],
     check: ({ open, closed }) =>

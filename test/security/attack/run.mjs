@@ -6,7 +6,7 @@
 // everything on TLS. The run fails when the member ends, an election takes place, the honest client gets an
 // error, an attacker is never cut, or the memory is not back within 200 MB after a minute. It prints how long
 // things took beside their limits: p99 of the honest client 250 ms, growth of the memory 256 MB, an attacker
-// cut after 5 s.
+// cut after 11 s.
 
 import { runSeeded } from "../../support/run-seeded.mjs";
 

@@ -18,7 +18,7 @@ export interface Row {
 export const P99_MAX_MS = 250;
 export const PEAK_MAX_MB = 256;
 export const AFTER_MAX_MB = 200;
-export const CUT_MAX_MS = 5_000;
+export const CUT_MAX_MS = 11_000;
 
 const COLUMNS: readonly (readonly [title: string, limit: number, read: (row: Row) => number | undefined])[] =
   [
