@@ -10,7 +10,7 @@ export { fetchBackup, withSnapshotFile } from "./fetch-backup.js";
 export { type Labels, type Lineage, lineageOfArchive, lineageOfBackup, loadLabels } from "./labels.js";
 export { withPeerClient } from "./recover/ask-peers.js";
 export { listForRecovery } from "./recover/backups.js";
-export { type Recovery, recoverMember } from "./recover/recover.js";
+export { type RecoverPorts, type Recovery, recoverMember } from "./recover/recover.js";
 export * from "./replay/index.js";
 export { type RestoreOptions, restoreBackup, restoreSnapshot } from "./restore.js";
 export * from "./store/index.js";

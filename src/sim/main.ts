@@ -19,7 +19,7 @@ import {
   seedRangeOf,
 } from "./options.js";
 import type { Plan } from "./plan.js";
-import { FIRST_RECOVERY_SEED } from "./recovery/plan.js";
+import { FIRST_LOST_QUORUM_SEED, FIRST_RECOVERY_SEED } from "./recovery/plan.js";
 import { describeFailure, describePlan, replayCommand, traceAround } from "./report.js";
 import { planOf, type RunPlan, runPlan } from "./run.js";
 import type { RunResult } from "./run-result.js";
@@ -30,7 +30,11 @@ const HUNT_SEEDS_MAX = 200;
 const FAILURES_MAX = 10;
 const BUG_SEEDS_MAX = 2000;
 const CANARY_SEEDS_MAX = 100;
-const RECOVERY_CANARY = "volumeOwnerIgnored";
+/** The ranges of seeds that need a canary of their own, the highest first. */
+const CANARIES = [
+  { from: FIRST_LOST_QUORUM_SEED, name: "removalForgotten" },
+  { from: FIRST_RECOVERY_SEED, name: "volumeOwnerIgnored" },
+];
 /** Number of seeds between two lines of progress without a terminal. */
 const PROGRESS_SEEDS = 50;
 
@@ -143,7 +147,7 @@ async function manySeeds(options: Options, files: Files): Promise<number> {
 async function isCanaryFound(firstSeed: number, options: Options): Promise<boolean> {
   const parts = { firstSeed, seedsMax: CANARY_SEEDS_MAX, size: sizeOf(options), cores: coresOf(options) };
   // The recovery seeds have other checkers, so they need a bug of their own kind.
-  const canary = firstSeed >= FIRST_RECOVERY_SEED ? RECOVERY_CANARY : CANARY;
+  const canary = CANARIES.find(({ from }) => firstSeed >= from)?.name ?? CANARY;
   const { found, seeds } = await findBug(canary, parts);
   if (found === undefined)
     say(`the planted bug ${canary} was NOT found in ${seeds} seeds: this batch proves nothing`);

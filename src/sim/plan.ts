@@ -80,10 +80,11 @@ export const INCIDENT_KINDS = [
   "restore",
   "forced new cluster",
 ] as const;
-export type IncidentKind = (typeof INCIDENT_KINDS)[number];
+export type IncidentKind = (typeof INCIDENT_KINDS)[number] | "lost quorum";
 
 export interface RecoveryPlan {
   readonly incidents: readonly IncidentKind[];
+  readonly hasAutoJoin: boolean;
   readonly backups: "none" | "full" | "continuous";
   readonly backupIntervalMs: number;
   readonly backupKeep: number;

@@ -5,7 +5,12 @@ import { FIRST_AUTO_JOIN_SEED, withAutoJoin } from "./auto-join/plan.js";
 import { CHECKERS } from "./check/all.js";
 import { drawPlan, type Plan } from "./plan.js";
 import { withProfile } from "./profiles.js";
-import { FIRST_RECOVERY_SEED, withRecovery } from "./recovery/plan.js";
+import {
+  FIRST_LOST_QUORUM_SEED,
+  FIRST_RECOVERY_SEED,
+  withLostQuorum,
+  withRecovery,
+} from "./recovery/plan.js";
 import { runRecovery } from "./recovery/run.js";
 import type { RunResult } from "./run-result.js";
 import { Simulation } from "./simulation.js";
@@ -22,6 +27,7 @@ export function planOf(seed: number, adjustments: Adjustments): Plan {
 }
 
 function specialized(plan: Plan): Plan {
+  if (plan.seed >= FIRST_LOST_QUORUM_SEED) return withLostQuorum(plan);
   if (plan.seed >= FIRST_RECOVERY_SEED) return withRecovery(plan);
   return plan.seed >= FIRST_AUTO_JOIN_SEED ? withAutoJoin(plan) : withProfile(plan);
 }

@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { FIRST_AUTO_JOIN_SEED } from "./auto-join/plan.js";
 import { findBug } from "./bug-table.js";
 import { CANARY } from "./bugs/all.js";
-import { FIRST_RECOVERY_SEED } from "./recovery/plan.js";
+import { FIRST_LOST_QUORUM_SEED, FIRST_RECOVERY_SEED } from "./recovery/plan.js";
 import { describeFailure, replayCommand } from "./report.js";
 import { planOf, runPlan } from "./run.js";
 
@@ -50,6 +50,10 @@ test.each([3, 9])("members with --auto-join cause no violations: seed %i of thei
 
 test.each([180, 1065])("a cluster recovers from the wrong volumes: seed %i of that range", async (offset) => {
   await expectPromisesKept(FIRST_RECOVERY_SEED + offset);
+});
+
+test.each([0, 1])("one cluster serves after a lost quorum: seed %i of that range", async (offset) => {
+  await expectPromisesKept(FIRST_LOST_QUORUM_SEED + offset);
 });
 
 // It takes most of a minute, so only CI does it.

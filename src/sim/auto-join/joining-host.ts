@@ -13,6 +13,8 @@ export class JoiningHost extends Host {
   list: readonly number[] = [];
   /** True if the backup location has a backup. */
   hasBackup = false;
+  /** If false, the member starts as in etcd. */
+  hasAutoJoin = true;
   /** Called when a process has opened its files, before it takes part in Raft. */
   onBooted: (life: Life, booted: Booted) => void = () => {};
   protected joiner: Joiner | undefined;
@@ -45,7 +47,7 @@ export class JoiningHost extends Host {
 
   override start(): void {
     if (this.life === undefined)
-      this.config = { ...this.config, autoJoin: true, initialCluster: this.listText(this.list) };
+      this.config = { ...this.config, autoJoin: this.hasAutoJoin, initialCluster: this.listText(this.list) };
     super.start();
   }
 
@@ -56,10 +58,10 @@ export class JoiningHost extends Host {
       if (!life.isOver) this.isWaiting = true;
     };
     const joiner = new Joiner({ disk, ask, findBackup, onWaiting }, options, this.outdated);
-    this.joiner = joiner;
+    this.joiner = this.hasAutoJoin ? joiner : undefined;
     this.isWaiting = false;
     this.outdated = undefined;
-    const booted = await joiner.boot(options);
+    const booted = await (this.joiner?.boot(options) ?? super.boot(life, options));
     if (life.isOver) return booted;
     this.onBooted(life, booted);
     this.memberId = booted.localId;

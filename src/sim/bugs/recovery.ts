@@ -1,7 +1,7 @@
 // Bugs in the history ID, in the checks of a member's volume, and in retention. Only the seeds of sim/recovery can
 // find them.
 
-import { FIRST_RECOVERY_SEED } from "../recovery/plan.js";
+import { FIRST_LOST_QUORUM_SEED, FIRST_RECOVERY_SEED } from "../recovery/plan.js";
 import type { PlantedBug } from "./bug.js";
 
 export const RECOVERY_BUGS: readonly PlantedBug[] = [
@@ -50,6 +50,20 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
     breaks: "requests for another host name prevent a bootstrap for good",
     firstSeed: FIRST_RECOVERY_SEED,
     patches: [{ file: "server/auto-join/joiner.js", find: "if (isAddressed)", replace: "if (true)" }],
+  },
+  {
+    name: "removalForgotten",
+    breaks: "a former member forgets its removal when it restarts",
+    firstSeed: FIRST_LOST_QUORUM_SEED,
+    patches: [{ file: "server/boot/boot.js", find: "await removalMark.load();", replace: "" }],
+  },
+  {
+    name: "emptyMajorityIgnored",
+    breaks: "former members that have bootstrapped on empty disks never learn of their removal",
+    firstSeed: FIRST_LOST_QUORUM_SEED,
+    patches: [
+      { file: "server/history/member-history.js", find: "base === EMPTY_BASE &&", replace: "false &&" },
+    ],
   },
   {
     name: "retentionByCount",

@@ -2,6 +2,7 @@
 // `Site.recover` ends it. An incident sets `mayFork` or `atRisk` only where the manual says that writes are lost.
 
 import { around, type IncidentKind, pick } from "../plan.js";
+import { lostQuorum } from "./lost-quorum.js";
 import type { Machine } from "./machine.js";
 import { restoreCluster } from "./restore.js";
 import type { Site } from "./site.js";
@@ -20,6 +21,7 @@ export const INCIDENTS: Readonly<Record<IncidentKind, (site: Site) => Promise<vo
   "late volumes": lateVolumes,
   restore: restoreCluster,
   "forced new cluster": forcedNewCluster,
+  "lost quorum": lostQuorum,
 };
 
 /** One member is rolled back, or gets a volume of another member or of an earlier cluster. */

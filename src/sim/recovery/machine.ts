@@ -4,13 +4,14 @@
 //   healthy member   A member exits by itself only if the operator has done something to it.
 //   unexpected end   It then exits with an error that is meant for an operator.
 
-import { Backups } from "#backup";
+import { Backups, type RecoverPorts } from "#backup";
 import { errorText, type Logger, type Random } from "#base";
 import { ConfigError, type EtcdConfig } from "#config";
 import { RemovedError, type Server } from "#server";
 import { JoiningHost } from "../auto-join/joining-host.js";
 import type { HostParts } from "../host.js";
-import type { Life } from "../life.js";
+import { Life } from "../life.js";
+import { VirtualClock } from "../virtual-clock.js";
 import type { Write } from "./ledger.js";
 import type { Author, BackupLocation } from "./location.js";
 import type { Transport } from "./transport.js";
@@ -74,6 +75,25 @@ export class Machine extends JoiningHost {
     this.last = last;
     this.complaints.clear();
     return before;
+  }
+
+  /** Runs a tool as the process of a machine that is off. `life` is undefined again once it has ended. */
+  runTool(tool: (config: EtcdConfig, ports: RecoverPorts) => Promise<void>): void {
+    const { questionsOf, world } = this.parts;
+    const fail = (error: unknown): void => this.onEnded(life, "fatal", error);
+    const clockOf = (self: Life): VirtualClock =>
+      new VirtualClock(world, self, 0, 1, () => this.wallOffsetMs);
+    const life: Life = new Life(this.place, this.memberId, 0, clockOf, fail);
+    this.life = life;
+    this.joiner = undefined;
+    const ports = {
+      disk: this.disk.open(life),
+      clock: life.clock,
+      random: this.chance,
+      logger: this.loggerOf(life),
+      ask: questionsOf(life),
+    };
+    tool(this.config, ports).then(() => life.isOver || this.turnOff(), fail);
   }
 
   override start(): void {

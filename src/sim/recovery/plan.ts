@@ -5,6 +5,7 @@ import { SeededRandom } from "#base";
 import { INCIDENT_KINDS, type IncidentKind, type Plan, pick } from "../plan.js";
 
 export const FIRST_RECOVERY_SEED = 5_000_000_000;
+export const FIRST_LOST_QUORUM_SEED = 6_000_000_000;
 
 export function withRecovery(plan: Plan): Plan {
   const random = new SeededRandom(plan.seed ^ 0x3c6ef372);
@@ -21,6 +22,7 @@ export function withRecovery(plan: Plan): Plan {
     members: pick(random, [1, 3, 3]),
     recovery: {
       incidents,
+      hasAutoJoin: true,
       backups,
       backupIntervalMs: pick(random, [3000, 5000, 8000]),
       backupKeep: pick(random, [2, 3, 4]),
@@ -41,4 +43,11 @@ export function withRecovery(plan: Plan): Plan {
     watchClients: 0,
     faults: [],
   };
+}
+
+/** Only members without --auto-join bootstrap again while the survivor is down, so half of the runs lack it. */
+export function withLostQuorum(plan: Plan): Plan {
+  const base = withRecovery(plan);
+  const changes = { incidents: ["lost quorum"], hasAutoJoin: plan.seed % 2 === 0, neighbor: "none" } as const;
+  return { ...base, members: 3, recovery: { ...base.recovery!, ...changes } };
 }

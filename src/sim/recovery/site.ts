@@ -248,6 +248,7 @@ export class Site {
     const listText = (places: readonly number[]): string => this.listText(places.map((one) => all[one]));
     const machine: Machine = new Machine(parts, listText, world.fork(`machine ${place}`));
     machine.wallOffsetMs = EPOCH_MS + this.random.below(CLOCK_SKEW_MS);
+    machine.hasAutoJoin = this.plan.hasAutoJoin;
     all.push(machine);
     return machine;
   }
