@@ -72,7 +72,7 @@ export function decideChange(facts: ChangeFacts): Change {
   // Members join one at a time, so nothing else changes while a learner catches up.
   if (aboutLearner !== undefined) return aboutLearner;
   // An addition that has to wait must not block a removal, which may be what makes it possible.
-  const steps = [add, removeLostVoter, shrink, nameStrangers, nameDisplaced].flatMap(
+  const steps = [add, removeLostVoter, nameStrangers, shrink, nameDisplaced].flatMap(
     (rule) => rule(survey) ?? [],
   );
   return steps.find((step) => step.do !== "wait") ?? steps[0] ?? { do: "nothing" };

@@ -7,6 +7,7 @@ import { ManualClock } from "#testing";
 import { Removal, RemovedError } from "./removal.js";
 
 const HUNG_MARK = { isSet: false, path: "removed", set: () => new Promise<void>(() => {}) };
+const votersOf = (count: number) => ({ list: () => Array(count).fill({ isLearner: false }) }) as Membership;
 
 test("a member stops one second after it applies its own removal, but not after another member's", () => {
   const clock = new ManualClock();
@@ -28,8 +29,14 @@ test("a member stops one second after it applies its own removal, but not after 
 
 test("a member that is told of its removal stops even if its disk hangs", () => {
   const [clock, failure] = [new ManualClock(), new Failure()];
-  new Removal({} as Membership, 1n, HUNG_MARK, { clock, failure, logger: SILENT }).onReported();
+  new Removal(votersOf(3), 1n, HUNG_MARK, { clock, failure, logger: SILENT }).onReported();
   expect(failure.error).toBeUndefined();
   clock.advance(1000);
   expect(failure.error).toBeInstanceOf(RemovedError);
+});
+
+test("one of two voters stops without a record, so that it can still elect the other", () => {
+  const [clock, failure, set] = [new ManualClock(), new Failure(), vi.fn()];
+  new Removal(votersOf(2), 1n, { ...HUNG_MARK, set }, { clock, failure, logger: SILENT }).onReported();
+  expect([failure.error, set.mock.calls]).toEqual([expect.any(RemovedError), []]);
 });

@@ -46,6 +46,9 @@ export class Removal implements BackgroundTask {
   /** Stops the member because a peer reports its removal, and keeps it from starting again. */
   onReported(): void {
     if (this.isStopped || this.mark.isSet) return;
+    // One of two voters cannot serve alone, and the other needs its vote if it crashes before it has recorded the commit.
+    const members = this.members.list();
+    if (members.length === 2 && !members.some(({ isLearner }) => isLearner)) return this.exit();
     // The disk may hang.
     this.exitAfter(DELAY_MS);
     this.mark

@@ -313,3 +313,24 @@ test.for([2, 30])(
     expect(await machines.keys(0)).toEqual(own);
   },
 );
+
+test("the only member moves by growing and then shrinking, and warns of a machine that has started alone", async ({
+  machines,
+  expect,
+}) => {
+  await Promise.all([machines.serve([0]), machines.serve([2])]);
+  await machines.put(0, "real");
+  await machines.stop(0);
+  const mistaken = machines.start(0, [2]);
+  await expect.poll(mistaken.log).toMatch(/"warn".*the data of m2 is from another bootstrap/);
+  await machines.stop(0, 2);
+
+  await machines.serve([1, 0]);
+  await machines.stop(1);
+  await machines.serve([1]);
+  await machines.stop(0);
+  const old = machines.start(0, [1]);
+  await expect.poll(old.log).toContain("permanently removed");
+  await expect.poll(() => machines.members(1)).toBe(machines.list([1]));
+  expect(await machines.keys(1)).toEqual(["real"]);
+});
