@@ -56,7 +56,5 @@ test("the recovery commands are those that the member's cluster can carry out", 
   expect(text).toContain("run `etcdutl recover` on it");
   expect(text).not.toContain("member remove");
   const beside = new LostDataError("Lost", MEMBER, [MEMBER, { ...OTHERS[0], isLearner: true }]).message;
-  expect(beside).toContain(
-    "stop the learner, which has no majority alone, and start it once with --force-new",
-  );
+  expect(beside).toContain("stop the learner, which has no majority alone, run `etcdutl recover` on it");
 });

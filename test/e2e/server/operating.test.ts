@@ -14,6 +14,7 @@ import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import { Program } from "../../ecosystem/applications/support.js";
+import { scriptsOf } from "../../ecosystem/kubernetes/guide.js";
 import { eventually, have, ownBin, referenceBin } from "../../support/index.js";
 import { runOurs, runOurUtl } from "../cli/in-process.js";
 
@@ -285,6 +286,45 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     const [response] = (await once(page, "response")) as [IncomingMessage];
     response.resume();
     expect(response.statusCode).toBe(200);
+  }, 600_000);
+
+  test("the commands for a lost quorum work with mTLS, and with the files of kubeadm", async () => {
+    await run(next("TLS and mTLS"));
+    const plain = next("A three-member cluster").replaceAll("http://", "https://");
+    const cluster = `${plain} --backup-dir /backup --backup-continuous \\\n${next("TLS and mTLS")}`;
+    const settings = next("TLS and mTLS");
+    const [recover, check] = [next("Lost quorum"), next("Lost quorum")];
+    await start([1, 2, 3], cluster);
+    await eventually("a span", async () =>
+      (await run("etcdctl backup list /backup --spans")).includes("-new-"),
+    );
+    await members.get(1)!.end("SIGKILL");
+    await eventually("a write", () => run(settings, "etcdctl put greeting late"));
+    expect(await run(`! ${recover}`)).toContain("m2 has later entries");
+    expect(await run("! etcdutl recover --data-dir /var/lib/etcd")).toContain("m2 may be running");
+    await eventually("the write is archived", async () => (await run(`! ${recover}`)).includes("(keys: 1,"));
+    await Promise.all([2, 3].map((n) => members.get(n)!.end("SIGKILL")));
+    const [add] = /etcdctl member add m2 .*/.exec(await run(recover))!;
+    await start([1], cluster);
+    expect(await run(settings, check, "etcdctl get greeting")).toMatch(
+      /healthy.*\n.* m1, .*\ngreeting\nlate\n$/,
+    );
+    expect(await run(settings, check, add)).toContain('ETCD_NAME="m2"');
+
+    // The test stops and starts the member in place of the kubelet.
+    const guide = resolve(import.meta.dirname, "../../../docs/kubernetes.md");
+    const [stop, resume] = scriptsOf(guide, "Lost quorum", 2).map(
+      (script) => `bash -ec '${script.replaceAll("/etc/kubernetes", ".")}'`,
+    );
+    await run(
+      "mkdir -p pki/etcd manifests",
+      "cp ca.peer.pem pki/etcd/ca.crt; cp m1.peer.pem pki/etcd/peer.crt; cp m1.peer.key pki/etcd/peer.key",
+      "cd manifests; touch etcd.yaml kube-apiserver.yaml kube-controller-manager.yaml kube-scheduler.yaml",
+    );
+    await members.get(1)!.end();
+    expect(await run(stop)).toContain("m1 is now a cluster of one at revision 2000000");
+    await start([1], cluster);
+    expect(await run(settings, resume, "ls manifests")).toMatch(/is healthy.*\netcd.yaml/);
   }, 600_000);
 
   test("every block of commands was run", () => {

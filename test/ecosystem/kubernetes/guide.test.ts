@@ -39,6 +39,7 @@ test.each([
   ["kubernetes.md", "Take over", "kubectl -n kube-system get configmap", 1, 3],
   ["kubernetes.md", "Go back", "kubectl -n kube-system get configmap", 0, 1],
   ["kubernetes.md", "To etcd 3.5", "flock", 0, 2],
+  ["kubernetes.md", "Lost quorum", "flock", 0, 2],
   ["kubernetes.md", "Restore", "flock", 0, 3],
   ["kubernetes.md", "Restore", "etcdutl snapshot restore", 1, 3],
   ["kubernetes.md", "Restore", "ls /var/lib/etcd/member", 2, 3],
