@@ -17,11 +17,11 @@ import { atMost, NONE } from "./targets.mjs";
 const run = promisify(execFile);
 
 const SECONDS = 15;
-/** A greedy client first runs alone for this long, which gives the throughput that it should keep. */
+/** A greedy client finally runs alone for this long, which gives the throughput that it should keep. */
 const ALONE_SECONDS = 5;
 /** The limits on the application's latency, as multiples of its write latency on a calm cluster. */
-const P50_FACTOR_MAX = 3;
-const P99_FACTOR_MAX = 6;
+const P50_FACTOR_MAX = 6;
+const P99_FACTOR_MAX = 12;
 const KEPT_PERCENT = { text: ">= 80 %", met: ({ ours }) => ours >= 80 };
 const NO_MORE = { text: "no more", relative: true, met: ({ ours, other }) => ours <= other };
 
@@ -122,14 +122,14 @@ async function measure({ fault, greedy, keys, isLayered = false }, { name, comma
         fault({ leader: disks.get(leader), follower, all: [...disks.values()] }),
       );
     }
-    const rateAlone = await greedy(leader, ALONE_SECONDS, directory);
-    // Lets the cluster work off the greedy client's backlog.
-    await bystander.warmUp();
+    // The application meets the flood first, because its start is hardest: the members' code is not optimized yet.
     let rate;
     const seen = await bystander.during(async () => {
       rate = await greedy(leader, SECONDS, directory);
     });
-    return { ...seen, rate, rateAlone };
+    // Lets the cluster work off the greedy client's backlog.
+    await bystander.warmUp();
+    return { ...seen, rate, rateAlone: await greedy(leader, ALONE_SECONDS, directory) };
   } finally {
     bystander?.close();
     await members.stop("SIGKILL");

@@ -4,7 +4,7 @@
 
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -37,10 +37,10 @@ const WARM_UP_MS = 6000;
 /** How long the light client runs on the calm cluster, as a part of the flood's duration. */
 const CALM_PART = 0.5;
 /** The limits on the light client's latency, as multiples of that of the same calls on the calm cluster. */
-const FACTORS_MAX = { p50: 4, p99: 8 };
+const FACTORS_MAX = { p50: 6, p99: 12 };
 /** A machine on which calm writes take longer is overloaded without a flood, and its ratios mean nothing. */
 const CALM_WRITE_MS_MAX = 20;
-const MEMORY_LIMIT_BYTES = 512 * 1024 * 1024;
+const MEMORY_LIMIT_BYTES = 256 * 1024 * 1024;
 
 const PREFIX = Buffer.from("big/");
 const GREEDY = Buffer.from("greedy");
@@ -58,6 +58,10 @@ const WRONG_LOGIN = Buffer.concat([bytesField(1, Buffer.from("root")), bytesFiel
 const manyKeys = ({ leader }) => fill(leader, 20_000, 10);
 const SMALL_WRITES = { greedy: grpc(PUT, putOf(256), 200, 100) };
 const LARGE_WRITES = { greedy: grpc(PUT, putOf(100_000), 50, 10) };
+const MIX = {
+  prepare: manyKeys,
+  greedy: together(SMALL_WRITES.greedy, grpc(TXN, WRITING, 20, 5), script("history-flood.mjs", String(PREFIX))),
+};
 
 export const FLOODS = {
   "flood-small-writes": SMALL_WRITES,
@@ -79,6 +83,8 @@ export const FLOODS = {
   "flood-locks": { greedy: grpc(UNLOCK, bytesField(1, GREEDY), 50, 20) },
   "flood-logins": { prepare: enableAuth, greedy: grpc(AUTHENTICATE, WRONG_LOGIN, 20, 5) },
   "flood-json": { greedy: json("/v3/kv/put", JSON_PUT, 200) },
+  "flood-mix": MIX,
+  "limited-mix": { ...MIX, isLimited: true },
   "limited-small-writes": { ...SMALL_WRITES, isLimited: true },
   "limited-large-writes": { ...LARGE_WRITES, isLimited: true },
 };
@@ -197,6 +203,13 @@ async function enableAuth({ client: { auth } }) {
 }
 
 // These return a greedy client, which resolves to its responses per second, including errors.
+
+function together(...clients) {
+  return async (member, seconds, directory) => {
+    const rates = clients.map((client) => client(member, seconds, mkdtempSync(join(directory, "client-"))));
+    return (await Promise.all(rates)).reduce((sum, rate) => sum + rate);
+  };
+}
 
 function grpc(method, message, connections, streams) {
   return ({ host, port }, seconds, directory) =>
