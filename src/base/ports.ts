@@ -8,6 +8,8 @@ export type Timer = unknown;
 
 /** Timers and two clocks: a monotonic one for durations, and the wall clock, which may jump. */
 export interface Clock {
+  /** The clock to which this one passes its calls, if any. */
+  readonly wrapped?: Clock;
   /** Monotonic time in milliseconds, with fractions. The origin is arbitrary. */
   now(): number;
   /** Milliseconds since 1970 by the wall clock. */

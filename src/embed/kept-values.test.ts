@@ -48,14 +48,3 @@ test("a transaction that has waited for its turn is measured again", async () =>
   expect(await outcome).toMatch(/returns or keeps/);
   expect(writes.inFlight).toBe(0);
 });
-
-test("later writes of the connection do not overtake a transaction that waits to be measured", async () => {
-  const { client, scheduler } = await start();
-  const read = vi.spyOn(scheduler, "read").mockImplementationOnce(() => {});
-  const propose = vi.spyOn(scheduler, "propose");
-  const both = Promise.all([client.kv.txn(KEEP), client.kv.put("k0", "later")]);
-  await vi.waitFor(() => expect(propose.mock.calls.at(-1)?.[2].length).toBeLessThan(20));
-  scheduler.read(...read.mock.calls[0]);
-  const [first, second] = await both;
-  expect(second.header.revision).toBe(first.header.revision + 1);
-});

@@ -1,6 +1,7 @@
 // A fair queue of requests with a limit on their number and size. When it is full, the heaviest client loses
 // the newest request of its heaviest connection, even if another client sent the request that did not fit.
 
+import { assert } from "#base";
 import type { Account } from "./account.js";
 import { FairQueue, type Flow } from "./fair-queue.js";
 import { costOf } from "./limits.js";
@@ -62,6 +63,7 @@ export class Backlog extends FairQueue<Work> {
   protected override count(flow: Flow<Work>, { bytes }: Work, by: 1 | -1): void {
     this.length += by;
     this.bytes += by * bytes;
+    assert(this.length > 0 || this.bytes === 0, "an empty backlog holds no bytes");
     flow.waitingBytes += by * costOf(bytes);
     flow.party.waitingBytes += by * costOf(bytes);
   }

@@ -54,11 +54,12 @@ export class FairQueue<T> {
     flow.party.flows.forgive(flow);
   }
 
-  charge(account: Account, fullCost: number): void {
+  /** @param connectionCost what counts among the connections of the account's client, if that is less */
+  charge(account: Account, fullCost: number, connectionCost = fullCost): void {
     const cost = Math.min(fullCost, CHARGE_MAX);
     const flow = this.flowOf(account);
     this.parties.charge(flow.party, cost);
-    flow.party.flows.charge(flow, cost);
+    flow.party.flows.charge(flow, Math.min(cost, connectionCost));
     this.turnLeft -= cost;
   }
 

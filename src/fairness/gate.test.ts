@@ -14,6 +14,7 @@ import {
   WINDOW_MAX,
   WINDOW_MIN,
 } from "./limits.js";
+import { Pacer } from "./pacer.js";
 import { PipelineGate } from "./pipeline-gate.js";
 import { AdaptiveWindow } from "./window.js";
 
@@ -201,6 +202,29 @@ describe("in front of a log", () => {
     expect(gated).toBeGreaterThan(0.9 * open);
   });
 
+  test.each([50, 100, 300])("at a distance of %i ms, bursts into an idle log never wait", (networkMs) => {
+    const log = new ModelLog({ fsyncMs: 1, networkMs, costPerMs: 100_000 });
+    const gate = newGate();
+    const member = new ModelMember(log, gate);
+    member.trickle(3000);
+    log.run(1000);
+    for (let i = 0; i < 2; i++) member.burst(1700);
+    log.run(RUN_MS);
+    expect(member.latenciesMs.length).toBeGreaterThan(400);
+    expect(gate.delayed).toBe(0);
+  });
+
+  test.each([1000, 5000])("the window finds out that a distant link carries only %i kB/s", (costPerMs) => {
+    const log = new ModelLog({ fsyncMs: 1, networkMs: 100, costPerMs });
+    const member = new ModelMember(log, newGate());
+    member.trickle(1000, { client: "application" });
+    log.run(3000);
+    member.flood(10, 40, costOf(100_000));
+    log.run(60_000);
+    expect(Math.max(...member.latenciesMs)).toBeLessThan(7000);
+    expect(Math.max(...member.latenciesMs.slice(20))).toBeLessThan(1500);
+  });
+
   test("the windows of members that are all flooded do not drive each other up", () => {
     const hardware = { fsyncMs: 2, networkMs: 1, costPerMs: 50_000 };
     const log = new ModelLog(hardware);
@@ -284,17 +308,18 @@ describe("with a full window", () => {
   });
 
   test.each([
-    ["a long transaction is followed by a rest", WINDOW_MAX / 4, 10, false, 30],
+    ["a long transaction is followed by a rest", WINDOW_MAX / 4, 10, false, 20],
     ["the rest after a very long transaction is limited", WINDOW_MAX / 4, 5000, false, 200],
     ["a small request that met a pause is followed by no rest", 2 * WINDOW_MIN, 10, false, 0],
     ["a client alone never rests", WINDOW_MAX / 4, 10, true, 0],
   ])("%s", (_title, cost, workedMs, isAlone, restMs) => {
     const { gate, events, work } = blocked(cost);
     const clock = new ManualClock();
-    gate.lightClients.isAlone = isAlone;
+    clock.setNext = (callback) => callback();
+    if (!isAlone) Pacer.of(clock).onShortCall({ client: "light" }, clock.now());
     gate.enqueue(work("next", cost));
-    gate.restAfter(cost, workedMs, 3, clock);
-    gate.leave(cost);
+    gate.pace(work("", cost), workedMs, clock);
+    gate.succeed(cost, 0, workedMs);
     let waitedMs = 0;
     for (; events.length === 0 && waitedMs < 1000; waitedMs++) {
       if (waitedMs === 1) expect(gate.tryEnter({ client: "light" }, costOf(10))).toBe(true);

@@ -4,6 +4,7 @@
 // This is on the hot path: without a backlog, a request costs one `tryEnter` and one `leave` (see the put
 // rows of `npm run bench`).
 
+import { assert } from "#base";
 import type { Account } from "./account.js";
 import { Backlog, type BacklogLimits, type Work } from "./backlog.js";
 import { WINDOW_MAX } from "./limits.js";
@@ -62,6 +63,7 @@ export class Gate {
   /** Work has ended. Waiting work may start within this call. */
   leave(cost: number): void {
     this.inFlight -= cost;
+    assert(this.inFlight >= 0, "no more leaves a gate than has entered it");
     if (this.backlog.length > 0) this.release(this.limit);
   }
 

@@ -18,20 +18,19 @@ export { Gate } from "./gate.js";
 export { prefixLength } from "./key-prefix.js";
 export { Lane, type Task } from "./lane.js";
 export {
+  CHARGE_MAX,
   COST_PER_CPU_MS,
   costOf,
-  LIGHT_CLIENT_EPOCH_MS,
   LONG_WORK_MS,
   QUANTUM,
   REQUEST_COST,
-  REST_FACTOR,
-  REST_MS_MAX,
   THROTTLES_MAX,
   USAGE_PERIOD_MS,
   WINDOW_MAX,
 } from "./limits.js";
 export { ConnectionMemory, MemoryBudget, Reservation } from "./memory-budget.js";
 export { OverloadLog } from "./overload-log.js";
+export { Pacer } from "./pacer.js";
 export { PipelineGate } from "./pipeline-gate.js";
 export { RateLimiter } from "./rate-limiter.js";
 export { SlotGate } from "./slot-gate.js";

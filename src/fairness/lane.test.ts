@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { ManualClock } from "#testing";
 import { Lane, type Task } from "./lane.js";
+import { Pacer } from "./pacer.js";
 
 /** The turns of the event loop come when a test says so. */
 class TurnClock extends ManualClock {
@@ -84,6 +85,7 @@ test.each([
       clock.advance(stepMs);
       return beganMs.length < 2;
     };
+    Pacer.of(clock).onShortCall({ client: "light" }, clock.now());
     new Lane(clock, 1).add({ allowsRest, step });
     for (let ms = 0; ms < 500; ms++) {
       turns();

@@ -6,17 +6,15 @@
 import type { Clock } from "#base";
 import { type Account, OWN_ACCOUNT } from "./account.js";
 import { FairQueue } from "./fair-queue.js";
-import { LONG_WORK_MS, QUANTUM, REST_FACTOR, REST_MS_MAX } from "./limits.js";
+import { QUANTUM } from "./limits.js";
+import { Pacer } from "./pacer.js";
 
 export interface Task {
   /** Whom it works for, unless that is the member itself. */
   readonly account?: Account;
   /** True if others have done its work meanwhile. It then leaves the lane without using up an iteration. */
   readonly isDone?: boolean;
-  /**
-   * True if the next step is not urgent and may be long. A call needs several iterations, and would wait for one
-   * such step in each, so the lane rests after it.
-   */
+  /** True if the next step is not urgent and may be long, so that the lane may rest after it (pacer.ts). */
   readonly allowsRest?: boolean;
   /** Processes up to about `budget` keys or records. Returns true if there is more work to do now. */
   step(budget: number): boolean;
@@ -51,24 +49,21 @@ export class Lane {
       const task = this.queue.shift();
       this.tasks.delete(task);
       if (task.isDone === true) continue;
-      this.queue.charge(task.account ?? OWN_ACCOUNT, QUANTUM);
-      const { allowsRest = false } = task;
+      const { account = OWN_ACCOUNT, allowsRest = false } = task;
+      this.queue.charge(account, QUANTUM);
       const beganMs = this.clock.now();
       if (task.step(this.budget)) this.add(task);
-      if (allowsRest) this.restAfter(this.clock.now() - beganMs);
+      const tookMs = this.clock.now() - beganMs;
+      this.isResting = allowsRest && Pacer.of(this.clock).restsAfter(account, tookMs, this.endRest);
       break;
     }
     this.schedule();
   };
 
-  private restAfter(tookMs: number): void {
-    if (tookMs < LONG_WORK_MS) return;
-    this.isResting = true;
-    this.clock.setTimer(Math.min(REST_FACTOR * tookMs, REST_MS_MAX), () => {
-      this.isResting = false;
-      this.schedule();
-    });
-  }
+  private readonly endRest = (): void => {
+    this.isResting = false;
+    this.schedule();
+  };
 
   private schedule(): void {
     if (this.isScheduled || this.isResting || this.tasks.size === 0) return;

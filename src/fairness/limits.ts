@@ -64,7 +64,7 @@ export const STALL_RELEASE = MIB;
 export const LONG_STALL_FACTOR = 7;
 /** A slow pipeline has stalled only after this many times its latency. Until then it may be draining. */
 export const STALL_LATENCIES = 3;
-/** A request that holds the event loop for this long is followed by a rest, of at most REST_MS_MAX. */
+/** Work of this length is followed by a rest of at most REST_MS_MAX, if a short call came at most that long ago. */
 export const LONG_WORK_MS = 2;
 export const REST_MS_MAX = 200;
 /**

@@ -3,6 +3,7 @@
 
 import type { Clock } from "#base";
 import type { Account } from "./account.js";
+import type { Work } from "./backlog.js";
 import { Gate } from "./gate.js";
 import { LightClientDetector } from "./light-clients.js";
 import {
@@ -11,13 +12,13 @@ import {
   LONG_WORK_MS,
   PIPELINE_BACKLOG_MAX,
   PIPELINE_BACKLOG_WINDOWS,
-  REST_MS_MAX,
   STALL_LATENCIES,
   STALL_RELEASE,
   WINDOW_MAX,
   WINDOW_MIN,
   WINDOW_RESERVE_MIN,
 } from "./limits.js";
+import { Pacer } from "./pacer.js";
 import type { AdaptiveWindow } from "./window.js";
 
 export class PipelineGate extends Gate {
@@ -57,22 +58,17 @@ export class PipelineGate extends Gate {
     this.leave(cost);
   }
 
-  /**
-   * To be called before `succeed` for work that cannot be interrupted. A light call needs several event-loop
-   * iterations, and would wait for one long request in each. So only light clients enter for `factor` times
-   * as long as the work took.
-   */
-  restAfter(cost: number, workedMs: number, factor: number, clock: Pick<Clock, "setTimer">): void {
+  /** To be called before `succeed`. During the rest after long work, only light clients enter. */
+  pace({ account, bytes, cost }: Work, workedMs: number, clock: Clock): void {
     // A cheap request that took long has met a pause of the process.
-    if (workedMs < LONG_WORK_MS || cost < LONG_WORK_MS * COST_PER_CPU_MS) return;
-    if (this.backlog.length === 0 || this.lightClients.isAlone) return;
-    this.rests++;
-    this.followWindow();
-    clock.setTimer(Math.min(factor * workedMs, REST_MS_MAX), () => {
-      this.rests--;
-      this.setPaused(this.isPaused);
-    });
+    if (cost - bytes < LONG_WORK_MS * COST_PER_CPU_MS || this.backlog.length === 0) return;
+    if (Pacer.of(clock).restsAfter(account, workedMs, () => clock.setNext(this.endRest))) this.rests++;
   }
+
+  private readonly endRest = (): void => {
+    this.rests--;
+    this.setPaused(this.isPaused);
+  };
 
   /**
    * While paused, only light clients enter. For a bottleneck behind the pipeline, which its latency does not

@@ -2,6 +2,7 @@
 // the next free slot is not fair enough. Clients are charged for each slice of work, and the client that is
 // next gets a slot of the reserve if it has none.
 
+import { assert } from "#base";
 import type { Account } from "./account.js";
 import { Gate } from "./gate.js";
 import { QUANTUM } from "./limits.js";
@@ -42,7 +43,8 @@ export class SlotGate extends Gate {
 
   /** An operation has ended. Waiting work may start within this call. */
   onEnd({ client }: Account): void {
-    const slots = this.held.get(client)! - 1;
+    const slots = (this.held.get(client) ?? 0) - 1;
+    assert(slots >= 0, "a client frees only slots that it holds");
     if (slots === 0) this.held.delete(client);
     else this.held.set(client, slots);
     this.leave(QUANTUM);

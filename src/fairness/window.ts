@@ -8,6 +8,9 @@
 // would include the queue that the window itself allows, and the window would grow without end. So each
 // interval starts with a probe: the window closes for about one round trip. Intervals follow the wall clock,
 // so that all members probe together.
+//
+// A pipeline without a queue does not show its throughput. Until the latency rises, the window therefore assumes
+// a usual one, and there is no probe. So a burst between distant members takes one round trip.
 
 import {
   ALONE_FACTOR,
@@ -38,7 +41,9 @@ export class AdaptiveWindow {
   private probeEndMs = Number.NEGATIVE_INFINITY;
   /** The mean latency of the last round. A round ends when a whole window has been completed. */
   loadedMs = 0;
-  private lastPeak = 0;
+  /** When the latency last showed a queue, and the least window while it shows none. */
+  private queuedMs = Number.NEGATIVE_INFINITY;
+  private idleSize = 0;
   private roundCost = 0;
   private roundCostMs = 0;
   private roundPeak = 0;
@@ -51,6 +56,10 @@ export class AdaptiveWindow {
 
   /** The cost that may be in flight, outside of probes. */
   get size(): number {
+    return Math.min(this.maximum, Math.max(this.measuredSize, this.idleSize));
+  }
+
+  private get measuredSize(): number {
     const { aloneMin, isAlone, sharedSize } = this;
     return Math.min(this.maximum, isAlone ? Math.max(aloneMin, ALONE_FACTOR * sharedSize) : sharedSize);
   }
@@ -58,6 +67,10 @@ export class AdaptiveWindow {
   /** The cost that may be in flight now. */
   get limit(): number {
     return this.isProbing ? Math.min(QUANTUM, this.size) : this.size;
+  }
+
+  private get unloadedMs(): number {
+    return Math.min(this.lowestMs, this.lowestBeforeMs);
   }
 
   /** Ends the probe when its time is over. */
@@ -70,35 +83,42 @@ export class AdaptiveWindow {
    * @param inFlight the cost in flight, including this work
    */
   observe(cost: number, latencyMs: number, inFlight: number, nowMs: number): void {
+    this.followQueue(latencyMs, inFlight >= WINDOW_MIN, nowMs);
     const interval = Math.floor((nowMs + this.wallOffsetMs) / PROBE_INTERVAL_MS);
     if (interval !== this.interval) this.beginInterval(interval, nowMs);
     // A client alone has a deep pipeline, and so a long probe. It ends with the first sample of a drained
     // pipeline.
     if (this.isAlone && latencyMs < this.loadedMs / ALONE_FACTOR) this.probeEndMs = nowMs;
-    this.advance(nowMs);
     if (latencyMs < this.lowestMs) this.lowestMs = latencyMs;
+    this.advance(nowMs);
     if (inFlight > this.roundPeak) this.roundPeak = inFlight;
     this.roundCost += cost;
     this.roundCostMs += cost * latencyMs;
-    if (this.roundCost >= this.size) this.endRound();
+    if (this.roundCost >= this.measuredSize) this.endRound();
+  }
+
+  /** Only the latency of a pipeline that is not busy shows the distance, and not the time of a transfer. */
+  private followQueue(latencyMs: number, isBusy: boolean, nowMs: number): void {
+    const distanceMs = Math.min(latencyMs, this.unloadedMs, ALONE_LATENCY_MS);
+    if (isBusy && latencyMs > WINDOW_GAIN * distanceMs) this.queuedMs = nowMs;
+    if (nowMs - this.queuedMs < PROBE_INTERVAL_MS) this.idleSize = 0;
+    else if (!isBusy) this.idleSize = WINDOW_MIN + (ALONE_WINDOW_MIN * distanceMs) / ALONE_LATENCY_MS;
   }
 
   private beginInterval(interval: number, nowMs: number): void {
     this.interval = interval;
     this.lowestBeforeMs = this.lowestMs;
     this.lowestMs = Number.POSITIVE_INFINITY;
-    // A pipeline that never holds much needs no probe.
-    if (this.lastPeak >= WINDOW_MIN) this.probeEndMs = nowMs + PROBE_LATENCIES * this.loadedMs;
+    if (this.idleSize === 0) this.probeEndMs = nowMs + PROBE_LATENCIES * this.loadedMs;
   }
 
   /** By Little's law, the throughput is the cost in flight divided by its latency. */
   private endRound(): void {
     this.loadedMs = this.roundCostMs / this.roundCost;
-    const unloadedMs = Math.min(this.lowestMs, this.lowestBeforeMs);
+    const { unloadedMs } = this;
     const unloadedShare = unloadedMs < this.loadedMs ? unloadedMs / this.loadedMs : 1;
     this.sharedSize = WINDOW_MIN + WINDOW_GAIN * this.roundPeak * unloadedShare;
     this.aloneMin = Math.min(ALONE_WINDOW_MIN, (this.roundPeak * ALONE_LATENCY_MS) / this.loadedMs);
-    this.lastPeak = this.roundPeak;
     this.roundCost = 0;
     this.roundCostMs = 0;
     this.roundPeak = 0;

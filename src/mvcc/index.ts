@@ -4,8 +4,9 @@
 
 export { CompactionProgress } from "./compaction.js";
 export { LEASE_GRANT_COST, putCost, txnCost } from "./cost.js";
+export { type Estimate, isFlat } from "./estimate.js";
 export type { HashReader, RevisionHash } from "./hash.js";
-export { txnPartsMax, WRITE_KEYS_MAX, WRITE_LIMITS } from "./limits.js";
+export { PUT_COST, txnPartsMax, writeLimits } from "./limits.js";
 export type { EventSink, Leases } from "./ports.js";
 export type { RangeReader, RangeSource } from "./range.js";
 export { rangeStreamRejection } from "./range-stream.js";
@@ -16,4 +17,3 @@ export { ApplyResult, Store, type StoreOptions, type WriteTrace } from "./store.
 export { isTxnReadOnly, isTxnSerializable } from "./txn.js";
 export { checkDelete, checkPut, checkRange, checkTxn } from "./validate.js";
 export * from "./watch/index.js";
-export { copiesValues, isSmallWrite, keepsValues, scansRanges } from "./write-shape.js";

@@ -398,7 +398,7 @@ export function hasRevisionFilters(req: RangeRequest): boolean {
   );
 }
 
-function passes(req: RangeRequest, revision: KeyRevision): boolean {
+export function passes(req: RangeRequest, revision: KeyRevision): boolean {
   return (
     (req.maxModRevision === 0 || revision.main <= req.maxModRevision) &&
     (req.minModRevision === 0 || revision.main >= req.minModRevision) &&
@@ -419,7 +419,7 @@ export function ownedRange(req: RangeRequest): RangeRequest {
 export function readStored(state: StoreState, main: number, sub: number): Uint8Array {
   const record = state.backend.readRevision(main, sub);
   if (record === undefined) panic("a revision of the index is missing in the backend", { main, sub });
-  if (record.length >= LARGE_RECORD_BYTES) state.hasReadLargeRecord = true;
+  if (record.length >= LARGE_RECORD_BYTES) state.noteLargeRecord(main, record.length);
   return record;
 }
 

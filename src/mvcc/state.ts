@@ -4,6 +4,7 @@
 import type { Backend } from "#proto";
 import { KeyRevision } from "./keys/history.js";
 import { KeyIndex } from "./keys/key-index.js";
+import { LARGE_RECORDS_MAX } from "./limits.js";
 import { keyOfRecord } from "./record.js";
 import type { RecordLengths } from "./record-lengths.js";
 
@@ -40,8 +41,8 @@ export class StoreState {
   epoch = 0;
   /** Created when the first range is measured. */
   recordLengths: RecordLengths | undefined = undefined;
-  /** Whether a record of LARGE_RECORD_BYTES or more has been read since the start. */
-  hasReadLargeRecord = false;
+  /** The lengths of the large records that were read lately, by main revision. */
+  readonly largeRecords = new Map<number, number>();
   readonly counters = new StoreCounters();
   private readonly pins = new Set<Pin>();
   private readonly revision = new KeyRevision();
@@ -55,6 +56,11 @@ export class StoreState {
     const { index, revision } = this;
     const isThere = index.get(keyOfRecord(record), atRevision, revision);
     return isThere && revision.main === main && revision.sub === sub;
+  }
+
+  noteLargeRecord(main: number, length: number): void {
+    if (this.largeRecords.size >= LARGE_RECORDS_MAX) this.largeRecords.clear();
+    this.largeRecords.set(main, length);
   }
 
   pin(reader: Pin): void {

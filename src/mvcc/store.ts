@@ -17,14 +17,16 @@ import {
   ErrCompacted,
   type PutRequest,
   type RangeRequest,
+  type RequestOp,
   type RevisionLog,
   type RpcError,
   type TxnRequest,
 } from "#proto";
 import { type CompactionProgress, Compactor } from "./compaction.js";
+import { type Estimate, Estimator } from "./estimate.js";
 import { HashCache, HashReader, type RevisionHash } from "./hash.js";
 import { KeyRevision } from "./keys/history.js";
-import { WRITE_LIMITS, type WriteLimits } from "./limits.js";
+import { type WriteLimits, writeLimits } from "./limits.js";
 import type { EventSink, Leases } from "./ports.js";
 import { ownedRange, RangeReader, readStored, successorOf } from "./range.js";
 import { RangeStream } from "./range-stream.js";
@@ -33,7 +35,6 @@ import { type StoreCounters, StoreState } from "./state.js";
 import { StepBudget } from "./step-budget.js";
 import { isTxnReadOnly, TxnRunner } from "./txn.js";
 import type { History, RecordVisitor } from "./watch/history.js";
-import { WriteSize } from "./write-size.js";
 import { WriteTxn } from "./write-txn.js";
 
 export interface StoreOptions {
@@ -48,7 +49,7 @@ export interface StoreOptions {
 export class ApplyResult {
   /**
    * Set if the write was rejected and changed nothing, or if it took effect but its response is too large
-   * (see `writeRefusal`).
+   * (see `estimate`).
    */
   error: RpcError | undefined = undefined;
   /** The revision for the response header: that of the write, or the current one if nothing changed. */
@@ -81,7 +82,7 @@ export class Store implements History {
   /** The number of keys before the write that is under way, or -1 if there is none. */
   private keysBeforeWrite = -1;
   private readonly reader: RangeReader;
-  private readonly size: WriteSize;
+  private readonly estimator: Estimator;
   private readonly hashes = new HashCache();
   private readonly compactor: Compactor;
   private readonly result = new ApplyResult();
@@ -91,7 +92,7 @@ export class Store implements History {
   constructor(backend: Backend, options: StoreOptions) {
     this.state = new StoreState(backend);
     this.leases = options.leases;
-    const limits = options.limits ?? WRITE_LIMITS;
+    const limits = options.limits ?? writeLimits();
     this.createRunner = () => {
       const write = new WriteTxn(
         this.state,
@@ -104,7 +105,7 @@ export class Store implements History {
     this.txns = this.lastRunner = this.createRunner();
     this.write = this.txns.write;
     this.reader = new RangeReader(this.state);
-    this.size = new WriteSize(this.state, limits);
+    this.estimator = new Estimator(this.state, limits);
     this.compactor = new Compactor(this.state, this.hashes);
   }
 
@@ -199,40 +200,16 @@ export class Store implements History {
   }
 
   /**
-   * Returns an error if a write must not be proposed, because it would visit too many keys or copy too
-   * many values. If the response becomes too large only because of writes made after this check, the
-   * write takes effect and its client gets the same error.
+   * Returns what a request would cost now, and whether it exceeds a limit. If a response turns out too large
+   * although its estimate was not, the write takes effect and its client gets an error.
    */
-  writeRefusal(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
-    return this.size.rejection(req);
+  estimate(req: RequestOp): Estimate {
+    return this.estimator.of(req);
   }
 
   /** @param room returns how much a write may copy at the moment, if that is less than `WriteLimits.copyBytes` */
   limitCopiesBy(room: (neededBytes: number) => number): void {
-    this.size.copyRoom = room;
-  }
-
-  /**
-   * The estimated cost, in key visits, of applying the write that `writeRefusal` measured last. It is at most
-   * about WRITE_KEYS_MAX, plus the cost of any puts and deletes, and 0 if the write was too small to be measured.
-   */
-  get writeCost(): number {
-    return this.size.cost;
-  }
-
-  /** The stored bytes that the same write copies, compares or sorts, which the size of its request does not show. */
-  get writeReadBytes(): number {
-    return this.size.readBytes;
-  }
-
-  /** Returns the stored bytes that a put with `ignore_value` of this key writes again. */
-  keptBytes(key: Uint8Array): number {
-    return this.size.ofKeptValue(key);
-  }
-
-  /** Returns the size of the value that a get of one key or a small transaction reads, or 0 if it is not large. */
-  largeValueBytes(req: RangeRequest | TxnRequest): number {
-    return this.size.ofLargeValue(req);
+    this.estimator.copyRoom = room;
   }
 
   get lastWrite(): WriteTrace {

@@ -30,12 +30,8 @@ export abstract class Waiter {
    * Fail with ErrNoLeader when this member is partitioned from the quorum, instead of waiting for a leader.
    */
   requiresLeader = false;
-  /**
-   * For a request whose work depends on the stored keys. Returns the cost of that work, or why the request is
-   * rejected. It is called once this member has caught up, and if `isMeasuredTwice` also just before the proposal.
-   */
-  declare measure?: ((body: Uint8Array) => number | RpcError) | undefined;
-  declare isMeasuredTwice?: boolean;
+  /** Called if the request has waited at the log's gate. Returns why it must no longer be proposed. */
+  declare recheck?: () => RpcError | undefined;
   /**
    * The client's call, if there is one. An entry that has had to wait is not proposed once its call is
    * cancelled.

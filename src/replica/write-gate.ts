@@ -8,7 +8,15 @@
 
 import { type Clock, Ring } from "#base";
 import { type Environment, lowered } from "#config";
-import { type Account, AdaptiveWindow, costOf, OverloadLog, PipelineGate, WINDOW_MAX } from "#fairness";
+import {
+  type Account,
+  AdaptiveWindow,
+  costOf,
+  OverloadLog,
+  Pacer,
+  PipelineGate,
+  WINDOW_MAX,
+} from "#fairness";
 import { EntryType, type MemberId, MessageType, type RaftMessage } from "#proto";
 import type { RawNode } from "#raft";
 import { CONGESTION_POLL_MS, REQUEST_TIMEOUT_MS } from "./limits.js";
@@ -56,6 +64,9 @@ export class WriteGate {
 
   /** Takes a message from another member. All but forwarded writes are delivered at once. */
   receive(message: RaftMessage): void {
+    const isCall = message.type === MessageType.ReadIndex || message.type === MessageType.Prop;
+    if (isCall && this.isMember(message.from))
+      Pacer.of(this.clock).onShortCall(this.accountOf(message.from), this.clock.now());
     // The reader has to wait until its member has applied what is committed.
     if (message.type === MessageType.ReadIndex) this.gate.lightClients.noteDependentClient();
     if (!this.isForwardedWrite(message)) return this.deliver(message);

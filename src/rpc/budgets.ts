@@ -197,7 +197,7 @@ export const BUDGETS = {
   dispatchConnectQuanta: 8,
   /** How long the handlers of light clients may run on arrival, between two turns of the dispatcher. */
   dispatchReserveMs: 2,
-  /** A quantum of this length makes its client rest. It is above that of a slice of a long range. */
+  /** A quantum of this length makes its connection rest. It is above that of a slice of a long range. */
   dispatchLongMs: 5,
   /** How many stream messages of one socket read are delivered as they are parsed. */
   promptMessages: 4,

@@ -4,8 +4,7 @@
 // rpc/budgets.ts.
 
 import { assert } from "#base";
-import { REQUEST_COST, WINDOW_MAX } from "#fairness";
-import { WRITE_KEYS_MAX } from "#mvcc";
+import { REQUEST_COST } from "#fairness";
 import { MESSAGE_BYTES_MAX } from "#rpc";
 
 /** A LeaseKeepAlive stream is ended when it has queued this many more renewals than there are leases. */
@@ -13,25 +12,15 @@ export const KEEPALIVE_QUEUE_MAX = 10_000;
 /** How many messages a stream may send while it waits for admission. */
 export const LATE_MESSAGES_MAX = 1000;
 
-/**
- * The costs of reading one key and of reading a range in the fair queue. An empty write costs REQUEST_COST.
- */
+/** The cost of a read in the fair queue. An empty write costs REQUEST_COST. */
 export const READ_COST = REQUEST_COST / 2;
-export const RANGE_COST = 32 * REQUEST_COST;
-/** How long the reads that one ReadIndex confirms are served back to back. The rest wait for their client's turn. */
-export const READ_BATCH_MS = 20;
-/** Cancelled writes that wait behind a measurement are dropped whenever writes of this cost have been added. */
-export const HELD_SWEEP_COST = 1024 * REQUEST_COST;
 /**
  * What a write costs in addition if it goes through the generated codecs. A lease grant takes two to three
  * times the CPU time of a small put.
  */
 export const GENERATED_CODEC_COST = 2 * REQUEST_COST;
-/**
- * The cost of each key that a transaction visits. Nothing overtakes the transactions that are in the log,
- * so the largest one fills the largest window.
- */
-export const KEY_COST = Math.floor(WINDOW_MAX / WRITE_KEYS_MAX);
+/** The cost of each key that a transaction visits. A million of them fill the largest window. */
+export const KEY_COST = 64;
 /** The cost of each key of a lease that is revoked, listed, or checked for a user's permissions. */
 export const LEASE_KEY_COST = 10 * KEY_COST;
 /** A member lists the keys of leases for more clients only while fewer than this many are being listed. */
@@ -91,8 +80,9 @@ export const WHOLE_REPLY_BYTES = 8 * 1024 * 1024;
  * a few responses are built at a time, but every open stream holds a message.
  */
 export const STREAM_MESSAGES_PER_REPLY = 4;
-/** How long a compaction waits for the client of a response that is sent in chunks. */
+/** How long a compaction waits for the client of a response that is sent in chunks, under NOSPACE and otherwise. */
 export const RANGE_HOLDS_COMPACTION_MS = 10_000;
+export const RANGE_HOLDS_COMPACTION_MS_MAX = 600_000;
 /** The size of such a chunk. Every long response that is being sent holds at most one. */
 export const RANGE_CHUNK_BYTES = 256 * 1024;
 /**

@@ -249,6 +249,7 @@ export function guardedClock({ clock, failure }: Pick<Environment, "clock" | "fa
     }
   };
   return Object.assign(Object.create(clock) as Clock, {
+    wrapped: clock.wrapped ?? clock,
     setTimer: (delayMs: number, callback: () => void) => clock.setTimer(delayMs, guarded(callback)),
     setNext: (callback: () => void) => clock.setNext(guarded(callback)),
   });

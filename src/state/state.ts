@@ -13,7 +13,7 @@ import { type Logger, panic, runSteps, type Steps } from "#base";
 import { encodeV2Store, Membership, membersOfSnapshot } from "#cluster";
 import { type Environment, featureEnabled, requestTimeoutMs } from "#config";
 import { LeaseKeys, Lessor, ttlSecondsMin } from "#lease";
-import { Store, txnCost, WatchHub, WRITE_LIMITS } from "#mvcc";
+import { Store, txnCost, WatchHub, writeLimits } from "#mvcc";
 import {
   type Backend,
   ConfChange,
@@ -81,7 +81,7 @@ export class State {
     });
     this.alarms = new Alarms(backend);
     this.throttles = new Throttles(backend);
-    const limits = { ...WRITE_LIMITS, copyBytes: bounds?.memory?.writeCopyBytes };
+    const limits = writeLimits(config.maxTxnOps, maxRequestBytes, bounds?.memory?.writeCopyBytes);
     this.store = new Store(backend, { leases: this.leases, limits, stepKeys: bounds?.stepKeys });
     this.watch = new WatchHub(this.store, {
       random,

@@ -27,7 +27,7 @@ const obstacle = (description: string): Finding => ({ isObstacle: true, descript
 
 const V2_KEYS = obstacle(`clients write keys of the v2 API, which etcd-ts cannot serve: ${V2_REMEDY}`);
 const TOO_LARGE = obstacle(
-  "etcd-ts would reject a transaction or delete that examines too many keys or has a response above 64 MiB: split it (docs/limits.md)",
+  "etcd-ts would reject a transaction or delete that examines too many keys or has a response above 512 MiB: split it, or raise --max-txn-ops or --max-request-bytes (docs/limits.md)",
 );
 const READS_REVISION = note(
   "a transaction that writes also reads at a given revision. If that is compacted, members of etcd 3.5 and 3.6 diverge from the rest (docs/migrating-from-etcd.md)",
@@ -59,7 +59,7 @@ export function findingInEntry(entry: Entry, kind: string, state: State): Findin
   if (kind !== "Txn" && kind !== "DeleteRange") return undefined;
   const write = writeIn(entry);
   if (!(write instanceof TxnRequest || write instanceof DeleteRangeRequest)) return undefined;
-  if (state.store.writeRefusal(write) !== undefined) return TOO_LARGE;
+  if (state.store.estimate(write).rejection !== undefined) return TOO_LARGE;
   return write instanceof TxnRequest ? findingInTxn(entry, write, state) : undefined;
 }
 

@@ -60,7 +60,11 @@ const SMALL_WRITES = { greedy: grpc(PUT, putOf(256), 200, 100) };
 const LARGE_WRITES = { greedy: grpc(PUT, putOf(100_000), 50, 10) };
 const MIX = {
   prepare: manyKeys,
-  greedy: together(SMALL_WRITES.greedy, grpc(TXN, WRITING, 20, 5), script("history-flood.mjs", String(PREFIX))),
+  greedy: together(
+    SMALL_WRITES.greedy,
+    grpc(TXN, WRITING, 20, 5),
+    script("history-flood.mjs", String(PREFIX)),
+  ),
 };
 
 export const FLOODS = {

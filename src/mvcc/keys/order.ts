@@ -29,7 +29,7 @@ import { sortRefs } from "./sort.js";
 const LEAF_BITS = 8;
 const LEAF_WORDS = 1 << LEAF_BITS;
 const SHARED_AT = LEAF_WORDS / 2;
-const LEAF_KEYS_MAX = SHARED_AT - 1;
+export const LEAF_KEYS_MAX = SHARED_AT - 1;
 /** The number of keys that stay in the left leaf after a split. */
 const LEFT_KEYS = (LEAF_KEYS_MAX + 1) >>> 1;
 /**

@@ -8,7 +8,7 @@ import { type DeleteRangeRequest, type LeaseId, mvccpb, type RpcError, type TxnR
 import { type CommandTable, runCommand } from "#testing";
 import { CompactionProgress } from "../compaction.js";
 import { putCost, txnCost } from "../cost.js";
-import { WRITE_LIMITS, type WriteLimits } from "../limits.js";
+import { type WriteLimits, writeLimits } from "../limits.js";
 import type { EventSink, Leases } from "../ports.js";
 import type { RangeReader } from "../range.js";
 import { type RangeStream, rangeStreamRejection } from "../range-stream.js";
@@ -58,7 +58,7 @@ export class Session implements EventSink {
   private streamRevision = 0;
   private readonly streamOut = new WireWriter();
   private opsMax = 128;
-  private limits: WriteLimits = WRITE_LIMITS;
+  private limits: WriteLimits = writeLimits();
   private readonly commands: CommandTable = {
     get: (args) => this.get(args),
     put: (args) => this.put(args),
@@ -162,7 +162,7 @@ export class Session implements EventSink {
 
   private check(what: string, args: string[], below: string[]): string {
     if (what === "txn") return resultText(checkTxn(parseTxn(below), this.opsMax)) || "ok\n";
-    if (what === "size") return resultText(this.store.writeRefusal(parseWrite(args, below))) || "ok\n";
+    if (what === "size") return resultText(this.store.estimate(parseWrite(args, below)).rejection) || "ok\n";
     if (what === "stream") return `${rangeStreamRejection(parseRange(args)) ?? "ok"}\n`;
     const req = parseRange(args);
     return resultText(checkRange(req)) || "ok\n";
@@ -175,7 +175,7 @@ export class Session implements EventSink {
 
   /** Restarts the store with smaller limits on a single write. */
   private limitWrites(keys: number, responseBytes: number): string {
-    this.limits = { keys, responseBytes };
+    this.limits = { ...writeLimits(), keys, responseBytes };
     this.start();
     return "";
   }

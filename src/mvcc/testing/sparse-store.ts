@@ -2,14 +2,14 @@
 
 import { utf8 } from "#base";
 import { DeleteRangeRequest, PutRequest } from "#proto";
-import { WRITE_LIMITS } from "../limits.js";
+import { writeLimits } from "../limits.js";
 import { Store } from "../store.js";
 import { TestBackend } from "./memory-backend.js";
 import { TestLeases } from "./session.js";
 
 /** Returns a store in which all but each 100th key are deleted. The keys begin with "k". */
 export function sparseStore(count: number): Store {
-  const limits = { ...WRITE_LIMITS, keys: 25_000 };
+  const limits = { ...writeLimits(), keys: 25_000 };
   const store = new Store(new TestBackend(), { leases: new TestLeases(), limits });
   const keyOf = (i: number): Uint8Array => utf8(`k${String(i).padStart(6, "0")}`);
   for (let i = 0; i < count; i++)

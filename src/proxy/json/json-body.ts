@@ -9,7 +9,7 @@ import { failure } from "./errors.js";
 
 /**
  * The maximum number of braces, brackets, commas and strings in one object. Parsing this many blocks the
- * event loop for a quarter of a second.
+ * event loop for a quarter of a second. A raised --max-request-bytes allows more.
  */
 const PARTS_MAX = 500_000;
 
@@ -43,7 +43,7 @@ export async function* jsonObjects(
   const reservation = served.newReservation();
   let paidBytes = 0;
   const bodyBytes = Math.min(Number(body.headers["content-length"] ?? served.maxReceiveBytes), bytesMax);
-  const end = new ObjectEnd();
+  const end = new ObjectEnd(Math.max(PARTS_MAX, Math.floor(bytesMax / 20)));
   try {
     for await (const chunk of body.iterator({ destroyOnReturn: false })) {
       served.group.onRead((chunk as Buffer).length);
@@ -85,6 +85,8 @@ class ObjectEnd {
   private isInString = false;
   private isEscaped = false;
 
+  constructor(private readonly partsMax: number) {}
+
   get isInside(): boolean {
     return this.depth > 0;
   }
@@ -110,8 +112,8 @@ class ObjectEnd {
     else if (CLOSING.has(byte)) this.depth--;
     else if (byte === QUOTE) this.isInString = true;
     else if (byte !== COMMA) return false;
-    if (++this.parts > PARTS_MAX)
-      throw failure(StatusCode.InvalidArgument, `more than ${PARTS_MAX} names and values`);
+    if (++this.parts > this.partsMax)
+      throw failure(StatusCode.InvalidArgument, `more than ${this.partsMax} names and values`);
     if (this.depth > 0) return false;
     this.parts = 0;
     return true;

@@ -39,6 +39,7 @@ function idleMsBeside(hasOtherClient: boolean, durations: readonly number[], hea
     else {
       clock.advance(1);
       idleMs++;
+      if (hasOtherClient) arrive("light", [0]);
     }
   }
   expect(calls.flat()).toEqual([]);
@@ -58,4 +59,26 @@ test.each([
 test("two clients with long handlers do not fill each other's rests", () => {
   // Each client's first two handlers show that it is slow, and no rest follows the very last one.
   expect(idleMsBeside(true, [20, 20, 20, 20, 20], 2)).toBe(6 * 40);
+});
+
+test("a light connection does not wait for 200 busy ones of its own client, even after a pause", () => {
+  const clock = new BusyClock();
+  const dispatcher = new Dispatcher(clock, () => {});
+  const connect = (dispatchFrom: () => boolean) => {
+    const waiting = { account: { client: "host" }, dispatchFrom, awaitTurn: () => dispatcher.add(waiting) };
+    return waiting;
+  };
+  const work = (ms: number, hasMore: boolean): boolean => {
+    clock.workedMs += ms;
+    return hasMore;
+  };
+  let served = 0;
+  const light = connect(() => work(served++ === 3 ? 15 : 0.2, false));
+  dispatcher.serveOnArrival(light);
+  for (let i = 0; i < 200; i++) dispatcher.add(connect(() => work(0.25, true)));
+  for (let calls = 2; calls < 100; calls++) {
+    dispatcher.serveOnArrival(light);
+    for (let turn = 0; turn < 20; turn++) clock.next.shift()?.();
+    expect(served).toBe(calls);
+  }
 });

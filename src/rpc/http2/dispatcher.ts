@@ -8,19 +8,10 @@
 // Sockets are read between iterations. So a waiting call that its client resets is dropped before its handler
 // runs, and a light client waits for a few milliseconds instead of for all the work of the others.
 //
-// A light call needs several iterations, and would wait for one long handler in each. So while there are other
-// clients, those whose handlers are long all rest after each, for twice as long as it took.
+// After a long handler, all connections with long handlers rest if the pacer says so (fairness/pacer.ts).
 
 import type { Clock } from "#base";
-import {
-  type Account,
-  ClientTable,
-  COST_PER_CPU_MS,
-  FairQueue,
-  LIGHT_CLIENT_EPOCH_MS,
-  REST_FACTOR,
-  REST_MS_MAX,
-} from "#fairness";
+import { type Account, CHARGE_MAX, ClientTable, COST_PER_CPU_MS, FairQueue, Pacer } from "#fairness";
 import { BUDGETS } from "../budgets.js";
 
 /** A connection with calls that wait for their handlers. */
@@ -32,10 +23,15 @@ interface Waiting {
   awaitTurn(): void;
 }
 
-/** How many long quanta make a client slow. A single one may have met a pause of the process. */
+/** How many long quanta make a connection slow. A single one may have met a pause of the process. */
 const SLOW_QUANTA = 2;
 /** What a short quantum takes off that count. One call can have both, because it may wait between two turns. */
 const SHORT_QUANTUM_RELIEF = 0.25;
+/**
+ * The part of its time that counts among its client's connections if a connection has nothing left waiting. A
+ * single call takes many times as long as one in a batch, which must not make its connection look heavy.
+ */
+const SPARSE_PART = 1 / 16;
 
 export class Dispatcher {
   private readonly queue = new FairQueue<Waiting>();
@@ -44,19 +40,20 @@ export class Dispatcher {
   private scheduled = false;
   /** The time spent in this turn, or between two turns since the last one. */
   private spentMs = 0;
+  /** The count of each connection. A new one starts with that of its client's last one. */
+  private readonly longQuanta = new WeakMap<Account, number>();
   private readonly clients = new ClientTable(() => ({ longQuanta: 0, isIdle: true }));
-  /** During a rest, the connections of slow clients that wait for its end. */
+  /** During a rest, the slow connections that wait for its end. */
   private resting: Waiting[] | undefined = undefined;
-  /** The client that was served last, when that was, and when another one was last served. */
-  private lastClient = "";
-  private servedMs = Number.NEGATIVE_INFINITY;
-  private otherServedMs = Number.NEGATIVE_INFINITY;
+  private readonly pacer: Pacer;
 
   constructor(
     private readonly clock: Clock,
     /** Called after each turn, to write out the responses. */
     private readonly onTurnEnd: () => void,
-  ) {}
+  ) {
+    this.pacer = Pacer.of(clock);
+  }
 
   /** Serves a connection that is not waiting and has just received calls, now or in a later turn. */
   serveOnArrival(connection: Waiting): void {
@@ -87,7 +84,7 @@ export class Dispatcher {
   turnFor(account: Account, ms: number): Promise<void> {
     return new Promise((resolve) => {
       const dispatchFrom = (): boolean => {
-        this.charge(account, ms);
+        this.charge(account, ms, 1);
         resolve();
         return false;
       };
@@ -102,38 +99,40 @@ export class Dispatcher {
     const hasMore = connection.dispatchFrom(beginMs);
     const tookMs = this.clock.now() - beginMs;
     // The account is read afterwards, because the handlers learn who the client is.
-    this.charge(connection.account, tookMs);
-    this.restIfLong(connection.account.client, beginMs, tookMs);
+    this.charge(connection.account, tookMs, hasMore ? 1 : SPARSE_PART);
+    this.pace(connection.account, beginMs, tookMs);
     if (hasMore) this.add(connection);
   }
 
   private mustRest({ account }: Waiting): boolean {
-    return this.resting !== undefined && this.clients.rowOf(account.client).longQuanta >= SLOW_QUANTA;
+    return this.resting !== undefined && this.longQuantaOf(account) >= SLOW_QUANTA;
   }
 
-  private restIfLong(client: string, beginMs: number, tookMs: number): void {
-    if (client !== this.lastClient) this.otherServedMs = this.servedMs;
-    this.lastClient = client;
-    this.servedMs = beginMs;
-    const row = this.clients.rowOf(client);
-    if (tookMs < BUDGETS.dispatchLongMs) {
-      row.longQuanta = Math.max(0, row.longQuanta - SHORT_QUANTUM_RELIEF);
-      return;
-    }
-    row.longQuanta = Math.min(row.longQuanta + 1, SLOW_QUANTA + 1);
-    const isAlone = beginMs - this.otherServedMs >= LIGHT_CLIENT_EPOCH_MS;
-    if (row.longQuanta < SLOW_QUANTA || isAlone || this.resting !== undefined) return;
-    const resting: Waiting[] = [];
-    this.resting = resting;
-    this.clock.setTimer(Math.min(REST_FACTOR * tookMs, REST_MS_MAX), () => {
-      this.resting = undefined;
-      for (const connection of resting) this.add(connection);
-    });
+  private longQuantaOf(account: Account): number {
+    return this.longQuanta.get(account) ?? this.clients.rowOf(account.client).longQuanta;
   }
 
-  private charge(account: Account, ms: number): void {
+  private pace(account: Account, beginMs: number, tookMs: number): void {
+    const isLong = tookMs >= BUDGETS.dispatchLongMs;
+    const before = this.longQuantaOf(account);
+    const count = isLong ? Math.min(before, SLOW_QUANTA) + 1 : Math.max(0, before - SHORT_QUANTUM_RELIEF);
+    this.longQuanta.set(account, count);
+    if (count !== before) this.clients.rowOf(account.client).longQuanta = count;
+    if (!isLong) return this.pacer.onShortCall(account, beginMs);
+    if (count < SLOW_QUANTA || this.resting !== undefined) return;
+    if (this.pacer.restsAfter(account, tookMs, this.endRest)) this.resting = [];
+  }
+
+  private readonly endRest = (): void => {
+    for (const connection of this.resting ?? []) this.add(connection);
+    this.resting = undefined;
+  };
+
+  private charge(account: Account, ms: number, connectionPart: number): void {
+    const cost = ms * COST_PER_CPU_MS;
     this.spentMs += ms;
-    this.queue.charge(account, ms * COST_PER_CPU_MS);
+    // The connection waits until each of the others has been served as much, so their number multiplies a pause.
+    this.queue.charge(account, cost, connectionPart * Math.min(cost, CHARGE_MAX / (this.queue.length + 1)));
   }
 
   private schedule(): void {

@@ -110,7 +110,7 @@ test.each([
 
 test("a request that is denied reads no keys to be measured", async () => {
   const { state, replica } = life.server;
-  const measure = vi.spyOn(state.store, "writeRefusal");
+  const measure = vi.spyOn(state.store, "estimate");
   onTestFinished(() => measure.mockRestore());
   const read = (serializable: boolean) =>
     ({ request: { case: "requestRange", value: { ...everything, serializable } } }) as const;
@@ -133,7 +133,7 @@ test("a request that is denied reads no keys to be measured", async () => {
 test("a write that only outdated permissions deny is measured and applied", async () => {
   const { auth, store } = life.server.state;
   const check = vi.spyOn(auth, "checkRequest").mockReturnValueOnce(ErrPermissionDenied);
-  const measure = vi.spyOn(store, "writeRefusal");
+  const measure = vi.spyOn(store, "estimate");
   onTestFinished(() => check.mockRestore());
   onTestFinished(() => measure.mockRestore());
   const request = { key: utf8("x"), rangeEnd: utf8("y"), prevKv: true };

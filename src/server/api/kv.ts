@@ -14,15 +14,14 @@ import {
   checkPut,
   checkRange,
   checkTxn,
-  copiesValues,
-  isSmallWrite,
+  type Estimate,
+  isFlat,
   isTxnReadOnly,
   isTxnSerializable,
-  keepsValues,
+  PUT_COST,
   putCost,
   rangeStreamRejection,
   type Store,
-  scansRanges,
   txnCost,
   txnPartsMax,
 } from "#mvcc";
@@ -31,7 +30,7 @@ import {
   canonicalPut,
   canonicalTxn,
   closeReversedRanges,
-  DeleteRangeRequest,
+  type DeleteRangeRequest,
   decodeDeleteRangeRequest,
   decodePutHead,
   decodePutRequest,
@@ -48,7 +47,6 @@ import {
   Operation,
   PutHead,
   type RangeRequest,
-  type RpcError,
   rpcpb,
   StatusCode,
   type TxnRequest,
@@ -58,7 +56,7 @@ import { OutcomeCallbacks } from "#replica";
 import type { CallObserver } from "#rpc";
 import { auditOf } from "../audit/audited-call.js";
 import { noteHealthCheck } from "../clients/session.js";
-import { KEY_COST, RANGE_COST, READ_COST, STREAM_MESSAGES_PER_REPLY, WHOLE_REPLY_BYTES } from "../limits.js";
+import { KEY_COST, READ_COST, STREAM_MESSAGES_PER_REPLY, WHOLE_REPLY_BYTES } from "../limits.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { decodeMessage, failWith, type StreamCall, type UnaryCall, type Unauthorized } from "./call.js";
 import { costOfLeases, leasesOf } from "./lease-cost.js";
@@ -69,6 +67,8 @@ import { type Responder, WriteReply } from "./responder.js";
 
 /** Stored in a call's `context` to mark a read-only transaction for the metrics. */
 export const READONLY_TXN = "ReadonlyTxn";
+
+type Handler = (call: Unauthorized<UnaryCall>, message: Uint8Array, isCurrent: boolean) => void;
 
 const beginStream = (_call: unknown, reply: StreamReply): void => reply.begin();
 
@@ -90,7 +90,14 @@ export class KvService {
   ) {
     const memory = environment.bounds?.memory;
     const wholeBytes = lowered(WHOLE_REPLY_BYTES, memory?.wholeResponseBytes);
-    this.ranges = new Ranges(store, responder, environment.clock, wholeBytes, memory?.smallSortBytes);
+    this.ranges = new Ranges(
+      store,
+      responder,
+      tasks.noSpace,
+      environment.clock,
+      wholeBytes,
+      memory?.smallSortBytes,
+    );
     this.streamMessageBytes = Math.min(
       environment.config.maxRequestBytes,
       wholeBytes / STREAM_MESSAGES_PER_REPLY,
@@ -106,9 +113,13 @@ export class KvService {
     if (this.responder.replica.isLearner) return failWith(call, ErrNotSupportedForLearner);
     // The message's memory is reused after this call returns, but the read may have to wait.
     const kept = decodeRangeRequest(copyBytes(message));
-    const cost = kept.rangeEnd.length > 0 ? RANGE_COST : READ_COST + this.store.largeValueBytes(kept);
-    this.responder.read(call, kept, this.serveRange, cost);
+    this.responder.read(call, kept, this.serveRange, this.costOfRead(kept));
   };
+
+  /** A range is charged for its slices as they run. */
+  private costOfRead(request: RangeRequest): number {
+    return READ_COST + (request.rangeEnd.length > 0 ? 0 : this.store.estimate(request).bytes);
+  }
 
   /**
    * Serves a read from local state: a single key immediately, and a range in slices if it is long. A limit
@@ -139,7 +150,7 @@ export class KvService {
   private openRangeStream(call: Unauthorized<StreamCall>, request: RangeRequest): CallObserver {
     const reply = new StreamReply(this.ranges, call, request, this.streamMessageBytes);
     if (request.serializable) reply.begin();
-    else this.responder.read(call, reply, beginStream, RANGE_COST + this.store.largeValueBytes(request));
+    else this.responder.read(call, reply, beginStream, this.costOfRead(request));
     return reply;
   }
 
@@ -148,7 +159,7 @@ export class KvService {
     const rejection = this.tasks.noSpace.rejection(putCost(head), checkPut(head));
     if (rejection !== undefined) return failWith(call, rejection);
     const body = canonicalPut(message);
-    let cost = head.ignoreValue ? this.store.keptBytes(decodePutRequest(message, 0, message.length).key) : 0;
+    let cost = head.ignoreValue ? this.store.estimate(decodePutRequest(message, 0, message.length)).bytes : 0;
     if (head.lease !== NO_LEASE && this.checksLeases(call)) cost += costOfLeases(this.leases, [head.lease]);
     this.responder.authorizer.propose(call, Operation.Put, body, new WriteReply(call, this.responder), cost);
   };
@@ -158,93 +169,75 @@ export class KvService {
     const request = decodeDeleteRangeRequest(message, 0, message.length);
     const rejection = checkDelete(request);
     if (rejection !== undefined) return failWith(call, rejection);
-    if (!this.mayMeasure(call, message, request, isCurrent)) return;
-    const reply = new WriteReply(call, this.responder);
-    if (!isSmallWrite(request)) reply.measure = this.measureDelete;
-    const cost = reply.measure === undefined ? this.measure(request) : 0;
-    if (typeof cost !== "number") return failWith(call, cost);
+    const estimate = this.admit(call, message, request, isCurrent ? undefined : this.deleteRange);
+    if (estimate === undefined) return;
     const body = canonicalDeleteRange(message, request);
-    this.responder.authorizer.propose(call, Operation.DeleteRange, body, reply, cost);
+    const reply = new WriteReply(call, this.responder);
+    this.responder.authorizer.propose(call, Operation.DeleteRange, body, reply, workOf(estimate, message));
   }
 
   /** @param isCurrent whether this member has caught up since the call arrived */
   txn(call: Unauthorized<UnaryCall>, message: Uint8Array, isCurrent = false): void {
-    const request = decodeTxnRequest(
-      message,
-      0,
-      message.length,
-      txnPartsMax(this.environment.config.maxTxnOps),
-    );
+    const { maxTxnOps } = this.environment.config;
+    const request = decodeTxnRequest(message, 0, message.length, txnPartsMax(maxTxnOps));
     if (request === undefined) return failWith(call, ErrTooManyOps);
-    const fault = checkTxn(request, this.environment.config.maxTxnOps);
-    const rejection = this.tasks.noSpace.rejection(txnCost(request), fault);
+    const rejection = this.tasks.noSpace.rejection(txnCost(request), checkTxn(request, maxTxnOps));
     if (rejection !== undefined) return failWith(call, rejection);
-    const isReadOnly = isTxnReadOnly(request);
-    if (isReadOnly) call.context = READONLY_TXN;
-    const isLocal = isReadOnly && (isTxnSerializable(request) || this.responder.replica.readableNow);
-    if (!this.mayMeasure(call, message, request, isCurrent || isLocal)) return;
-    if (!isReadOnly) return this.proposeTxn(call, message, request);
-    const cost = this.measure(request);
-    if (typeof cost !== "number") return failWith(call, cost);
-    if (isLocal) return this.serveTxn(call, request);
-    const kept = decodeTxnRequest(copyBytes(message));
-    if (kept === undefined) return;
-    const serve = isSmallWrite(request)
-      ? this.serveTxn
-      : this.servingWithinLimits(this.store.currentRevision);
-    this.responder.read(call, kept, serve, READ_COST + cost + this.store.largeValueBytes(request));
+    if (isTxnReadOnly(request)) return this.readTxn(call, message, request, isCurrent);
+    const estimate = this.admit(call, message, request, isCurrent ? undefined : this.txn);
+    if (estimate !== undefined) this.proposeTxn(call, message, request, estimate);
   }
 
-  /** Returns a function that serves a read-only transaction, and measures it again if the store has changed. */
-  private servingWithinLimits(measuredRevision: number): typeof this.serveTxn {
-    return (call, request) => {
-      const { store } = this;
-      const rejection = store.currentRevision === measuredRevision ? undefined : store.writeRefusal(request);
-      if (rejection === undefined) this.serveTxn(call, request);
-      else failWith(call, rejection);
-    };
+  /**
+   * Returns the estimate of a write that may be proposed. Otherwise the call has failed, or will be handled again.
+   * @param again set unless this member has caught up. It may lack the grant of a permission until then.
+   */
+  private admit(
+    call: Unauthorized<UnaryCall>,
+    message: Uint8Array,
+    request: TxnRequest | DeleteRangeRequest,
+    again: Handler | undefined,
+  ): Estimate | undefined {
+    const { authorizer } = this.responder;
+    // Every member authorizes the entry, but the estimate of a range already reads keys.
+    const isChecked = authorizer.auth.enabled && !isFlat(request);
+    const denial = isChecked ? authorizer.requestRejection(call, request) : undefined;
+    const estimate = denial === undefined ? this.store.estimate(request) : undefined;
+    const rejection = denial ?? estimate?.rejection;
+    if (again !== undefined && (estimate?.needsCatchUp ?? true)) this.catchUp(call, message, again);
+    else if (rejection === undefined) return estimate;
+    else failWith(call, authorizer.requestRejection(call, request) ?? rejection);
+    return undefined;
   }
 
-  private proposeTxn(call: Unauthorized<UnaryCall>, message: Uint8Array, request: TxnRequest): void {
+  /** Handles the call again in its client's turn, after a linearizable read. */
+  private catchUp(call: Unauthorized<UnaryCall>, message: Uint8Array, again: Handler): void {
+    this.responder.read(call, copyBytes(message), (_call, kept) =>
+      this.responder.scheduler.resume(call, () => again.call(this, call, kept, true)),
+    );
+  }
+
+  private proposeTxn(
+    call: Unauthorized<UnaryCall>,
+    message: Uint8Array,
+    request: TxnRequest,
+    estimate: Estimate,
+  ): void {
     const { responder } = this;
-    const isLimited = this.environment.bounds?.memory !== undefined;
-    // On a member that lags, such a transaction could seem small, and then pause or exhaust the others too.
-    const catchesUp = scansRanges(request) || (isLimited && copiesValues(request));
-    let cost = catchesUp ? 0 : this.measure(request);
-    if (typeof cost !== "number") return failWith(call, cost);
     const { enabled } = responder.authorizer.auth;
     const isChanged = enabled && closeReversedRanges(request);
-    // An update returns the stored value only instead of writing its own, for which it is charged already.
-    cost += Math.max(0, this.store.largeValueBytes(request) - message.length);
+    let cost = workOf(estimate, message);
     if (this.checksLeases(call)) cost += costOfLeases(this.leases, leasesOf(request));
     const isGuarded = needsRangeGuards(request, enabled) && this.members.mayBeBefore37;
     const reply = isGuarded ? new GuardedTxnReply(call, responder) : new WriteReply(call, responder);
-    if (catchesUp) {
-      // The guards in the body do not count.
-      reply.measure = isGuarded ? this.measureTxn.bind(this, copyBytes(message)) : this.measureTxn;
-      // Every member copies the values that are kept, and does so again at each start if that has killed it.
-      reply.isMeasuredTwice = isLimited && keepsValues(request);
-    }
+    // Every member copies the values that are kept, and does so again at each start if that has killed it.
+    if (estimate.needsCatchUp) reply.recheck = () => this.store.estimate(request).rejection;
     let body: Uint8Array;
     if (isGuarded) body = withRangeGuards(request);
     else if (isChanged) body = encodedTxn(request, message.length);
     else body = canonicalTxn(message, request);
     responder.authorizer.propose(call, Operation.Txn, body, reply, cost);
   }
-
-  /** Returns the cost of executing a request now, or the limit that it exceeds. */
-  private measure(request: TxnRequest | DeleteRangeRequest): number | RpcError {
-    const { store } = this;
-    return store.writeRefusal(request) ?? Math.max(store.writeCost * KEY_COST, store.writeReadBytes);
-  }
-
-  private readonly measureTxn = (message: Uint8Array): number | RpcError => {
-    const request = decodeTxnRequest(message);
-    return request === undefined ? ErrTooManyOps : this.measure(request);
-  };
-
-  private readonly measureDelete = (message: Uint8Array): number | RpcError =>
-    this.measure(decodeDeleteRangeRequest(message, 0, message.length));
 
   /** Whether every member checks the caller's permissions for all keys of a lease that it attaches a key to. */
   private checksLeases(call: Unauthorized<UnaryCall>): boolean {
@@ -255,15 +248,25 @@ export class KvService {
   }
 
   /** A transaction that only reads needs no log entry. */
-  private readonly serveTxn = (asked: Unauthorized<UnaryCall>, request: TxnRequest): void => {
+  private readTxn(
+    asked: Unauthorized<UnaryCall>,
+    message: Uint8Array,
+    request: TxnRequest,
+    isCurrent: boolean,
+  ): void {
+    asked.context = READONLY_TXN;
+    const isLocal = isCurrent || isTxnSerializable(request) || this.responder.replica.readableNow;
+    if (!isLocal) return this.catchUp(asked, message, this.txn);
     const call = this.responder.authorizer.authorize(asked, request);
     if (call === undefined) return;
+    const { rejection } = this.store.estimate(request);
+    if (rejection !== undefined) return failWith(call, rejection);
     const out = this.responder.begin();
     const { error } = this.store.applyTxn(request, out);
     auditOf(call)?.onExecuted(error);
     if (error !== undefined) return failWith(call, error);
     this.responder.reply(call);
-  };
+  }
 
   /**
    * A physical compaction responds only after the old revisions have been deleted, even if an earlier request
@@ -285,36 +288,14 @@ export class KvService {
     const onceDeleted = new OutcomeCallbacks(onApplied, (error) => reply.onFailed(error));
     this.responder.propose(call, Operation.Compaction, request, onceDeleted);
   }
+}
 
-  /**
-   * Returns whether a request may be measured. Otherwise the call has failed, or will be handled again.
-   * Measuring can take as long as executing, so it needs the same permissions. This member may not have
-   * applied their grant yet, so it catches up before it denies the request.
-   * @param isCurrent whether a denial is final
-   */
-  private mayMeasure(
-    call: Unauthorized<UnaryCall>,
-    message: Uint8Array,
-    request: TxnRequest | DeleteRangeRequest,
-    isCurrent: boolean,
-  ): boolean {
-    const { authorizer } = this.responder;
-    const needsCheck = authorizer.auth.enabled && !isSmallWrite(request);
-    const denial = needsCheck ? authorizer.requestRejection(call, request) : undefined;
-    if (denial !== undefined && !isCurrent) {
-      const again = request instanceof DeleteRangeRequest ? this.deleteRangeAgain : this.txnAgain;
-      this.responder.read(call, copyBytes(message), again);
-      return false;
-    }
-    if (denial !== undefined) failWith(call, denial);
-    return denial === undefined;
-  }
-
-  private readonly deleteRangeAgain = (call: Unauthorized<UnaryCall>, message: Uint8Array): void =>
-    this.responder.scheduler.resume(call, () => this.deleteRange(call, message, true));
-
-  private readonly txnAgain = (call: Unauthorized<UnaryCall>, message: Uint8Array): void =>
-    this.responder.scheduler.resume(call, () => this.txn(call, message, true));
+/**
+ * Returns the cost of applying a write, beyond what its size suggests. That covers one put, and an update that
+ * returns the stored value instead of writing its own.
+ */
+function workOf({ bytes, cost }: Estimate, message: Uint8Array): number {
+  return Math.max(0, (cost - PUT_COST) * KEY_COST, bytes - message.length);
 }
 
 /** Responds to a transaction that was proposed with range guards, which its client must not see. */

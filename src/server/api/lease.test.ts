@@ -2,6 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 import { utf8 } from "#base";
+import { Pacer } from "#fairness";
 import { Lessor } from "#lease";
 import { ErrLeaseNotFound, ErrNotLeader, ErrTimeout, messageBytes, rpcpb } from "#proto";
 import { REQUEST_TIMEOUT_MS, type ReadWaiter } from "#replica";
@@ -82,15 +83,16 @@ function queueListings(count: number, ms: number, outcome: unknown) {
       await new Promise(setImmediate);
     }
   };
-  return { ask, errors, run };
+  return { ask, clock, errors, run };
 }
 
 const LISTED = { ok: true, value: { ttl: 60, grantedTtl: 60, keys: [] } };
 
-test("other requests get as much time between two listings as the first one took", async () => {
-  const { ask, run } = queueListings(20, 10, LISTED);
+test("other requests get twice as much time between two listings as the first one took", async () => {
+  const { ask, clock, run } = queueListings(20, 10, LISTED);
+  Pacer.of(clock).onShortCall({ client: "light" }, clock.now());
   await run(0, 5);
-  await run(9, 1);
+  await run(19, 1);
   expect(ask).toHaveBeenCalledTimes(1);
   await run(1, 1);
   expect(ask).toHaveBeenCalledTimes(2);

@@ -4,11 +4,12 @@
 
 import { type DescMessage, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { WireWriter } from "#base";
+import { LONG_WORK_MS } from "#fairness";
 import type { Store } from "#mvcc";
 import type { EntryOutcome, LogOperation, RpcError } from "#proto";
 import { ReadWaiter, type Replica, Waiter } from "#replica";
 import type { Scheduler } from "../clients/scheduler.js";
-import { GENERATED_CODEC_COST, READ_BATCH_MS, READ_COST } from "../limits.js";
+import { GENERATED_CODEC_COST, READ_COST } from "../limits.js";
 import type { Authorizer } from "./authorizer.js";
 import { failWith, type UnaryCall, type Unauthorized } from "./call.js";
 import { metadataOf } from "./client-metadata.js";
@@ -125,11 +126,11 @@ class PendingRead<Call extends Unauthorized<unknown>, Request> extends ReadWaite
   onReady(now: number): void {
     if (this.call.cancelled) return;
     this.call.agreedMs = now;
-    if (this.responder.scheduler.readEndedMs - now < READ_BATCH_MS) this.serve(this.call, this.request);
+    if (this.responder.scheduler.readEndedMs - now < LONG_WORK_MS) this.serve(this.call, this.request);
     else this.serveLater();
   }
 
-  /** The gate admits reads by an estimate of their cost. If that was too low, they must not add up to one pause. */
+  /** The reads that one ReadIndex confirms must not add up to one pause. */
   private serveLater(): void {
     this.responder.scheduler.resume(this.call, () => this.serve(this.call, this.request));
   }

@@ -2,7 +2,7 @@
 // leader serves forwarded requests on arrival, so they wait on the member that has received them.
 
 import type { Clock } from "#base";
-import { COST_PER_CPU_MS, Gate, LONG_WORK_MS, REST_MS_MAX } from "#fairness";
+import { COST_PER_CPU_MS, Gate, Pacer } from "#fairness";
 import { ErrCanceled, ErrLeaseNotFound, ErrTimeout, type Outcome } from "#proto";
 import { REQUEST_TIMEOUT_MS } from "#replica";
 import type { Unauthorized } from "../api/call.js";
@@ -42,15 +42,11 @@ export class LeaseGate {
       if (outcome.ok || outcome.error === ErrLeaseNotFound) this.servedMs = clock.now();
       return outcome;
     } finally {
-      // The response has been encoded by the next iteration.
-      clock.setNext(() => this.leaveAfterRest(cost, clock.now() - beganMs));
+      // The response has been encoded by the next iteration. What exceeds its cost was spent waiting.
+      clock.setNext(() => {
+        const workedMs = Math.min(clock.now() - beganMs, cost / COST_PER_CPU_MS);
+        if (!Pacer.of(clock).restsAfter(accountOf(call), workedMs, () => gate.leave(cost))) gate.leave(cost);
+      });
     }
-  }
-
-  /** A light call needs several event-loop iterations, and would wait for one long listing of keys in each. */
-  private leaveAfterRest(cost: number, tookMs: number): void {
-    const restMs = Math.min(tookMs, cost / COST_PER_CPU_MS, REST_MS_MAX);
-    if (restMs < LONG_WORK_MS) this.gate.leave(cost);
-    else this.clock.setTimer(restMs, () => this.gate.leave(cost));
   }
 }

@@ -18,23 +18,13 @@ import {
   type RpcError,
   rpcpb,
 } from "#proto";
-import { createGate, ReadCallbacks, ReadWaiter, type Replica, Waiter } from "#replica";
+import { createGate, ReadWaiter, type Replica, Waiter } from "#replica";
 import { failWith, resume, type Unauthorized } from "../api/call.js";
 import { bindToCall } from "../api/client-metadata.js";
 import { type AuditedCall, auditOf } from "../audit/audited-call.js";
-import { READ_COST } from "../limits.js";
-import { type HeldWrite, HeldWrites } from "./held-writes.js";
 import { accountOf, sessionOf } from "./session.js";
 
 type Call = Unauthorized<unknown>;
-
-/**
- * The rest after a long transaction, as a multiple of its duration, which leaves the event loop free for half
- * of the time. A write also takes as long to be measured as to be applied, and light calls wait for both, so
- * its rest leaves somewhat more.
- */
-const READ_REST = 1;
-const WRITE_REST = 4;
 
 /** Holds the bodies of queued requests. */
 const pages = new BytePages();
@@ -53,7 +43,6 @@ export class Scheduler {
    * event-loop iteration, too fast for a timer to notice their memory. It may close connections.
    */
   afterResponse = (): void => {};
-  private readonly held = new HeldWrites();
 
   constructor(
     readonly replica: Pick<
@@ -83,31 +72,15 @@ export class Scheduler {
     bindToCall(waiter, call);
     this.reads.lightClients.noteDependentClient();
     const write = new Write(this, call, operation, body, waiter, caller, costOf(body.length) + workCost);
-    if (waiter.measure !== undefined) return this.catchUp(write);
-    if (this.held.has(write.account)) return this.held.add(write);
     if (this.writes.tryEnter(write.account, write.cost)) return write.propose();
     write.keepBody();
     this.writes.enqueue(write);
   }
 
-  /** Holds a write until a linearizable read has succeeded, and then measures it in its client's turn. */
-  private catchUp(write: Write): void {
-    const { account, call, requiresLeader } = write;
-    write.isCatchingUp = true;
-    this.held.add(write);
-    const end = (error?: RpcError): void => {
-      write.isCatchingUp = false;
-      write.rejection = error;
-      this.held.release(account);
-    };
-    const measure = (): void => this.resume(call, () => end(write.measureWork()), end);
-    this.read(call, new ReadCallbacks(measure, end, true, requiresLeader), READ_COST);
-  }
-
   /** Continues a call that has waited, in its client's next turn. It fails if this member has stopped by then. */
-  resume(call: Call, work: () => void, fail = (error: RpcError): void => failWith(call, error)): void {
+  resume(call: Call, work: () => void): void {
     resume(call, () => {
-      if (this.replica.isStopped) return fail(ErrStopped);
+      if (this.replica.isStopped) return failWith(call, ErrStopped);
       work();
       this.afterResponse();
     });
@@ -122,7 +95,6 @@ export class Scheduler {
 
   onTick(nowMs: number): void {
     this.reads.tick(nowMs);
-    this.held.dropCancelled();
     if (this.replica.hasLeader) return;
     // The replica knows which requests wait for a leader, and for how long.
     this.writes.open();
@@ -146,12 +118,9 @@ export class Scheduler {
   }
 }
 
-class Write extends Waiter implements Work, HeldWrite {
+class Write extends Waiter implements Work {
   readonly account: Account;
   readonly bytes: number;
-  /** Set only for a held write: whether it has yet to be measured, and why it has failed. */
-  declare isCatchingUp?: boolean;
-  declare rejection?: RpcError | undefined;
   private enteredMs = 0;
 
   constructor(
@@ -161,7 +130,7 @@ class Write extends Waiter implements Work, HeldWrite {
     private body: Uint8Array,
     private readonly waiter: Waiter,
     private readonly caller: Uint8Array,
-    public cost: number,
+    readonly cost: number,
   ) {
     super();
     this.account = accountOf(call);
@@ -185,27 +154,10 @@ class Write extends Waiter implements Work, HeldWrite {
     this.body = pages.cut(at, at + body.length);
   }
 
-  /** Adds the cost of its work, or returns why it is rejected. */
-  measureWork(): RpcError | undefined {
-    const measured = this.waiter.measure?.(this.body) ?? 0;
-    if (typeof measured !== "number") return measured;
-    this.cost += measured;
-    return undefined;
-  }
-
-  release(): void {
-    const rejection = this.call.cancelled ? ErrCanceled : this.rejection;
-    if (rejection === undefined) return this.scheduler.writes.admit(this);
-    // Its read may still be pending, and refer to it.
-    this.body = EMPTY_BYTES;
-    this.waiter.measure = undefined;
-    this.waiter.onFailed(rejection);
-  }
-
   start(): void {
-    const measured = this.waiter.isMeasuredTwice ? this.waiter.measure?.(this.body) : undefined;
-    if (typeof measured === "object") this.onFailed(measured);
-    else this.propose();
+    const rejection = this.waiter.recheck?.();
+    if (rejection === undefined) this.propose();
+    else this.onFailed(rejection);
   }
 
   propose(): void {
@@ -228,7 +180,7 @@ class Write extends Waiter implements Work, HeldWrite {
     this.waiter.onApplied(outcome);
     const nowMs = scheduler.clock.now();
     call.meter?.onWorked(nowMs - outcome.beganMs);
-    scheduler.writes.restAfter(this.cost - this.bytes, nowMs - outcome.beganMs, WRITE_REST, scheduler.clock);
+    scheduler.writes.pace(this, nowMs - outcome.beganMs, scheduler.clock);
     scheduler.writes.succeed(this.cost, this.enteredMs, nowMs);
     scheduler.afterResponse();
   }
@@ -277,7 +229,6 @@ class Read extends ReadWaiter implements Work {
     const nowMs = scheduler.clock.now();
     scheduler.readEndedMs = nowMs;
     this.call.meter?.onWorked(nowMs - beganMs);
-    scheduler.reads.restAfter(this.cost, nowMs - beganMs, READ_REST, scheduler.clock);
     scheduler.reads.succeed(this.cost, this.enteredMs, nowMs);
     scheduler.afterResponse();
   }

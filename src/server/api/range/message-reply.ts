@@ -9,6 +9,7 @@ import type { RangeRequest } from "#proto";
 import {
   RANGE_CHUNK_BYTES,
   RANGE_HOLDS_COMPACTION_MS,
+  RANGE_HOLDS_COMPACTION_MS_MAX,
   RANGE_SLICE_BYTES,
   RANGE_SLICE_KEYS,
   WHOLE_REPLY_BYTES,
@@ -135,8 +136,8 @@ class MessageReply extends RangeReply implements Work {
  * chunks as the transport accepts them.
  *
  * A message cannot be cut short cleanly: Go's client reports "unexpected EOF" and does not retry. So
- * compaction waits for the response, and fails it only if the client needs more than
- * `RANGE_HOLDS_COMPACTION_MS`. A change of permissions does not fail it either: they were checked when it had
+ * compaction waits for the response, and fails it only if the database is out of space, or the client takes
+ * many minutes. A change of permissions does not fail it either: they were checked when it had
  * been measured, which is when etcd has built and checked its response.
  */
 export class ChunkedReply extends PacedReply {
@@ -164,9 +165,16 @@ export class ChunkedReply extends PacedReply {
   }
 
   protected open(): RangeReader {
-    const { ranges, reader } = this;
-    this.holdTimer ??= ranges.clock.setTimer(RANGE_HOLDS_COMPACTION_MS, () => reader.releaseCompaction());
-    return reader;
+    if (this.holdTimer === undefined) this.holdCompaction(RANGE_HOLDS_COMPACTION_MS_MAX);
+    return this.reader;
+  }
+
+  private holdCompaction(leftMs: number): void {
+    const { clock, space } = this.ranges;
+    this.holdTimer = clock.setTimer(RANGE_HOLDS_COMPACTION_MS, () => {
+      if (space.hasAlarm || leftMs <= RANGE_HOLDS_COMPACTION_MS) this.reader.releaseCompaction();
+      else this.holdCompaction(leftMs - RANGE_HOLDS_COMPACTION_MS);
+    });
   }
 
   override giveUp(): void {

@@ -10,6 +10,7 @@ import type { CallObserver } from "#rpc";
 import { BboltBackend, MemoryDisk } from "#storage";
 import { until } from "#testing";
 import { RANGES_AT_ONCE } from "../../limits.js";
+import { NoSpace } from "../../tasks/no-space.js";
 import { Life } from "../../testkit.js";
 import { Authorizer } from "../authorizer.js";
 import type { StreamCall, UnaryCall } from "../call.js";
@@ -23,6 +24,7 @@ const HOLD_MS = 999_999;
 vi.mock("../../limits.js", async (original) => ({
   ...(await original<typeof import("../../limits.js")>()),
   RANGE_HOLDS_COMPACTION_MS: 999_999,
+  RANGE_HOLDS_COMPACTION_MS_MAX: 2 * 999_999,
   SORT_AWAITS_CLIENT_MS: 888_888,
   RANGE_SLICE_KEYS: 7,
   RANGE_SLICE_BYTES: 16 * 1024,
@@ -242,19 +244,26 @@ test.each(["read", "cancelled"])("a compaction waits until a long response is %s
   await until(isCompacted, "the compaction");
 });
 
-test("a compaction fails a response whose client takes too long", async () => {
-  await fill(60, 3000);
-  const setTimer = vi.spyOn(NODE_CLOCK, "setTimer");
-  onTestFinished(() => setTimer.mockRestore());
-  const call = ask(new SlowCall());
-  await until(() => call.pieces.length >= 2, "the first piece");
-  const [, expire] = setTimer.mock.calls.find(([ms]) => ms === HOLD_MS)!;
-  await compactAll();
-  expire();
-  await until(isCompacted, "the compaction");
-  await call.drain();
-  expect(call.error).toBe("etcdserver: mvcc: required revision has been compacted");
-});
+test.each([false, true])(
+  "a compaction fails a slow response late, or soon if NOSPACE is %s",
+  async (isFull) => {
+    await fill(60, 3000);
+    const setTimer = vi.spyOn(NODE_CLOCK, "setTimer");
+    onTestFinished(() => setTimer.mockRestore());
+    const call = ask(new SlowCall());
+    await until(() => call.pieces.length >= 2, "the first piece");
+    const holds = () => setTimer.mock.calls.filter(([ms]) => ms === HOLD_MS);
+    await compactAll();
+    const alarm = vi.spyOn(NoSpace.prototype, "hasAlarm", "get").mockReturnValue(isFull);
+    holds()[0][1]();
+    alarm.mockRestore();
+    expect(holds()).toHaveLength(isFull ? 1 : 2);
+    holds().at(1)?.[1]();
+    await until(isCompacted, "the compaction");
+    await call.drain();
+    expect(call.error).toBe("etcdserver: mvcc: required revision has been compacted");
+  },
+);
 
 test("many concurrent long ranges all complete, and cancelled ones stop", async () => {
   await fill(20, 100);

@@ -26,6 +26,7 @@ export class Ranges {
   constructor(
     readonly store: Store,
     readonly responder: Pick<Responder, "authorizer" | "begin">,
+    readonly space: { readonly hasAlarm: boolean },
     readonly clock: Clock,
     readonly wholeBytes: number,
     readonly smallSortBytes = Number.POSITIVE_INFINITY,

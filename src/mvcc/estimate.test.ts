@@ -1,9 +1,9 @@
-// Tests which transactions are measured by reading all their records.
+// Tests what requests are charged, which are rejected, and how few records an estimate reads.
 
 import { expect, test, vi } from "vitest";
 import { utf8, WireWriter } from "#base";
 import { Compare, CompareTarget, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from "#proto";
-import { RECORD_COST, WRITE_LIMITS } from "./limits.js";
+import { DELETE_COST, type WriteLimits, writeLimits } from "./limits.js";
 import { Store } from "./store.js";
 import { TestBackend } from "./testing/memory-backend.js";
 import { TestLeases } from "./testing/session.js";
@@ -13,27 +13,49 @@ const KEYS = 2000;
 const LIST = Object.assign(new RangeRequest(), { key: utf8("k"), rangeEnd: utf8("l") });
 const putOf = (key: string): PutRequest => Object.assign(new PutRequest(), { key: utf8(key) });
 
-test.each([
-  ["a read far below the limits is only sampled", [LIST], 1e6, 1e6, false, undefined],
-  ["a read near the limit is measured", [LIST], 1e6, 1e5, true, undefined],
-  [
-    "many reads that exceed the limit together are rejected",
-    Array(40).fill(LIST),
-    1e7,
-    1e6,
-    true,
-    "MessageTooLarge",
-  ],
-  ["a sampled read of too many keys is rejected", [LIST], KEYS, 1e6, false, "TooManyOps"],
-  ["a write is always measured", [LIST, putOf("x")], 1e6, 1e6, true, undefined],
-])("%s", (_title, success, keys, responseBytes, readsAll, error) => {
+function filledStore(limits: Partial<WriteLimits>) {
   const backend = new TestBackend();
-  const store = new Store(backend, { leases: new TestLeases(), limits: { keys, responseBytes } });
+  const store = new Store(backend, { leases: new TestLeases(), limits: { ...writeLimits(), ...limits } });
   for (let i = 0; i < KEYS; i++) store.applyPut(putOf(`k${i}`), undefined);
-  const reads = vi.spyOn(backend, "readRevision");
-  expect(store.writeRefusal(Object.assign(new TxnRequest(), { success }))?.name).toBe(error);
-  expect(reads.mock.calls.length >= KEYS).toBe(readsAll);
-  if (error === undefined) expect(store.writeCost).toBeGreaterThanOrEqual(KEYS * RECORD_COST);
+  return { store, reads: vi.spyOn(backend, "readRevision").mock.calls };
+}
+
+const listOf = (fields: Partial<RangeRequest>): RangeRequest =>
+  Object.assign(new RangeRequest(), LIST, fields);
+
+test.each([
+  ["a write with a list is accepted", [LIST, putOf("x")], 1e6, 1e5, undefined],
+  ["lists that exceed the limit together are rejected", Array(40).fill(LIST), 1e7, 1e6, "MessageTooLarge"],
+  ["the whole store may always be read", [LIST], 0, 1e6, undefined],
+  ["reading it many times is rejected", [LIST, LIST, LIST], KEYS, 1e6, "TooManyOps"],
+  ["keys beyond a limit take no space", [listOf({ limit: 5 })], 0, 1000, undefined],
+  ["keys that a filter drops take no space", [listOf({ minModRevision: KEYS })], 0, 1000, undefined],
+])("from samples: %s", (_title, success, keys, responseBytes, error) => {
+  const { store, reads } = filledStore({ keys, responseBytes });
+  const { cost, rejection } = store.estimate(Object.assign(new TxnRequest(), { success }));
+  expect(rejection?.name).toBe(error);
+  expect(reads.length).toBeLessThan(KEYS / 4);
+  expect(cost).toBeGreaterThanOrEqual(KEYS);
+});
+
+test("one large value among the samples does not count for its neighbors", () => {
+  const { store } = filledStore({});
+  store.applyPut(Object.assign(putOf("k0"), { value: new Uint8Array(1e6) }), undefined);
+  expect(store.estimate(LIST).bytes).toBeLessThan(1.1e6);
+});
+
+test("after a large value was read, the estimates of gets and updates still read no record", () => {
+  const { store, reads } = filledStore(writeLimits(128, 1.5e6, 16e6));
+  store.applyPut(Object.assign(putOf("k"), { value: new Uint8Array(1e6) }), undefined);
+  store.range(GET, new WireWriter(16));
+  const update = Object.assign(new TxnRequest(), { success: [putOf("k")], failure: [GET] });
+  for (const request of [GET, update]) expect(store.estimate(request).bytes).toBeGreaterThan(1e6);
+  expect(reads).toHaveLength(1);
+});
+
+test("etcd's flags raise the limits", () => {
+  expect(writeLimits(1280).keys).toBe(10 * writeLimits(128).keys);
+  expect(writeLimits(128, 10e6).responseBytes).toBeGreaterThan(3 * writeLimits(128, 1.5e6).responseBytes);
 });
 
 const KEEP = Object.assign(putOf("k"), { ignoreValue: true });
@@ -43,22 +65,12 @@ test.each([
   ["a transaction with a range", Object.assign(new TxnRequest(), { success: [LIST, putOf("x")] })],
 ])("%s is charged for the stored value that it copies", (_title, request) => {
   const store = storeWithLargeValue();
-  expect(store.writeRefusal(request)).toBeUndefined();
-  expect(store.writeReadBytes).toBeGreaterThan(100_000);
+  expect(store.estimate(request).rejection).toBeUndefined();
+  expect(store.estimate(request).bytes).toBeGreaterThan(100_000);
 });
 
 const GET = Object.assign(new RangeRequest(), { key: utf8("k") });
 const SAME_VALUE = Object.assign(new Compare(), { key: utf8("k"), target: CompareTarget.Value });
-
-test.each([
-  ["two gets are charged", { success: [GET, GET, putOf("x")] }, 2],
-  ["two comparisons of a value are charged", { compare: [SAME_VALUE, SAME_VALUE], success: [putOf("x")] }, 2],
-  ["one get in each branch is not measured", { success: [GET, putOf("x")], failure: [GET] }, 0],
-])("in a short transaction, %s", (_title, fields, values) => {
-  const store = storeWithLargeValue();
-  expect(store.writeRefusal(Object.assign(new TxnRequest(), fields))).toBeUndefined();
-  expect(Math.round(store.writeReadBytes / 100_000)).toBe(values);
-});
 
 test.each([
   ["a get", GET, 1],
@@ -68,37 +80,40 @@ test.each([
   ["a transaction with one get", Object.assign(new TxnRequest(), { failure: [GET] }), 1],
   ["a comparison of the value", Object.assign(new TxnRequest(), { compare: [SAME_VALUE] }), 1],
   ["a transaction that only puts", Object.assign(new TxnRequest(), { success: [putOf("k")] }), 0],
-  ["a transaction that is measured", Object.assign(new TxnRequest(), { success: [GET, GET] }), 0],
+  ["a transaction with two gets", Object.assign(new TxnRequest(), { success: [GET, GET] }), 2],
 ])("the charge for a large value, once one has been read: %s", (_title, request, values) => {
   const store = storeWithLargeValue();
-  expect(store.largeValueBytes(request)).toBe(0);
+  expect(store.estimate(request).bytes).toBe(0);
   store.range(GET, new WireWriter(16));
-  expect(Math.round(store.largeValueBytes(request) / 100_000)).toBe(values);
+  expect(Math.round(store.estimate(request).bytes / 100_000)).toBe(values);
 });
 
 test("a put with ignore_value is charged for the stored value that it copies", () => {
-  expect(storeWithLargeValue().keptBytes(utf8("k"))).toBeGreaterThan(100_000);
-  expect(storeWithLargeValue().keptBytes(utf8("other"))).toBeLessThan(100);
+  expect(storeWithLargeValue().estimate(KEEP).bytes).toBeGreaterThan(100_000);
+  expect(
+    storeWithLargeValue().estimate(Object.assign(putOf("other"), { ignoreValue: true })).bytes,
+  ).toBeLessThan(100);
 });
 
 test.each([
   ["a response that fits is accepted", [LIST], 101_000, undefined],
   ["a larger response is rejected", [LIST], 100_000, "TooLargeForMemory"],
+  ["single keys add up", [GET, GET, GET, GET], 150_000, "TooLargeForMemory"],
   ["a kept value that fits is accepted", [KEEP], 101_000, undefined],
   ["a larger kept value is rejected", [KEEP], 100_000, "TooLargeForMemory"],
   ["a response and a kept value add up", [LIST, KEEP], 150_000, "TooLargeForMemory"],
 ])("under a memory limit, %s", (_title, success, copyBytes, error) => {
   const request = Object.assign(new TxnRequest(), { success });
-  expect(storeWithLargeValue(copyBytes).writeRefusal(request)?.name).toBe(error);
+  expect(storeWithLargeValue(copyBytes).estimate(request).rejection?.name).toBe(error);
 });
 
 test("a response is rejected while there is no room for it", () => {
   const store = storeWithLargeValue(200_000);
   const request = Object.assign(new TxnRequest(), { success: [LIST] });
   store.limitCopiesBy(() => 50_000);
-  expect(store.writeRefusal(request)?.message).toContain("vs. 50000");
+  expect(store.estimate(request).rejection?.message).toContain("vs. 50000");
   store.limitCopiesBy(() => 150_000);
-  expect(store.writeRefusal(request)).toBeUndefined();
+  expect(store.estimate(request).rejection).toBeUndefined();
 });
 
 const OLD_LIST = Object.assign(new RangeRequest(), LIST, { revision: 1 });
@@ -111,9 +126,9 @@ test.each([
 ])("%s are charged for the keys that they pass over, and have a limit", (_title, field, op) => {
   const store = sparseStore(20_000);
   const times = (count: number) => Object.assign(new TxnRequest(), { [field]: Array(count).fill(op) });
-  expect(store.writeRefusal(times(2))).toBeUndefined();
-  expect(store.writeCost).toBeGreaterThan(39_000);
-  expect(store.writeRefusal(times(20))?.name).toBe("TooManyOps");
+  expect(store.estimate(times(2)).rejection).toBeUndefined();
+  expect(store.estimate(times(2)).cost).toBeGreaterThan(39_000);
+  expect(store.estimate(times(40)).rejection?.name).toBe("TooManyOps");
 });
 
 test.each(["alone", "in a transaction"])(
@@ -121,15 +136,12 @@ test.each(["alone", "in a transaction"])(
   (where) => {
     const store = new Store(new TestBackend(), {
       leases: new TestLeases(),
-      limits: { ...WRITE_LIMITS, keys: 10 * KEYS },
+      limits: { ...writeLimits(), keys: 0 },
     });
     for (let i = 0; i < KEYS; i++) store.applyPut(putOf(`k${i}`), undefined);
     const op = Object.assign(new DeleteRangeRequest(), { key: LIST.key, rangeEnd: LIST.rangeEnd });
-    expect(
-      store.writeRefusal(where === "alone" ? op : Object.assign(new TxnRequest(), { success: [op] })),
-    ).toBeUndefined();
-    expect(store.writeCost).toBeGreaterThanOrEqual(10 * KEYS);
-    expect(store.writeCost).toBeLessThan(12 * KEYS);
+    const request = where === "alone" ? op : Object.assign(new TxnRequest(), { success: [op] });
+    expect(store.estimate(request)).toMatchObject({ cost: (DELETE_COST + 1) * KEYS, rejection: undefined });
   },
 );
 
@@ -137,16 +149,16 @@ test("a delete is charged for the leaves of its range, even if their keys are de
   const request = Object.assign(new DeleteRangeRequest(), { key: LIST.key, rangeEnd: LIST.rangeEnd });
   const store = sparseStore(20_000);
   store.applyDeleteRange(request, undefined);
-  expect(store.writeRefusal(request)).toBeUndefined();
-  expect(store.writeCost).toBeGreaterThan(20);
-  expect(store.writeCost).toBeLessThan(2000);
+  expect(store.estimate(request).rejection).toBeUndefined();
+  expect(store.estimate(request).cost).toBeGreaterThan(20);
+  expect(store.estimate(request).cost).toBeLessThan(2000);
 });
 
 test("a range at a revision that does not exist yet is measured at the current one", () => {
   const store = sparseStore(20_000);
   const future = Object.assign(new RangeRequest(), LIST, { revision: store.currentRevision + 1 });
-  const request = Object.assign(new TxnRequest(), { success: Array(20).fill(future) });
-  expect(store.writeRefusal(request)?.name).toBe("TooManyOps");
+  const request = Object.assign(new TxnRequest(), { success: Array(40).fill(future) });
+  expect(store.estimate(request).rejection?.name).toBe("TooManyOps");
 });
 
 test("under a memory limit, small values do not hide the large ones that follow them", () => {
@@ -155,11 +167,11 @@ test("under a memory limit, small values do not hide the large ones that follow 
   for (let i = 0; i < 300; i++) store.applyPut(putOf(`k${i}`), undefined);
   const list = Object.assign(new RangeRequest(), LIST, { key: utf8("k0") });
   const request = Object.assign(new TxnRequest(), { success: [list] });
-  expect(store.writeRefusal(request)?.name).toBe("TooLargeForMemory");
+  expect(store.estimate(request).rejection?.name).toBe("TooLargeForMemory");
 });
 
 function storeWithLargeValue(copyBytes?: number) {
-  const limits = { ...WRITE_LIMITS, copyBytes };
+  const limits = writeLimits(128, 40_000, copyBytes);
   const store = new Store(new TestBackend(), { leases: new TestLeases(), limits });
   store.applyPut(Object.assign(putOf("k"), { value: new Uint8Array(100_000) }), undefined);
   return store;

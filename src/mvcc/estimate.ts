@@ -1,0 +1,213 @@
+// Estimates what a request will cost, in one walk before it is proposed or executed. That is the only chance to
+// reject an absurd write, because every member must apply it once it is in the Raft log.
+//
+// The estimate is far cheaper than the request: keys are counted by the leaves of the index, and the size of a
+// range comes from evenly spaced samples. It covers both branches of each transaction, at this member's latest
+// revision. If the response turns out too large after all, `WriteTxn` stops building it.
+
+import {
+  type Compare,
+  CompareTarget,
+  DeleteRangeRequest,
+  ErrTooManyOps,
+  messageTooLarge,
+  PutRequest,
+  RangeRequest,
+  type RequestOp,
+  type RpcError,
+  SortTarget,
+  TxnRequest,
+  tooLargeForMemory,
+} from "#proto";
+import { KeyCursor } from "./keys/cursor.js";
+import { LEAF_KEYS_MAX } from "./keys/order.js";
+import { DELETE_COST, PUT_COST, RECORD_COST, type WriteLimits } from "./limits.js";
+import { exclusiveEndOf, passes, readStored } from "./range.js";
+import type { StoreState } from "./state.js";
+
+/** The store reuses one instance, so it is valid only until the next estimate. */
+export interface Estimate {
+  /** The work, in visits of a key. */
+  readonly cost: number;
+  /** The stored bytes that are copied, compared or sorted, which the size of the request does not show. */
+  readonly bytes: number;
+  /** The limit that the request exceeds. */
+  readonly rejection: RpcError | undefined;
+  /** Whether writes that this member has yet to apply could make it too large for the memory of all members. */
+  readonly needsCatchUp: boolean;
+}
+
+type Ranged = Compare | RangeRequest | DeleteRangeRequest;
+
+/** What a key without its value takes in a response, beyond its own length. */
+const BARE_KEY_BYTES = 16;
+
+/** Whether the request has only single keys and no nested transaction, so that its size bounds its estimate. */
+export function isFlat(req: TxnRequest | DeleteRangeRequest): boolean {
+  if (req instanceof DeleteRangeRequest) return !req.prevKv || isOneKey(req);
+  return req.compare.every(isOneKey) && req.success.every(isOneKey) && req.failure.every(isOneKey);
+}
+
+function isOneKey(op: Compare | RequestOp): boolean {
+  if (op instanceof PutRequest) return !op.ignoreValue;
+  return !(op instanceof TxnRequest) && op?.rangeEnd.length === 0;
+}
+
+export class Estimator implements Estimate {
+  cost = 0;
+  bytes = 0;
+  rejection: RpcError | undefined = undefined;
+  needsCatchUp = false;
+  /** See `Store.limitCopiesBy`. */
+  copyRoom = (_neededBytes: number): number => Number.POSITIVE_INFINITY;
+  private readonly cursor: KeyCursor;
+  /** How many more keys the ranges may visit, and how many more records may be read as samples. */
+  private visitsLeft = 0;
+  private samplesLeft = 0;
+  /** Whether the values of single keys could exceed a limit together, so that they have to be read. */
+  private isExact = false;
+  /** How many of those there are, and which of them `ignore_value` writes again. */
+  private values = 0;
+  private keptValues = 0;
+  private keptBytes = 0;
+
+  constructor(
+    private readonly state: StoreState,
+    private readonly limits: WriteLimits,
+  ) {
+    this.cursor = new KeyCursor(state.index);
+  }
+
+  of(req: RequestOp, isExact = false): Estimate {
+    const { copyBytes, keys, samples, valueBytes } = this.limits;
+    this.isExact = isExact;
+    this.cost = this.bytes = this.values = this.keptValues = this.keptBytes = 0;
+    // However large the store is, each branch may read all of it.
+    this.visitsLeft = keys + 2 * RECORD_COST * this.state.index.keys;
+    this.samplesLeft = samples;
+    const responseBytes = this.responseOf(req);
+    const mayExceed =
+      responseBytes + this.values * valueBytes > Math.min(copyBytes, this.limits.responseBytes);
+    if (!isExact && (this.keptValues > 0 || (this.values > 1 && mayExceed))) return this.of(req, true);
+    this.bytes += responseBytes + this.keptBytes;
+    this.needsCatchUp = this.keptValues * valueBytes > copyBytes;
+    this.rejection = this.visitsLeft < 0 ? ErrTooManyOps : this.sizeRejection(responseBytes);
+    return this;
+  }
+
+  private sizeRejection(bytes: number): RpcError | undefined {
+    const { copyBytes, responseBytes, valueBytes } = this.limits;
+    const copied = bytes + this.keptBytes;
+    // What could be written can be read.
+    if (copied <= valueBytes) return undefined;
+    const roomBytes = copied > copyBytes ? copyBytes : this.copyRoom(copied);
+    if (copied > roomBytes) return tooLargeForMemory(copied, roomBytes);
+    return bytes > responseBytes ? messageTooLarge(bytes, responseBytes) : undefined;
+  }
+
+  /** Adds the work of an operation, and returns the size of its response. */
+  private responseOf(op: RequestOp): number {
+    if (op instanceof TxnRequest) {
+      for (const one of op.compare) this.bytes += this.read(one, one.target === CompareTarget.Value);
+      return Math.max(this.responseOfAll(op.success), this.responseOfAll(op.failure));
+    }
+    if (op instanceof RangeRequest) return this.read(op, !op.countOnly);
+    if (op instanceof DeleteRangeRequest) return this.read(op, op.prevKv);
+    if (op === undefined) return 0;
+    this.cost += PUT_COST;
+    if (op.ignoreValue) this.keptValues++;
+    const bytes = op.prevKv || op.ignoreValue ? this.recordBytes(op.key, this.state.currentRevision) : 0;
+    if (op.ignoreValue) this.keptBytes += bytes;
+    return op.prevKv ? bytes : 0;
+  }
+
+  private responseOfAll(ops: readonly RequestOp[]): number {
+    let bytes = 0;
+    for (const op of ops) {
+      if (bytes > this.limits.responseBytes || this.keptBytes > this.limits.copyBytes) break;
+      bytes += this.responseOf(op);
+    }
+    return bytes;
+  }
+
+  /** Adds the work of visiting a key or a range, and returns the size of the records that it yields. */
+  private read(op: Ranged, hasRecords: boolean): number {
+    const { compactedRevision, currentRevision } = this.state;
+    const get = op instanceof RangeRequest ? op : undefined;
+    // A future revision may exist by the time of the apply. A compacted one is rejected then.
+    const at =
+      get !== undefined && get.revision > 0 ? Math.min(get.revision, currentRevision) : currentRevision;
+    if (at < compactedRevision || this.visitsLeft < 0) return 0;
+    if (op.rangeEnd.length === 0) return hasRecords && !get?.keysOnly ? this.recordBytes(op.key, at) : 0;
+    const count = this.count(op, at);
+    if (op instanceof DeleteRangeRequest) this.cost += count * DELETE_COST;
+    if (!hasRecords) return 0;
+    const returned = get !== undefined && get.limit > 0 ? Math.min(get.limit, count) : count;
+    this.visit((RECORD_COST - 1) * (get?.sortTarget === SortTarget.Key ? returned : count));
+    if (get?.sortTarget === SortTarget.Value) this.bytes += this.sample(op, at, count, undefined);
+    return this.sample(op, at, returned, get);
+  }
+
+  private visit(keys: number): void {
+    this.cost += keys;
+    this.visitsLeft -= keys;
+  }
+
+  /** Visits a range, and returns the number of its keys. At a past revision, any deleted key may be one. */
+  private count(op: Ranged, at: number): number {
+    const isPast = at < this.state.currentRevision;
+    const cursor = this.seek(op, this.state.currentRevision);
+    let [live, covered] = [0, 0];
+    for (let keys = cursor.countLeaf(); keys >= 0; keys = cursor.countLeaf()) {
+      live += keys;
+      covered += cursor.covered;
+    }
+    covered += cursor.skipped * (isPast ? LEAF_KEYS_MAX : 1);
+    this.visit(covered);
+    return isPast ? covered : live;
+  }
+
+  /** Returns the size of the first `count` records of a range, as `get` filters and returns them. */
+  private sample(op: Ranged, at: number, count: number, get: RangeRequest | undefined): number {
+    if (this.visitsLeft < 0) return 0;
+    const cursor = this.seek(op, at);
+    const { revision } = cursor;
+    // Each range leaves half of the samples to the later ones.
+    const stride = Math.ceil(count / Math.max(8, this.samplesLeft / 2));
+    let [bytes, last, typical] = [0, 0, 0];
+    for (let i = 0; i < count && bytes <= this.limits.responseBytes && cursor.next(); ) {
+      if (get !== undefined && !passes(get, revision)) continue;
+      if (i++ % stride !== 0) bytes += typical;
+      else {
+        const length = get?.keysOnly ? cursor.visitedKey.length + BARE_KEY_BYTES : this.readFound();
+        // One large value must not count for all its neighbors, or a valid request would be rejected.
+        typical = Math.min(length, last);
+        last = length;
+        bytes += length;
+      }
+    }
+    return bytes;
+  }
+
+  /** Returns the size of one key's record. Usually it is not read, and counts only if it is known to be large. */
+  private recordBytes(key: Uint8Array, at: number): number {
+    const { cursor, isExact, state } = this;
+    this.values++;
+    if ((!isExact && state.largeRecords.size === 0) || !state.index.get(key, at, cursor.revision)) return 0;
+    return isExact ? this.readFound() : (state.largeRecords.get(cursor.revision.main) ?? 0);
+  }
+
+  /** Returns the size of the cursor's record, with its tag and length in a response. */
+  private readFound(): number {
+    this.samplesLeft--;
+    return readStored(this.state, this.cursor.revision.main, this.cursor.revision.sub).length + 2;
+  }
+
+  private seek({ key, rangeEnd }: Ranged, at: number): KeyCursor {
+    const { cursor, state } = this;
+    cursor.index = state.index;
+    cursor.skipped = 0;
+    cursor.seek(key, exclusiveEndOf(key, rangeEnd), at, false);
+    return cursor;
+  }
+}
