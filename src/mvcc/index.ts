@@ -6,7 +6,7 @@ export { CompactionProgress } from "./compaction.js";
 export { LEASE_GRANT_COST, putCost, txnCost } from "./cost.js";
 export { type Estimate, isFlat } from "./estimate.js";
 export type { HashReader, RevisionHash } from "./hash.js";
-export { PUT_COST, txnPartsMax, writeLimits } from "./limits.js";
+export { PUT_COST, RECORD_COST, txnPartsMax, writeLimits } from "./limits.js";
 export type { EventSink, Leases } from "./ports.js";
 export type { RangeReader, RangeSource } from "./range.js";
 export { rangeStreamRejection } from "./range-stream.js";

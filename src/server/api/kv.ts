@@ -54,7 +54,6 @@ import {
 } from "#proto";
 import { OutcomeCallbacks } from "#replica";
 import type { CallObserver } from "#rpc";
-import { auditOf } from "../audit/audited-call.js";
 import { noteHealthCheck } from "../clients/session.js";
 import { KEY_COST, READ_COST, STREAM_MESSAGES_PER_REPLY, WHOLE_REPLY_BYTES } from "../limits.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
@@ -63,6 +62,7 @@ import { costOfLeases, leasesOf } from "./lease-cost.js";
 import { replyToRange } from "./range/message-reply.js";
 import { Ranges } from "./range/ranges.js";
 import { StreamReply } from "./range/stream-reply.js";
+import { TxnReplies } from "./range/txn-replies.js";
 import { type Responder, WriteReply } from "./responder.js";
 
 /** Stored in a call's `context` to mark a read-only transaction for the metrics. */
@@ -77,6 +77,7 @@ const putHead = new PutHead();
 
 export class KvService {
   private readonly ranges: Ranges;
+  private readonly txnReplies: TxnReplies;
   /** The target size of a message of RangeStream. */
   private readonly streamMessageBytes: number;
 
@@ -98,6 +99,7 @@ export class KvService {
       wholeBytes,
       memory?.smallSortBytes,
     );
+    this.txnReplies = new TxnReplies(this.ranges, responder);
     this.streamMessageBytes = Math.min(
       environment.config.maxRequestBytes,
       wholeBytes / STREAM_MESSAGES_PER_REPLY,
@@ -258,14 +260,7 @@ export class KvService {
     const isLocal = isCurrent || isTxnSerializable(request) || this.responder.replica.readableNow;
     if (!isLocal) return this.catchUp(asked, message, this.txn);
     const call = this.responder.authorizer.authorize(asked, request);
-    if (call === undefined) return;
-    const { rejection } = this.store.estimate(request);
-    if (rejection !== undefined) return failWith(call, rejection);
-    const out = this.responder.begin();
-    const { error } = this.store.applyTxn(request, out);
-    auditOf(call)?.onExecuted(error);
-    if (error !== undefined) return failWith(call, error);
-    this.responder.reply(call);
+    if (call !== undefined) this.txnReplies.serve(call, request, message);
   }
 
   /**

@@ -435,3 +435,19 @@ test.each(["Range", "RangeStream"])(
     expect(counted()).toEqual([]);
   },
 );
+
+test("long transactions read one revision in slices, and a cancelled one holds up nothing", async () => {
+  await fill(60, 10);
+  const list = { request: { case: "requestRange", value: { key: utf8("k"), rangeEnd: utf8("l") } } } as const;
+  const message = messageBytes(rpcpb.TxnRequestSchema, { success: Array(128).fill(list) });
+  const [cancelled, kept] = [new SlowCall(), new SlowCall()];
+  for (const call of [cancelled, kept]) life.server.services.kv.txn(call, message);
+  await new Promise(setImmediate);
+  cancelled.cancelled = true;
+  await compactAll();
+  await until(() => kept.isOver && isCompacted(), "the response and the compaction");
+  const { header, responses } = fromBinary(rpcpb.TxnResponseSchema, kept.response!);
+  const versions = responses.map(({ response }) => (response.value as rpcpb.RangeResponse).kvs[0].version);
+  expect(versions).toEqual(Array(128).fill(header!.revision - 60n));
+  expect(cancelled.isOver).toBe(false);
+});

@@ -1,0 +1,68 @@
+// Serves the transactions that only read. A short one runs at once. Long ones run in slices, and take turns at a
+// gate, because each builds its whole response in memory.
+
+import { copyBytes, type Steps, WireWriter } from "#base";
+import { Gate, WINDOW_MAX } from "#fairness";
+import { RECORD_COST } from "#mvcc";
+import { decodeTxnRequest, type RpcError, type TxnRequest } from "#proto";
+import { auditOf } from "../../audit/audited-call.js";
+import { accountOf } from "../../clients/session.js";
+import { KEY_COST, RANGE_SLICE_KEYS } from "../../limits.js";
+import { failWith, type UnaryCall } from "../call.js";
+import type { Responder } from "../responder.js";
+import type { Ranges } from "./ranges.js";
+
+export class TxnReplies {
+  private readonly gate: Gate;
+
+  constructor(
+    private readonly ranges: Ranges,
+    private readonly responder: Responder,
+  ) {
+    this.gate = new Gate(ranges.wholeBytes, 0);
+  }
+
+  /** @param message the encoded request. Both may be views of the client's bytes. */
+  serve(call: UnaryCall, request: TxnRequest, message: Uint8Array): void {
+    const { store } = this.ranges;
+    const { bytes, cost, rejection } = store.estimate(request);
+    if (rejection !== undefined) return failWith(call, rejection);
+    if (cost > RANGE_SLICE_KEYS * RECORD_COST || bytes > WINDOW_MAX)
+      return this.serveInSlices(call, copyBytes(message), Math.max(cost * KEY_COST, bytes));
+    if (hasSucceeded(call, store.applyTxn(request, this.responder.begin()).error)) this.responder.reply(call);
+  }
+
+  private serveInSlices(call: UnaryCall, message: Uint8Array, cost: number): void {
+    const { building, clock } = this.ranges;
+    const account = accountOf(call);
+    const steps = this.execute(call, message);
+    const step = (): boolean => {
+      const beganMs = clock.now();
+      const { done } = call.cancelled ? steps.return() : steps.next();
+      call.meter?.onWorked(clock.now() - beganMs);
+      if (done) this.gate.leave(cost);
+      return !done;
+    };
+    const start = (): void => building.add({ account, step });
+    this.gate.admit({ account, cost, bytes: 0, call, start, drop: () => {} });
+  }
+
+  private *execute(call: UnaryCall, message: Uint8Array): Steps {
+    const { responder } = this;
+    const request = decodeTxnRequest(message)!;
+    // It reads the revision of this moment, and the permissions may have changed while it waited.
+    const denial = responder.authorizer.requestRejection(call, request);
+    if (denial !== undefined) return failWith(call, denial);
+    const out = responder.begin(0, new WireWriter(1024));
+    const { error } = yield* this.ranges.store.readTxn(request, out);
+    if (hasSucceeded(call, error)) call.reply(out.view());
+    responder.scheduler.afterResponse();
+  }
+}
+
+/** Audits the transaction that has just been executed, and fails its call if there is an error. */
+function hasSucceeded(call: UnaryCall, error: RpcError | undefined): boolean {
+  auditOf(call)?.onExecuted(error);
+  if (error !== undefined) failWith(call, error);
+  return error === undefined;
+}
