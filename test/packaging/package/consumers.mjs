@@ -5,7 +5,7 @@
 // row says so.
 
 import { execFile } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
@@ -204,6 +204,12 @@ const project = join(folder, "project");
 const npm = (cwd, ...args) =>
   run("npm", [...args, "--prefer-offline", "--no-audit", "--no-fund"], { cwd, maxBuffer: 2 ** 26 });
 
+/** Runs the README's command, with the default of npm 12 in any version of npm. */
+function installFromGit(home) {
+  const [, words] = /`npm (install [^`]*)git\+URL`/.exec(readFileSync(join(ROOT, "README.md"), "utf8"));
+  return npm(home, "--allow-git=none", ...words.trim().split(" "), `git+file://${ROOT}`);
+}
+
 /**
  * Packs this checkout, whose dist is up to date, and installs everything at once. npm passes over optional
  * packages that it lacks.
@@ -230,7 +236,7 @@ async function runRow(name, { files, run: args, prints, with: runtime, isFromGit
   const env = { ...process.env, NODE_OPTIONS: "", CI: "true" };
   try {
     // The commit that is checked out. npm clones it, installs what the build needs, and builds.
-    if (isFromGit) await npm(home, "install", `git+file://${ROOT}`);
+    if (isFromGit) await installFromGit(home);
     const options = { cwd: home, env, timeout: TIMEOUT_MS };
     const { stdout } = await run(
       program,
