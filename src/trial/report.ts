@@ -136,5 +136,5 @@ export function nextStepOf(verdict: Verdict, findings: readonly Finding[]): stri
   if (findings.some(({ isObstacle }) => isObstacle))
     return "Resolve the obstacles, and then run the trial again.";
   if (verdict === "incomplete") return "Run the trial again, or decide that what it compared is enough.";
-  return "Run `etcdctl doctor --takeover` on each member's machine, save a snapshot, and replace one member (docs/migrating-from-etcd.md).";
+  return "Run `etcdctl doctor --takeover` on each member's machine, save a snapshot, and replace one member (docs/migrating-from-etcd.md, or docs/kubernetes.md with kubeadm).";
 }

@@ -22,6 +22,11 @@ const UNKNOWN_VERSION =
   "a program is not run if it is in a container or another user can change it. " +
   `Check that etcd 3.5 is at least 3.5.${SOUND_3_5}`;
 
+/** kubeadm's name for this file, in its own directory or in that of minikube or Kubespray. */
+const KUBEADM_CERTIFICATE = /^--peer-cert-file=.*\/(pki|certs|ssl)\/etcd\/peer\.crt$/;
+const KUBEADM =
+  "these are the flags of its static pod, so follow docs/kubernetes.md. If you change only the manifest, the next kubeadm upgrade puts the Go image back";
+
 export interface Report {
   readonly text: string;
   /** Whether something must be fixed first. */
@@ -31,7 +36,6 @@ export interface Report {
 export function reportOf(found: Found, member: Member): Report {
   const obstacles = obstaclesOf(found, member);
   const isOurs = found.version.startsWith("etcd-ts");
-  const steps = stepsOf(found).map((step, i) => `  ${i + 1}. ${step}`);
   const lines = [
     `${found.version || "etcd of unknown version"}, ${placeOf(found)}`,
     `  user:      ${found.user}`,
@@ -39,9 +43,7 @@ export function reportOf(found: Found, member: Member): Report {
     `  flags:     ${[...withoutPasswords(found.args), ...variables(found)].join(" ") || "none"}`,
     ...(found.version === "" && !found.isWrapped ? [`  version:   ${UNKNOWN_VERSION}`] : []),
     ...obstacles.map((text) => `  first:     ${text}`),
-    ...(isOurs
-      ? []
-      : ["  etcd-ts keeps the user, the data and the flags:", ...steps, `  back:      ${wayBack(found)}`]),
+    ...(isOurs ? [] : adviceFor(found)),
   ];
   return { text: `${lines.map(withoutControlCharacters).join("\n")}\n`, hasObstacles: obstacles.length > 0 };
 }
@@ -84,6 +86,13 @@ export function obstaclesOf(
   if (!acceptsNotification)
     obstacles.push("add NotifyAccess=all to the unit: systemd would not learn that the member is ready");
   return obstacles;
+}
+
+function adviceFor(found: Found): string[] {
+  if (found.unit === undefined && found.args.some((arg) => KUBEADM_CERTIFICATE.test(arg)))
+    return [`  kubeadm:   ${KUBEADM}`];
+  const steps = stepsOf(found).map((step, i) => `  ${i + 1}. ${step}`);
+  return ["  etcd-ts keeps the user, the data and the flags:", ...steps, `  back:      ${wayBack(found)}`];
 }
 
 function stepsOf({ container, unit }: Found): string[] {

@@ -196,3 +196,13 @@ test("the report names what must be done first, and the steps", () => {
       .hasObstacles,
   ).toBe(false);
 });
+
+test("a member that kubeadm manages is sent to its own guide", () => {
+  const started = startedBy([DEBIAN_UNIT], "host1", () => undefined)!;
+  const found = { ...started, version: "", args: ["--peer-cert-file=/etc/kubernetes/pki/etcd/peer.crt"] };
+  const member = { dataDir: "/var/lib/etcd", rejected: [] };
+  const { text } = reportOf({ ...found, container: "ab".repeat(32) }, member);
+  expect(text).toContain("docs/kubernetes.md");
+  expect(text).not.toContain("start the image");
+  expect(reportOf({ ...found, unit: "etcd.service" }, member).text).not.toContain("kubeadm");
+});
