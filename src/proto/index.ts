@@ -18,6 +18,7 @@ export * from "./raft.js";
 export * from "./raft-request.js";
 export * from "./range-guards.js";
 export * from "./reversed-ranges.js";
+export * from "./standby.js";
 export * from "./status.js";
 export { withoutMisreadFields, withValidStrings } from "./strict.js";
 export * from "./txn-encoder.js";

@@ -5,7 +5,7 @@
 import { errorText, Panic } from "#base";
 import { hexId, type Member, type Membership } from "#cluster";
 import { ConfigError, type Environment } from "#config";
-import type { MemberId } from "#proto";
+import { isStandby, type MemberId } from "#proto";
 import { ForgottenEntries, LostEntries } from "#raft";
 import type { Rejection } from "./voting/judge.js";
 
@@ -14,7 +14,8 @@ export type Named = Pick<Member, "id" | "name" | "peerUrls"> & Partial<Pick<Memb
 
 function commandsFor(member: Named): { readonly remove: string; readonly add: string } {
   const { id, name, peerUrls, isLearner = false } = member;
-  const add = `etcdctl member add ${name || "NAME"} --peer-urls=${peerUrls.join(",")}${isLearner ? " --learner" : ""}`;
+  const role = isStandby({ id, isLearner }) ? " --standby" : " --learner";
+  const add = `etcdctl member add ${name || "NAME"} --peer-urls=${peerUrls.join(",")}${isLearner ? role : ""}`;
   return { remove: `etcdctl member remove ${hexId(id)}`, add };
 }
 

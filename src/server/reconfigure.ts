@@ -28,6 +28,7 @@ import {
   type MemberId,
   type Outcome,
   type RpcError,
+  withStandbyMark,
 } from "#proto";
 import { OutcomeCallbacks, REQUEST_TIMEOUT_MS, type Replica, TICK_MS } from "#replica";
 import type { DiskCheck } from "./disk-check.js";
@@ -59,7 +60,11 @@ export class Reconfigure {
 
   /** @returns the new member, which has no name until it starts */
   add(peerUrls: readonly string[], isLearner: boolean, id?: MemberId): Promise<Outcome<Member>> {
-    return this.inTurn(() => this.tryAdd(peerUrls, isLearner, id));
+    return this.inTurn(() => this.tryAdd(peerUrls, isLearner, (urls) => id ?? this.newId(urls)));
+  }
+
+  addStandby(peerUrls: readonly string[]): Promise<Outcome<Member>> {
+    return this.inTurn(() => this.tryAdd(peerUrls, true, (urls) => this.newId(urls, withStandbyMark)));
   }
 
   remove(id: MemberId): Applied {
@@ -93,7 +98,7 @@ export class Reconfigure {
   private async tryAdd(
     peerUrls: readonly string[],
     isLearner: boolean,
-    reservedId: MemberId | undefined,
+    idFor: (urls: readonly string[]) => MemberId,
   ): Promise<Outcome<Member>> {
     const urls = readUrls(peerUrls);
     if (urls === undefined || (await this.mayStopGoMember(urls)))
@@ -101,7 +106,7 @@ export class Reconfigure {
     const strict = () => this.ifStrict((members, view) => addError(members, isLearner, view), this.voters());
     const rejection = await strict();
     if (rejection !== undefined) return { ok: false, error: rejection };
-    const id = reservedId ?? this.newId(urls);
+    const id = idFor(urls);
     const member: Member = { id, name: "", peerUrls: urls, clientUrls: [], isLearner };
     const type = isLearner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode;
     const applied = await this.change(type, id, changeContext(member, false), strict);
@@ -112,10 +117,10 @@ export class Reconfigure {
    * An ID is derived from the URLs and the current second, so it can collide with a member that was just
    * removed.
    */
-  private newId(urls: readonly string[]): MemberId {
+  private newId(urls: readonly string[], mark = (id: MemberId): MemberId => id): MemberId {
     let seconds = this.environment.clock.wallTime() / 1000;
-    let id = memberIdOf(urls, "", sha1, seconds);
-    while (this.members.isRemoved(id)) id = memberIdOf(urls, "", sha1, ++seconds);
+    let id = mark(memberIdOf(urls, "", sha1, seconds));
+    while (this.members.isRemoved(id)) id = mark(memberIdOf(urls, "", sha1, ++seconds));
     return id;
   }
 

@@ -3,7 +3,7 @@
 
 import type { Member, Membership } from "#cluster";
 import type { Environment } from "#config";
-import { messageBytes, type Outcome, rpcpb } from "#proto";
+import { asksForStandby, messageBytes, type Outcome, rpcpb } from "#proto";
 import { auditOf } from "../audit/audited-call.js";
 import { Reconfigure } from "../reconfigure.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
@@ -41,8 +41,11 @@ export class ClusterService {
   }
 
   memberAdd(call: UnaryCall, message: Uint8Array): void {
-    const { peerURLs, isLearner } = decodeMessage(rpcpb.MemberAddRequestSchema, message);
-    replyAfter(call, this.reconfigure.add(peerURLs, isLearner), (added) => {
+    const request = decodeMessage(rpcpb.MemberAddRequestSchema, message);
+    const adding = asksForStandby(request)
+      ? this.reconfigure.addStandby(request.peerURLs)
+      : this.reconfigure.add(request.peerURLs, request.isLearner);
+    replyAfter(call, adding, (added) => {
       auditOf(call)?.onCreating("target_member", added.id);
       const fields = { member: memberFields(added), members: this.members.list().map(memberFields) };
       this.responder.respond(call, messageBytes(rpcpb.MemberAddResponseSchema, fields), NO_REVISION);

@@ -4,7 +4,7 @@
 // carries out the decision.
 
 import { hexId, type Member, quorumOf } from "#cluster";
-import type { MemberId } from "#proto";
+import { isStandby, type MemberId } from "#proto";
 import { descendsFrom, isKin } from "./lineage.js";
 import {
   type EmptyReport,
@@ -48,6 +48,7 @@ export type Change =
 /** The facts, sorted for the rules below. */
 interface Survey extends ChangeFacts {
   readonly voters: readonly Member[];
+  /** Without the standbys, which only the operator promotes or removes. */
   readonly learners: readonly Member[];
   /** The reports of current members, including the leader. */
   readonly running: readonly RunningReport[];
@@ -88,7 +89,7 @@ function surveyOf(facts: ChangeFacts): Survey {
   return {
     ...facts,
     voters,
-    learners: own.members.filter(({ isLearner }) => isLearner),
+    learners: own.members.filter((member) => member.isLearner && !isStandby(member)),
     running,
     waiting: ours.filter((report) => report.state !== "running"),
     strangers: own.list
@@ -144,7 +145,7 @@ function promote({ learners, voters, running, connected, caughtUp }: Survey): Ch
 }
 
 function add(survey: Survey): Change | undefined {
-  const { own, voters, learners, running, waiting, strangers, healthy, maxLearners } = survey;
+  const { own, voters, running, waiting, strangers, healthy, maxLearners } = survey;
   // A sole voter may be the one with the wrong data, and must not win by taking the empty members.
   if (voters.length === 1 && strangers.some((report) => !descendsFrom(own, report))) return undefined;
   for (const report of waiting) {
@@ -159,8 +160,12 @@ function add(survey: Survey): Change | undefined {
         do: "wait",
         reason: `${entry.name} cannot be added while the removed ${rival.name} has a leader`,
       };
-    if (learners.length >= maxLearners)
-      return { do: "wait", reason: `${entry.name} cannot be added, because --max-learners is reached` };
+    if (own.members.length - voters.length >= maxLearners)
+      return {
+        do: "wait",
+        reason: `${entry.name} cannot be added, because --max-learners is reached`,
+        needsOperator: true,
+      };
     if (voters.length > 1 && healthy.length < quorumOf(voters.length + 1))
       return { do: "wait", reason: `${entry.name} cannot be added while other voters are down` };
     return { do: "add", id: report.reservedId, entry };

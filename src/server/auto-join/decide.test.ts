@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import type { Member } from "#cluster";
+import { withStandbyMark } from "#proto";
 import { type ChangeFacts, decideChange } from "./decide-change.js";
 import { decideStart, type StartFacts } from "./decide-start.js";
 import { decideStop, type StopFacts } from "./decide-stop.js";
@@ -113,6 +114,7 @@ type ChangeCase = readonly [
 const three = THREE.map((n) => member(n));
 const five = FIVE.map((n) => member(n));
 const learner = (n: number): Member => member(n, { isLearner: true });
+const standby = { ...learner(4), id: withStandbyMark(4n) };
 const lists = (list: number[], ...members: number[]): Report[] => members.map((n) => running(n, {}, list));
 const ids = (...members: number[]): Set<bigint> => new Set(members.map(BigInt));
 const SWAPPED = [1, 2, 4];
@@ -166,6 +168,11 @@ const CHANGE_CASES: readonly ChangeCase[] = [
   ["m3 is dead, and the list has m4 in its place", three, SWAPPED, [...lists(SWAPPED, 2), empty(4, {}, SWAPPED)], "remove m3: no longer listed", { absent: ids(3) }],
   ["The same, but m4 has not been started", three, SWAPPED, lists(SWAPPED, 2), "nothing", { absent: ids(3) }],
   ["The learner m4 is stopped, and no member lists it", [...three, learner(4)], THREE, lists(THREE, 2, 3), "remove m4: no longer listed", { absent: ids(4) }],
+  ["The standby m4 is stopped, and no member lists it", [...three, standby], THREE, lists(THREE, 2, 3), "nothing", { absent: new Set([standby.id]) }],
+  ["The standby m4 has caught up, and all list it", [...three, standby], FIVE, [...lists(FIVE, 2, 3), running(4, { id: standby.id }, FIVE)], "nothing"],
+  ["The standby m4 is empty", [...three, standby], FIVE, [...lists(FIVE, 2, 3), empty(4, {}, FIVE)], "nothing"],
+  ["m3 waits to be added beside a standby", [...without(3), standby], THREE, [running(2), empty(3)], "wait"],
+  ["The same with `--max-learners=2`", [...without(3), standby], THREE, [running(2), empty(3)], "add m3", { maxLearners: 2 }],
   ["An unlisted learner runs, and m3 waits to be added", [...without(3), learner(4)], THREE, [running(2), empty(3), running(4, {}, FIVE)], "wait"],
 ];
 

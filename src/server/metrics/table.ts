@@ -5,7 +5,7 @@ import { version as nodeVersion } from "node:process";
 import { exponentialBounds, Histogram, type Logger } from "#base";
 import { type EtcdConfig, featureList } from "#config";
 import type { PeerStatistics } from "#peer";
-import { BUILD, ETCD_VERSION, type MemberId, Operation, STATUS_NAMES } from "#proto";
+import { BUILD, ETCD_VERSION, isStandby, type MemberId, Operation, STATUS_NAMES } from "#proto";
 import type { ApplyOutcomes, Replica } from "#replica";
 import type { RpcServer } from "#rpc";
 import { AlarmType, type State } from "#state";
@@ -37,6 +37,7 @@ export function registerMetrics(
     storeMetrics(state, tasks.compact),
     diskMetrics(replica, tasks.statistics),
     identityMetrics(server, config),
+    standbyMetrics(server),
     healthMetrics(health),
     networkMetrics(server, peers),
     rpcMetrics(rpc, times, config.metrics === "extensive"),
@@ -55,6 +56,10 @@ function identityMetrics(server: Server, config: EtcdConfig): MetricRows {
   const one = (labels: Readonly<Record<string, string>>): Sample[] => [{ labels, value: 1 }];
   const clusterVersion = () =>
     members.version === "" ? [] : one({ cluster_version: members.version.replace(/\.\d+$/, "") });
+  const history = (): Sample[] => {
+    const { current } = server.history;
+    return current === null ? [] : one({ history_id: current.id, cause: current.cause });
+  };
   const activeAlarms = () =>
     alarms.list(AlarmType.NONE).flatMap(({ memberId, type }) => {
       return one({ server_id: memberId.toString(16), alarm_type: AlarmType[type] });
@@ -72,6 +77,7 @@ function identityMetrics(server: Server, config: EtcdConfig): MetricRows {
       ["etcd_server_version", "Which version is running.", () => one({ server_version: ETCD_VERSION })],
       ["etcd_build_info", "Which build of etcd-ts is running.", () => one({ build: BUILD })],
       ["etcd_server_id", "Server or member ID in hexadecimal format.", () => one({ server_id: booted.localId.toString(16) })],
+      ["etcd_server_history", "The history ID of the data, and what began that history.", history],
       ["etcd_cluster_version", "Which version the cluster runs.", clusterVersion],
       ["etcd_debugging_server_alarms", "Alarms active.", activeAlarms],
       ["etcd_server_feature_enabled", "Whether a feature is enabled.", () => features],
@@ -79,6 +85,17 @@ function identityMetrics(server: Server, config: EtcdConfig): MetricRows {
     counters: [
       ["etcd_server_learner_promote_successes", "Learners promoted by this leader.", () => statistics.promotions],
       ["etcd_server_learner_promote_failures", "Promotions rejected by this leader.", rejected],
+    ],
+  };
+}
+
+function standbyMetrics({ state, tasks }: Server): MetricRows {
+  const of = (id: MemberId, value: number): Sample => ({ labels: { server_id: id.toString(16) }, value });
+  // biome-ignore format: a table, one metric a line
+  return {
+    gauges: [
+      ["etcd_server_standby", "The members that are standbys.", () => state.members.list().filter(isStandby).map(({ id }) => of(id, 1))],
+      ["etcd_server_standby_lag_seconds", "On the leader: time since a standby was last known to have every write.", () => [...tasks.standbyLag.lags].map(([id, { ms }]) => of(id, ms / 1000))],
     ],
   };
 }

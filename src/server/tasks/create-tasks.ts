@@ -29,6 +29,7 @@ import { Removal } from "./removal.js";
 import { reportStalls } from "./report-stalls.js";
 import { RevokeLeases } from "./revoke-leases.js";
 import { SaveLeafCache } from "./save-leaf-cache.js";
+import { StandbyLag } from "./standby-lag.js";
 import { TransferLeadership } from "./transfer-leadership.js";
 import { VotingRight } from "./voting-right.js";
 
@@ -51,6 +52,7 @@ export interface BackgroundTasks {
   readonly readiness: Readiness;
   readonly removal: Removal;
   readonly revokeLeases: RevokeLeases;
+  readonly standbyLag: StandbyLag;
   readonly statistics: MaintenanceStatistics;
   readonly stuckWrites: StuckWrites;
   readonly timeline: Timeline;
@@ -106,6 +108,7 @@ export function createBackgroundTasks(
     () => links.clockOffsets(),
   );
   if (booted.origin.contents !== undefined) timeline.onRestart();
+  const standbyLag = new StandbyLag(members, replica);
   const all = together([
     timeline,
     votingRight,
@@ -123,6 +126,7 @@ export function createBackgroundTasks(
     transferLeadership,
     placeLeader,
     reportStalls(replica, environment.logger),
+    standbyLag,
     corruptionCheck,
     readiness,
     leader,
@@ -143,6 +147,7 @@ export function createBackgroundTasks(
     readiness,
     removal,
     revokeLeases,
+    standbyLag,
     statistics,
     stuckWrites: new StuckWrites(replica, askPeerStatus, environment.clock),
     timeline,

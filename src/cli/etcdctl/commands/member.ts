@@ -4,7 +4,7 @@
 import type { DescMethod, Message } from "@bufbuild/protobuf";
 import { splitAddresses } from "#base";
 import { EtcdError } from "#client";
-import { ErrUnhealthy, rpcpb } from "#proto";
+import { ErrUnhealthy, isStandby, rpcpb, standbyAddRequest } from "#proto";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { type Flag, flag } from "../../flags/index.js";
 import { messageJson, RawJson } from "../../print/go-json.js";
@@ -40,6 +40,11 @@ export const MEMBER: CtlCommand = {
           "learner",
           false,
           "add it as a learner, which receives the log but does not vote until it is promoted",
+        ),
+        flag(
+          "standby",
+          false,
+          "add it as a learner for a second site, which neither auto-join nor doctor promotes or removes",
         ),
       ],
       run: add,
@@ -107,9 +112,13 @@ async function add(context: Context): Promise<undefined> {
   }
   const peerURLs = peerUrls(context);
   const isLearner = context.flags.bool("learner");
-  const request = { peerURLs, isLearner };
+  const wantsStandby = context.flags.bool("standby");
+  const request = wantsStandby ? standbyAddRequest(peerURLs) : { peerURLs, isLearner };
   const response = await explained(context, context.call(await context.client(), METHOD.memberAdd, request));
-  const change = response.member?.isLearner ? "added as learner to" : "added to";
+  if (wantsStandby) checkMarked(response.member?.ID ?? 0n);
+  const change = response.member?.isLearner
+    ? `added as ${wantsStandby ? "standby" : "learner"} to`
+    : "added to";
   await context.print(changeOf(context, METHOD.memberAdd, response, response.member?.ID, change));
   if (!context.isSimple) return undefined;
   const initial = response.members.flatMap((member) =>
@@ -120,6 +129,15 @@ async function add(context: Context): Promise<undefined> {
       `ETCD_INITIAL_CLUSTER=${quoteText(initial.join(","))}\n` +
       `ETCD_INITIAL_ADVERTISE_PEER_URLS=${quoteText(peerURLs.join(","))}\n` +
       'ETCD_INITIAL_CLUSTER_STATE="existing"\n',
+  );
+}
+
+function checkMarked(id: bigint): void {
+  if (isStandby({ id, isLearner: true })) return;
+  throw new ExitError(
+    ExitCode.Error,
+    `this endpoint does not support standbys, and has added a plain learner. Run \`etcdctl member remove ${id.toString(16)}\`, ` +
+      "and add it again through a member that runs etcd-ts 0.7.0 or later",
   );
 }
 
