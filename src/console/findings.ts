@@ -9,7 +9,6 @@ import {
   type Finding,
   type Gap,
   gapsIn,
-  gapsOfStrangers,
   type Health,
   healthOf,
   idOf,
@@ -17,6 +16,7 @@ import {
   type Listed,
   listedMembers,
   Patience,
+  strangersAmong,
   unlistedMembers,
   withRead,
 } from "#diagnosis";
@@ -40,10 +40,9 @@ export function diagnoseNow(listed: readonly Listed[] | undefined): Diagnosis {
     withRead({ ...one, id: idOf(one), metrics: one.failure === "" ? one.metrics : {} }, one.readFailure),
   );
   const members = listed === undefined ? unlistedMembers(responses) : listedMembers(listed, responses);
-  const facts = { nowMs: Date.now(), members };
+  const facts = { nowMs: Date.now(), members, strangers: strangersAmong(responses, members) };
   const judged = patience.judge(responses.length === 0 ? [] : diagnose(facts), facts.nowMs);
   const gaps = gapsIn(responses.length === 0 ? { ...facts, members: [] } : facts);
-  gaps.push(...gapsOfStrangers(facts, responses));
   if (members.some(({ failure }) => failure === "") && !members.some(exportsAlarms))
     gaps.push({ what: "alarms", member: "", reason: "no member exports them reliably; run etcdctl doctor" });
   return { ...judged, facts, gaps, health: healthOf(judged, gaps) };

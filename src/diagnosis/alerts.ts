@@ -5,7 +5,7 @@
 // `alerts.test.ts` generates contrib/prometheus/alerts.yml from this table.
 
 import { CAUSES, type CauseName, type ParamsOf, PEER_TLS_FILES, type Severity, textsOf } from "./causes.js";
-import { NEED_LEADER } from "./findings.js";
+import { NEED_LEADER, NEED_ONE_CLUSTER } from "./findings.js";
 
 /** An alerting rule in the format of a Prometheus rule file. */
 export interface Alert {
@@ -28,9 +28,12 @@ function alert<Name extends CauseName>(
   severity: Severity = CAUSES[name].severity,
 ): Alert {
   const { cause, risk, remedy, command = "" } = textsOf(name, params);
+  const clauses = [expr];
+  if (NEED_LEADER.includes(name)) clauses.push(`and on (job) ${HAS_LEADER}`);
+  if (NEED_ONE_CLUSTER.includes(name)) clauses.push(`unless on (job) ${SPLIT}`);
   return {
     alert: name,
-    expr: `${expr.replace(/\n\s+/g, "\n")}${NEED_LEADER.includes(name) ? `\nand on (job) ${HAS_LEADER}` : ""}`,
+    expr: clauses.join("\n").replace(/\n\s+/g, "\n"),
     for: holdFor,
     labels: { severity },
     annotations: {
@@ -69,6 +72,15 @@ const SIZE = `max by (job) (count by (job) (up${ETCD}) or count by (job, instanc
 const asRemote = (series: string): string => `label_replace(${series}, "Remote", "$1", "server_id", "(.*)")`;
 const CONNECTED = `(max by (job, Remote) (etcd_network_active_peers${ETCD}) == 1)`;
 const HAS_LEADER = `(max by (job) (etcd_server_has_leader${ETCD}) == 1)`;
+/** A Go member whose disk hangs keeps reporting that it leads, so only our own members count as leaders. */
+const SPLIT = `(count by (job) (count by (job, history_id) (etcd_server_history${ETCD})) > 1
+  or sum by (job) (etcd_server_is_leader${ETCD} and on (job, instance) etcd_build_info${ETCD}) > 1)`;
+const STANDBYS = `etcd_server_standby${ETCD}`;
+const STANDBY_INSTANCES = `(last_over_time(etcd_server_id${ETCD}[1d]) and on (job, server_id) ${STANDBYS})`;
+const STANDBY_LAG = `max by (job, server_id) (etcd_server_standby_lag_seconds${ETCD})`;
+const LATE_STANDBYS = `(${STANDBY_LAG} > 10)`;
+const LATE_INSTANCES = `(${STANDBY_INSTANCES} and on (job, server_id) ${LATE_STANDBYS})`;
+const LEARNERS = `(etcd_server_is_learner${ETCD} == 1 unless on (job, instance) ${STANDBY_INSTANCES})`;
 const EXPIRY = `last_over_time(etcd_certificate_expiry_timestamp_seconds${ETCD}[1d])`;
 /** The number of members whose peer certificate or peer CA has expired. */
 const REJECTED_BY_PEERS = `count by (job) (count by (job, instance) (etcd_certificate_expiry_timestamp_seconds{job="etcd", side="peer"} < time()))`;
@@ -110,12 +122,14 @@ const WRONG_CA = `label_replace(${MISMATCHES} > 1 or (${MISMATCHES} unless on (j
   "server_id", "$1", "Remote", "(.*)")`;
 const INSTANCES_WITH_WRONG_CA = `(${IDS} and on (job, server_id) ${WRONG_CA})`;
 const WATCHERS = `etcd_debugging_mvcc_watcher_total${ETCD}`;
-const VOTERS = `(count by (job) (count by (job, Remote) (etcd_network_known_peers${ETCD})) - sum by (job) (etcd_server_is_learner${ETCD}))`;
+/** It counts learners other than standbys too. */
+const VOTERS = `count by (job) (count by (job, Remote) (etcd_network_known_peers${ETCD}) unless on (job, Remote) ${asRemote(STANDBYS)})`;
 const QUOTA_SHARE = `100 * etcd_mvcc_db_total_size_in_bytes${ETCD} / (etcd_server_quota_backend_bytes${ETCD} > 0)`;
 /** The average of a histogram's observations over the last five minutes, in seconds. */
 const averageOf = (histogram: string): string =>
   `round(rate(${histogram}_sum${ETCD}[5m]) / rate(${histogram}_count${ETCD}[5m]), 0.01)`;
-const ROUND_TRIP = averageOf("etcd_network_peer_round_trip_time_seconds");
+const ROUND_TRIP = `(${averageOf("etcd_network_peer_round_trip_time_seconds")}
+  unless on (job, instance) ${STANDBY_INSTANCES} unless on (job, To) label_replace(${STANDBYS}, "To", "$1", "server_id", "(.*)"))`;
 /** Slow links are grouped as in `links.ts`: all in the cluster, all of one member, or a single link. */
 const SLOW_AROUND = `(min by (job, instance) (${ROUND_TRIP}) > 0.15)`;
 const SLOW_LINK = `min by (job) (${ROUND_TRIP}) > 0.15
@@ -143,6 +157,7 @@ const certificateExpires = (fromDays: number, toDays: number, severity: Severity
   );
 
 export const ALERTS: readonly Alert[] = [
+  alert("EtcdSplitCluster", "", "1m", SPLIT, { evidence: `${WHOLE} leaders or histories` }),
   alert("EtcdNoQuorum", "", "1m", NO_QUORUM, {
     down: list(`\`${DOWN.replace(/\n\s+/g, " ")}\``, "instance"),
     survivor: first(LAST_INDEX, 'label "instance"'),
@@ -163,7 +178,7 @@ export const ALERTS: readonly Alert[] = [
     "3m",
     `((${IDS} and on (job, instance) ${DOWN}) or on (job, instance) (${DOWN} unless on (job) ${UNSTARTED}))
     unless on (job, instance) ${UNREACHABLE} unless on (job) ${NO_QUORUM}
-    unless on (job, instance) ${INSTANCES_WITH_WRONG_CA}`,
+    unless on (job, instance) ${INSTANCES_WITH_WRONG_CA} unless on (job, server_id) ${LATE_STANDBYS}`,
     { id: "{{ or $labels.server_id `ID` }}", reason: "" },
   ),
   alert(
@@ -178,7 +193,8 @@ export const ALERTS: readonly Alert[] = [
     "instance",
     "1m",
     `etcd_server_has_leader${ETCD} == 0 and on (job) ${HAS_LEADER}
-    unless on (job, instance) ${INSTANCES_WITH_WRONG_CA} unless on (job, instance) ${HUNG_DISK}`,
+    unless on (job, instance) ${INSTANCES_WITH_WRONG_CA} unless on (job, instance) ${HUNG_DISK}
+    unless on (job, instance) ${LATE_INSTANCES}`,
     {
       missed: list(
         '(printf `etcd_network_active_peers{job="etcd", instance="%s"} == 0` $labels.instance)',
@@ -217,7 +233,7 @@ export const ALERTS: readonly Alert[] = [
     "EtcdMemberUnstarted",
     "server_id",
     "10m",
-    `label_replace(${UNSTARTED}, "server_id", "$1", "Remote", "(.*)")`,
+    `label_replace(${UNSTARTED}, "server_id", "$1", "Remote", "(.*)") unless on (job, server_id) ${LATE_STANDBYS}`,
     { id: "{{ $labels.server_id }}" },
   ),
   alert("EtcdCertificateExpired", "instance", "1m", `${EXPIRY} < time()`, CERTIFICATE),
@@ -292,9 +308,10 @@ export const ALERTS: readonly Alert[] = [
     `max by (job) (etcd_server_proposals_committed_total${ETCD})
     - on (job) group_right () ${APPLIED} > 5000
     unless on (job, instance) ${STALLED} unless on (job, instance) ${HUNG_DISK}
-    unless on (job, instance) (etcd_server_has_leader${ETCD} == 0)`,
+    unless on (job, instance) (etcd_server_has_leader${ETCD} == 0) unless on (job, instance) ${LATE_INSTANCES}`,
     { behind: WHOLE },
   ),
+  alert("EtcdStandbyBehind", "server_id", "1m", LATE_STANDBYS, { state: `is up to ${TIME} behind` }),
   alert(
     "EtcdSlowLog",
     "instance",
@@ -370,10 +387,10 @@ export const ALERTS: readonly Alert[] = [
     "",
     "1h",
     `${VOTERS} and on (job) ${VOTERS} % 2 == 0 unless on (job) ${NO_QUORUM}
-    unless on (job) (etcd_server_is_learner${ETCD} == 1) unless on (job) ${UNSTARTED}`,
+    unless on (job) ${LEARNERS} unless on (job) ${UNSTARTED}`,
     { voters: WHOLE },
   ),
-  alert("EtcdLearnerReady", "instance", "10m", `${withId(`(etcd_server_is_learner${ETCD} == 1)`)}`, {
+  alert("EtcdLearnerReady", "instance", "10m", withId(LEARNERS), {
     id: "{{ $labels.server_id }}",
   }),
   alert("EtcdFileDescriptors", "instance", "10m", `100 * os_fd_used${ETCD} / os_fd_limit${ETCD} > 80`, {

@@ -74,15 +74,20 @@ const SECTION = {
   replacement: "docs/cluster-operations.md#replacing-a-member",
   setup: "docs/installing.md#a-three-member-cluster",
   slowMembers: "docs/troubleshooting.md#high-latency-and-frequent-elections",
+  split: "docs/troubleshooting.md#two-leaders-or-two-histories",
+  standby: "docs/standby.md#monitoring-the-lag",
   upgrades: "docs/cluster-operations.md#rolling-upgrade",
   wrongCA: "docs/troubleshooting.md#wrong-ca",
 } as const;
 
+/** No metric tells live keys from old revisions, and a compaction deletes every client's history. */
+const SHOW_USAGE = "etcdctl du --depth 2";
 /** The steps are joined with ";" because defragmenting helps even if another client has already compacted. */
-const compact = (revision: string): string => `etcdctl compaction ${revision}; etcdctl defrag --cluster`;
-
-const FREE_QUOTA =
-  "compact old revisions and defragment. If that does not free enough space, delete keys first, or restart all members with a larger --quota-backend-bytes";
+const freeQuota = (revision: string, lastStep = ""): string =>
+  "see which prefixes take the space. If live keys fill the database, delete some, or restart all members with a larger --quota-backend-bytes. " +
+  `To free deleted keys and old revisions, discard the history (etcdctl compaction ${revision}; etcdctl defrag --cluster${lastStep})`;
+const FIND_RIGHT_DATA =
+  "save a snapshot of each member, and check which has the keys that your applications expect: a majority of equal hashes does not prove that";
 const FIX_BACKUPS =
   "save a snapshot now, then fix the error that the members log as 'failed to save a backup'";
 const CHECK_DISK =
@@ -93,6 +98,13 @@ const replaceFile = (kind: string, flag: string): string =>
   `overwrite the file given to ${flag} with a new ${kind}; the member reloads it without a restart`;
 
 export const CAUSES = {
+  EtcdSplitCluster: cause<"evidence">("split", "critical", SECTION.split, ({ evidence }) => ({
+    cause: `the endpoints belong to separate clusters, with ${evidence}`,
+    risk: "clients see different data, and the writes of one side never reach the other",
+    remedy:
+      "delete nothing: the side with fewer members may have the only copy of the data. Read your keys on each side, and take the wrong side out of the clients' endpoints",
+    command: "etcdctl endpoint status -w table",
+  })),
   EtcdNoQuorum: cause<"down" | "survivor" | "index">(
     "quorum",
     "critical",
@@ -103,7 +115,7 @@ export const CAUSES = {
       remedy:
         survivor === ""
           ? "restart the members that are down. A member that accepts connections but does not respond may just be waiting for a quorum"
-          : `restart the members that are down. Only if they are permanently lost, recover from ${survivor}, which has the highest Raft index (${index}): copy its data directory, then start it once with --force-new-cluster`,
+          : `restart the members that are down. Only if they are permanently lost, recover from ${survivor}, which has the highest Raft index (${index}): make sure that the others stay stopped, stop it, run etcdutl recover --data-dir DIR on its machine, and start it as usual`,
     }),
   ),
   EtcdNoTargets: cause("quorum", "critical", SECTION.monitoring, () => ({
@@ -221,8 +233,8 @@ export const CAUSES = {
   EtcdNoSpace: cause<"revision">("alarm", "critical", SECTION.noSpace, ({ revision }) => ({
     cause: "its database has exceeded the space quota",
     risk: "the whole cluster rejects writes with 'database space exceeded'",
-    remedy: FREE_QUOTA,
-    command: `${compact(revision)}; etcdctl alarm disarm`,
+    remedy: freeQuota(revision, "; etcdctl alarm disarm"),
+    command: SHOW_USAGE,
   })),
   EtcdAlarmLeft: cause<"alarm" | "why">("alarm", "critical", SECTION.noSpace, ({ alarm, why }) => ({
     cause: `the ${alarm} alarm is still active, although ${why}`,
@@ -234,13 +246,13 @@ export const CAUSES = {
   EtcdCorrupt: cause<"id">("alarm", "critical", SECTION.corruption, ({ id }) => ({
     cause: "the CORRUPT alarm is active, because the members' data differs",
     risk: "the whole cluster rejects writes, and reads may return wrong data",
-    remedy: `compare the hashes to confirm which member differs. Keep its data directory for a bug report, remove it (etcdctl member remove ${id}) and add it again. Then run etcdctl alarm disarm`,
+    remedy: `${FIND_RIGHT_DATA}. Only if this member is the wrong one, keep its data directory, remove it (etcdctl member remove ${id}) and add it again. Then run etcdctl alarm disarm`,
     command: "etcdctl endpoint hashkv --cluster",
   })),
   EtcdDataDiffers: cause<"point">("data", "critical", SECTION.corruption, ({ point }) => ({
     cause: `the members have different data at the same ${point}`,
     risk: "the result of a read depends on which member serves it",
-    remedy: "compare the hashes, and replace the member whose hash differs from the others",
+    remedy: `${FIND_RIGHT_DATA}. Only then replace the wrong members, and keep their data directories`,
     command: "etcdctl endpoint hashkv --cluster",
   })),
   EtcdQuotaNearlyUsed: cause<"share" | "revision">(
@@ -250,8 +262,8 @@ export const CAUSES = {
     ({ share, revision }) => ({
       cause: `its database uses ${share} of the space quota`,
       risk: "when it reaches the quota, the whole cluster rejects writes",
-      remedy: FREE_QUOTA,
-      command: compact(revision),
+      remedy: freeQuota(revision),
+      command: SHOW_USAGE,
     }),
   ),
   EtcdFreeSpace: cause<"free" | "endpoint">(
@@ -286,6 +298,12 @@ export const CAUSES = {
     risk: "its serializable reads are stale, and it cannot stand in for a member that fails",
     remedy: "check its disk, CPU and network",
     command: "etcdctl top",
+  })),
+  EtcdStandbyBehind: cause<"state">("standby", "warning", SECTION.standby, ({ state }) => ({
+    cause: `the standby ${state}`,
+    risk: "if the main site is lost, so are the writes that the standby lacks",
+    remedy: "check that it runs, its disk, and the link between the sites. It then catches up by itself",
+    command: "etcdctl member list",
   })),
   EtcdSlowLog: cause<"time">("disk", "warning", SECTION.hungDisk, ({ time }) => ({
     cause: `its disk is slow: a WAL fsync takes ${time}`,

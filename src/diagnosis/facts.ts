@@ -48,6 +48,8 @@ export interface ClusterFacts {
   /** The observer's clock, in Unix milliseconds. */
   readonly nowMs: number;
   readonly members: readonly MemberFacts[];
+  /** Given endpoints that responded, but are none of the members. */
+  readonly strangers?: readonly MemberFacts[];
 }
 
 /** The metrics that the rules, the console and `etcdctl top` use. All others are dropped while parsing. */
@@ -102,6 +104,7 @@ const NAMES: ReadonlySet<string> = new Set([
   "etcd_server_busiest_client_load_ratio",
   "etcd_server_fair_queue_requests",
   "etcd_server_has_leader",
+  "etcd_server_history",
   "etcd_server_id",
   "etcd_server_is_leader",
   "etcd_server_is_learner",
@@ -109,6 +112,8 @@ const NAMES: ReadonlySet<string> = new Set([
   "etcd_server_proposals_committed_total",
   "etcd_server_proposals_pending",
   "etcd_server_quota_backend_bytes",
+  "etcd_server_standby",
+  "etcd_server_standby_lag_seconds",
   "etcd_server_version",
   "etcd_server_writes_stuck",
   "os_fd_limit",
@@ -175,6 +180,13 @@ export function labelOf({ metrics }: Pick<MemberFacts, "metrics">, name: string,
 
 export function samplesOf({ metrics }: Pick<MemberFacts, "metrics">, name: string): readonly Sample[] {
   return metrics[name] ?? [];
+}
+
+/** Whether any of the members reports this ID as that of a standby. */
+export function isReportedStandby(id: string, members: readonly Pick<MemberFacts, "metrics">[]): boolean {
+  return members.some((one) =>
+    samplesOf(one, "etcd_server_standby").some(({ labels }) => labels.server_id === id),
+  );
 }
 
 /** A member's Raft lag: the highest commit index in the cluster minus its own applied index. */

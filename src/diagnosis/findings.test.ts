@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from "vitest";
 import { CAUSES, type CauseName } from "./causes.js";
-import { type ClusterFacts, clockAhead } from "./facts.js";
+import { type ClusterFacts, clockAhead, type MemberFacts } from "./facts.js";
 import { diagnose } from "./findings.js";
 import { unlistedMembers, withRead } from "./members.js";
 import { Patience } from "./patience.js";
@@ -11,6 +11,7 @@ import {
   all,
   average,
   backups,
+  type Changes,
   cluster,
   corrupt,
   expiry,
@@ -33,6 +34,14 @@ const watchers = (count: number, streams: number) => ({
   etcd_debugging_mvcc_watch_stream_total: streams,
 });
 
+const history = (id: string, cause: string): Changes => ({
+  [`etcd_server_history{history_id="${id}",cause="${cause}"}`]: 1,
+});
+const STANDBY = { 'etcd_server_standby{server_id="3"}': 1 };
+/** A sole voter with these changes, and its standby. */
+const withStandby = (standby: MemberFacts, changes: Changes): ClusterFacts =>
+  cluster(member(1, { ...STANDBY, ...changes }), { ...standby, isLearner: true });
+
 const names = (facts: ClusterFacts): string[] => diagnose(facts).map(({ alert }) => alert);
 
 /** The expected alert and member, and the part of the texts that depends on the facts. */
@@ -41,7 +50,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     "EtcdNoQuorum",
     "",
     cluster(member(1, { ...LEADERLESS, ...missing(2, 3) }), silent(2), silent(3)),
-    /recover from m1, which has the highest Raft index \(9000\)/,
+    /recover from m1, which has the highest Raft index \(9000\).* etcdutl recover --data-dir/,
   ],
   [
     "EtcdNoLeader",
@@ -149,7 +158,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     "EtcdNoSpace",
     "m3",
     cluster(member(1, noSpace(3)), member(2, noSpace(3)), member(3, { ...noSpace(3), ...FULL })),
-    /etcdctl compaction 500;/,
+    /etcdctl compaction 500;.*\netcdctl du --depth 2$/,
   ],
   ["EtcdAlarmLeft", "m3", all(noSpace(3)), /alarm disarm/],
   ["EtcdAlarmLeft", "", all(corrupt(9)), /the member was replaced/],
@@ -219,13 +228,30 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     }),
     /to 3\.6/,
   ],
-  ["EtcdWritesStuck", "", third({ etcd_server_writes_stuck: 1, etcd_server_is_leader: 1 }), /MTU/],
+  [
+    "EtcdWritesStuck",
+    "",
+    cluster(
+      member(1, { etcd_server_is_leader: 0 }),
+      member(2),
+      member(3, { etcd_server_writes_stuck: 1, etcd_server_is_leader: 1 }),
+    ),
+    /MTU/,
+  ],
   ["EtcdFilesLost", "m3", third({}, { diskFault: "lost files" }), /do not restart/],
   ["EtcdWritesStuck", "", third({}, { writeFailure: "timed out" }), /through m3 \(timed out\)/],
   [
     "EtcdDiskHung",
     "m3",
-    third({ etcd_server_writes_stuck: 1, etcd_server_is_leader: 1, etcd_disk_wal_write_pending_seconds: 9 }),
+    cluster(
+      member(1, { etcd_server_is_leader: 0 }),
+      member(2),
+      member(3, {
+        etcd_server_writes_stuck: 1,
+        etcd_server_is_leader: 1,
+        etcd_disk_wal_write_pending_seconds: 9,
+      }),
+    ),
     /for 9 s/,
   ],
   ["EtcdEvenSize", "", cluster(member(1), member(2)), /2 voting members/],
@@ -245,12 +271,51 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     cluster(
       ...[1, 2, 3].map((id) => member(id, {}, { hash: { hash: Number(id === 3), compactRevision: 7 } })),
     ),
-    /hashkv/,
+    /a majority of equal hashes does not prove that.*\n.*hashkv/,
+  ],
+  ["EtcdSplitCluster", "", third({ etcd_server_is_leader: 1 }), /2 leaders \(m1, m3\)/],
+  [
+    "EtcdSplitCluster",
+    "",
+    cluster(
+      ...[1, 2].map((id) =>
+        member(id, { ...history("b", "bootstrap"), ...missing(3) }, { lacksWrites: true }),
+      ),
+      member(3, { ...history("a", "restore"), ...LEADERLESS, ...missing(1, 2) }),
+    ),
+    /2 histories: .* m3 has revision 500 of history a \(restore\)\ndelete nothing/,
+  ],
+  ["EtcdSplitCluster", "", { ...all({}), strangers: [member(4, { etcd_server_is_leader: 1 })] }, /m1, m4/],
+  ["EtcdMemberStalled", "m3", third({ etcd_server_is_leader: 1 }, TIMED_OUT), /hung disk/],
+  [
+    "EtcdStandbyBehind",
+    "m3",
+    withStandby(member(3), { 'etcd_server_standby_lag_seconds{server_id="3"}': 40 }),
+    /up to 40/,
+  ],
+  ["EtcdStandbyBehind", "m3", withStandby(silent(3), missing(3)), /is down/],
+  ["EtcdStandbyBehind", "m3", withStandby({ ...silent(3), isUnstarted: true }, missing(3)), /never started/],
+  [
+    "EtcdStandbyBehind",
+    "m3",
+    withStandby(member(3, { ...LEADERLESS, ...missing(1) }), missing(3)),
+    /from the leader/,
+  ],
+  [
+    "EtcdNoQuorum",
+    "",
+    cluster(silent(1), member(3, { ...STANDBY, ...LEADERLESS, ...missing(1) }, { isLearner: true })),
+    /recover from m3/,
   ],
 ];
 
 test("a healthy cluster has no findings", () => {
   expect(diagnose(all({}))).toEqual([]);
+});
+
+test("a distant standby is not to be promoted, and its link is not slow", () => {
+  const far = (to: number): Changes => ({ [`etcd_network_peer_round_trip_recent_seconds{To="${to}"}`]: 0.2 });
+  expect(diagnose(withStandby(member(3, far(1)), far(3)))).toEqual([]);
 });
 
 test("many clients with a lease and a few watchers each are not a leak", () => {

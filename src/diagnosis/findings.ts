@@ -41,13 +41,30 @@ export const NEED_LEADER: readonly CauseName[] = [
   "EtcdNoSpace",
   "EtcdAlarmLeft",
   "EtcdLearnerReady",
+  "EtcdStandbyBehind",
   "EtcdDowngradeUnfinished",
   "EtcdBackupOld",
   "EtcdNoBackup",
 ];
 
+/** Faults that a split cluster only seems to have. Their remedies could destroy the side that has the data. */
+export const NEED_ONE_CLUSTER: readonly CauseName[] = [
+  "EtcdNoQuorum",
+  "EtcdNoLeader",
+  "EtcdMemberCutOff",
+  "EtcdMemberStalled",
+  "EtcdPeersMissing",
+  "EtcdMemberLags",
+  "EtcdCorrupt",
+  "EtcdDataDiffers",
+  "EtcdEvenSize",
+  "EtcdLearnerReady",
+];
+
 /** For each fault, the faults that it causes on the same member or in the whole cluster. */
 const CONSEQUENCES: Partial<Readonly<Record<CauseName, readonly CauseName[]>>> = {
+  EtcdSplitCluster: NEED_ONE_CLUSTER,
+  EtcdStandbyBehind: ["EtcdMemberDown", "EtcdMemberUnstarted", "EtcdPeersMissing", "EtcdMemberLags"],
   EtcdNoQuorum: [
     "EtcdMemberDown",
     "EtcdNoLeader",

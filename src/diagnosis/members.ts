@@ -3,7 +3,7 @@
 // and therefore a quorum; without one, the members are inferred from the peers that each endpoint reports in
 // its metrics.
 
-import { type MemberFacts, samplesOf } from "./facts.js";
+import { figureOf, isReportedStandby, type MemberFacts, samplesOf } from "./facts.js";
 import { tlsFailureOf } from "./tls-failures.js";
 
 /** An endpoint's response, or the reason why there was none. */
@@ -75,10 +75,30 @@ export function unlistedMembers(responses: readonly EndpointResponse[]): MemberF
   const members = asked.filter(({ id }) => id === "" || known.length === 0 || known.includes(id));
   const missing = known.filter((id) => !members.some((one) => one.id === id));
   const nameless = members.filter(({ id }) => id === "");
+  const identified = (one: MemberFacts, id: string): MemberFacts => ({
+    ...one,
+    id,
+    isLearner: isReportedStandby(id, asked),
+  });
   // A silent endpoint can be matched to an id only if there is exactly one of each.
   if (missing.length === 1 && nameless.length === 1)
-    return members.map((one) => (one === nameless[0] ? { ...one, id: missing[0] } : one));
-  return [...members, ...missing.slice(nameless.length).map((id) => ({ ...UNKNOWN, id }))];
+    return members.map((one) => (one === nameless[0] ? identified(one, missing[0]) : one));
+  return [...members, ...missing.slice(nameless.length).map((id) => identified(UNKNOWN, id))];
+}
+
+/** The endpoints that responded, but are none of the members. A clone shows by its start time. */
+export function strangersAmong(
+  responses: readonly EndpointResponse[],
+  members: readonly MemberFacts[],
+): MemberFacts[] {
+  const isMember = (response: EndpointResponse): boolean => {
+    const member = members.find(({ id }) => id === idOf(response));
+    if (member === undefined) return false;
+    const [own, other] = [member, response].map((one) => figureOf(one, "process_start_time_seconds"));
+    return own === undefined || other === undefined || own === other;
+  };
+  const strangers = responses.filter((one) => one.failure === "" && idOf(one) !== "" && !isMember(one));
+  return strangers.map((one) => ({ ...UNKNOWN, ...one, id: idOf(one) }));
 }
 
 const UNKNOWN: MemberFacts = {

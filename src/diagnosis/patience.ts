@@ -9,6 +9,8 @@ import type { Finding } from "./findings.js";
 export const GRACE_PERIOD_MS = 15_000;
 
 const TRANSIENT: ReadonlySet<CauseName> = new Set<CauseName>([
+  "EtcdSplitCluster",
+  "EtcdStandbyBehind",
   "EtcdNoQuorum",
   "EtcdNoLeader",
   "EtcdMemberDown",

@@ -14,6 +14,7 @@ import { LEAK_RULES } from "./rules/leaks.js";
 import { MAINTENANCE_RULES } from "./rules/maintenance.js";
 import { PERFORMANCE_RULES } from "./rules/performance.js";
 import type { Rules } from "./rules/rule.js";
+import { SPLIT_RULES } from "./rules/split.js";
 import { STORAGE_RULES } from "./rules/storage.js";
 
 /** These faults are rates over many minutes, or concern Prometheus itself, so they have no rule. */
@@ -28,6 +29,7 @@ export type RuleName = Exclude<CauseName, AlertOnly>;
 
 /** Findings of equal severity are listed in this order, so faults that explain more come first. */
 export const RULES: Required<Pick<Rules, RuleName>> = {
+  ...SPLIT_RULES,
   ...AVAILABILITY_RULES,
   ...STORAGE_RULES,
   ...CERTIFICATE_RULES,

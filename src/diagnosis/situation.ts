@@ -8,6 +8,7 @@ import {
   certificatesOf,
   exportsAlarms,
   figureOf,
+  isReportedStandby,
   labelOf,
   type MemberFacts,
   samplesOf,
@@ -29,6 +30,8 @@ export class Situation {
   /** Members that have started at some time, and did not respond. */
   readonly silent: readonly MemberFacts[];
   readonly voters: readonly MemberFacts[];
+  /** Learners at a second site, which are meant to stay learners. */
+  readonly standbys: readonly MemberFacts[];
   /** Voters that are not running. */
   readonly lost: readonly MemberFacts[];
   /** The number of voters that form a quorum. */
@@ -47,6 +50,9 @@ export class Situation {
     this.responding = this.members.filter(({ failure }) => failure === "");
     this.silent = this.members.filter(({ failure, isUnstarted }) => failure !== "" && !isUnstarted);
     this.voters = this.members.filter(({ isLearner }) => !isLearner);
+    this.standbys = this.members.filter(
+      ({ id, isLearner }) => isLearner && isReportedStandby(id, this.members),
+    );
     this.lost = this.voters.filter((one) => !this.isRunning(one));
     this.quorum = Math.floor(this.voters.length / 2) + 1;
     this.hasLeader = this.responding.some(hasLeader);

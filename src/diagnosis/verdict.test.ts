@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { type ClusterFacts, figureOf, type MemberFacts } from "./facts.js";
 import { diagnose } from "./findings.js";
-import { noResponse, unlistedMembers } from "./members.js";
+import { noResponse, strangersAmong, unlistedMembers } from "./members.js";
 import { Patience } from "./patience.js";
 import {
   type Changes,
@@ -22,7 +22,7 @@ import {
   noSpace,
   silent,
 } from "./testkit.js";
-import { gapsIn, gapsOfStrangers, gapTexts, type Health, healthOf } from "./verdict.js";
+import { gapsIn, gapTexts, type Health, healthOf } from "./verdict.js";
 
 const SEEDS = 800;
 
@@ -140,6 +140,6 @@ test("another process with a member's id is not taken for that member", () => {
     metrics: { process_start_time_seconds: [{ labels: {}, value }] },
   });
   const responses = [startedAt("member", 100), startedAt("alias", 100), startedAt("clone", 200)];
-  const facts = { nowMs: 0, members: unlistedMembers(responses.slice(0, 1)) };
-  expect(gapsOfStrangers(facts, responses)).toMatchObject([{ member: "clone" }]);
+  const members = unlistedMembers(responses.slice(0, 1));
+  expect(strangersAmong(responses, members)).toMatchObject([{ endpoint: "clone" }]);
 });

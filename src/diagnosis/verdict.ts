@@ -3,7 +3,6 @@
 // from this, and the web console its headline.
 
 import { type ClusterFacts, figureOf, type MemberFacts } from "./facts.js";
-import { type EndpointResponse, idOf } from "./members.js";
 import type { Judged } from "./patience.js";
 import { Situation } from "./situation.js";
 import { titleOf } from "./texts.js";
@@ -52,19 +51,10 @@ export function gapsIn(facts: ClusterFacts): Gap[] {
   return [
     ...uncontacted.map((one) => gapOf("member", one, one.failure)),
     ...situation.responding.flatMap(gapsOfResponding),
+    ...(facts.strangers ?? []).map(
+      ({ endpoint }): Gap => ({ what: "member", member: endpoint, reason: OTHER_CLUSTER }),
+    ),
   ];
-}
-
-/** The endpoints that responded, but are none of the examined members. A clone shows by its start time. */
-export function gapsOfStrangers({ members }: ClusterFacts, responses: readonly EndpointResponse[]): Gap[] {
-  const isMember = (response: EndpointResponse): boolean => {
-    const member = members.find(({ id }) => id === idOf(response));
-    if (member === undefined) return false;
-    const [own, other] = [member, response].map((one) => figureOf(one, "process_start_time_seconds"));
-    return own === undefined || other === undefined || own === other;
-  };
-  const strangers = responses.filter((one) => one.failure === "" && idOf(one) !== "" && !isMember(one));
-  return strangers.map(({ endpoint }) => ({ what: "member", member: endpoint, reason: OTHER_CLUSTER }));
 }
 
 function gapsOfResponding(member: MemberFacts): Gap[] {

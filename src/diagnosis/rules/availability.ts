@@ -1,14 +1,16 @@
 // The rules by which `etcdctl doctor` and the web console detect faults in quorum, leadership, membership and
 // the connections between members.
 
-import { behindOf, figureOf, type MemberFacts } from "../facts.js";
-import { missingSince } from "../situation.js";
+import { duration } from "#text";
+import { behindOf, figureOf, type MemberFacts, samplesOf } from "../facts.js";
+import { missingSince, type Situation } from "../situation.js";
 import { memberLabel, namesOf, reasonOf } from "../texts.js";
 import { type Match, perMember, type Rules } from "./rule.js";
 import { STORAGE_RULES } from "./storage.js";
 
 /** A member that has more committed entries than this still to apply is lagging. */
 const LAG_ENTRIES_MAX = 5000;
+const STANDBY_LAG_SECONDS_MAX = 10;
 
 export const AVAILABILITY_RULES = {
   EtcdNoQuorum(situation) {
@@ -18,7 +20,9 @@ export const AVAILABILITY_RULES = {
     const unstarted = lost.filter(({ isUnstarted }) => isUnstarted);
     if (hasLeader || lost.length === 0 || voters.length - lost.length + unstarted.length >= quorum) return [];
     const index = (one: MemberFacts): number => figureOf(one, "etcd_server_proposals_committed_total") ?? 0;
-    const [survivor] = responding.filter(({ isLearner }) => !isLearner).sort((a, b) => index(b) - index(a));
+    const [survivor] = [...responding].sort(
+      (a, b) => index(b) - index(a) || Number(a.isLearner) - Number(b.isLearner),
+    );
     const down = lost.map((one) => `${memberLabel(one)} (${reasonOf(one)})`);
     const params = {
       down: down.sort().join(", "),
@@ -61,7 +65,7 @@ export const AVAILABILITY_RULES = {
       .map((member) => ({ params: { reason: `: ${reasonOf(member)}` }, member })),
 
   EtcdMemberCutOff: perMember((member, situation) => {
-    if (!lacksLeader(member) || !situation.hasLeader) return undefined;
+    if (!lacksLeader(member) || !situation.hasLeader || situation.standbys.includes(member)) return undefined;
     // When packets are silently dropped, a Go member keeps reporting its peers as connected.
     return brokenLinksOf(member, situation.disconnectedFrom(member)) ?? { params: { missed: "the leader" } };
   }),
@@ -106,7 +110,16 @@ export const AVAILABILITY_RULES = {
     return behind > LAG_ENTRIES_MAX ? { params: { behind: String(behind) } } : undefined;
   }),
 
-  EtcdLearnerReady: perMember((member, { facts }) => {
+  EtcdStandbyBehind: (situation) =>
+    situation.standbys.flatMap((member) => {
+      const state = faultOfStandby(member, situation);
+      return state === undefined
+        ? []
+        : [{ params: { state }, member, sinceMs: situation.missingSince(member) }];
+    }),
+
+  EtcdLearnerReady: perMember((member, { facts, standbys }) => {
+    if (standbys.includes(member)) return undefined;
     const isReady = member.isLearner && member.id !== "" && behindOf(member, facts) <= LAG_ENTRIES_MAX;
     return isReady ? { params: { id: member.id } } : undefined;
   }),
@@ -121,6 +134,16 @@ export const AVAILABILITY_RULES = {
     return { params: { urls: clientUrls.join(", ") } };
   }),
 } satisfies Rules;
+
+function faultOfStandby(standby: MemberFacts, situation: Situation): string | undefined {
+  if (standby.isUnstarted) return "has never started";
+  if (!situation.isRunning(standby)) return `is down or partitioned: ${reasonOf(standby)}`;
+  if (lacksLeader(standby)) return "is partitioned from the leader";
+  const lag = situation.responding
+    .flatMap((one) => samplesOf(one, "etcd_server_standby_lag_seconds"))
+    .find(({ labels, value }) => labels.server_id === standby.id && value > STANDBY_LAG_SECONDS_MAX);
+  return lag && `is up to ${duration(lag.value)} behind`;
+}
 
 function lacksLeader(member: MemberFacts): boolean {
   return figureOf(member, "etcd_server_has_leader") === 0;

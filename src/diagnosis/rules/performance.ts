@@ -33,10 +33,12 @@ export const PERFORMANCE_RULES = {
     return seconds > COMMIT_SECONDS_MAX ? { params: { time: duration(seconds) } } : undefined;
   }),
 
-  EtcdSlowLink({ responding }) {
+  EtcdSlowLink({ responding, standbys }) {
+    // A standby is meant to be far away, and no write waits for it.
+    const near = responding.filter((one) => !standbys.includes(one));
     const roundTrip = (from: MemberFacts, to: MemberFacts): number =>
       typicalSeconds(from, "etcd_network_peer_round_trip_time_seconds", to.id);
-    return slowLinks(responding, roundTrip, ROUND_TRIP_SECONDS_MAX).map(({ member, peer, seconds }) => {
+    return slowLinks(near, roundTrip, ROUND_TRIP_SECONDS_MAX).map(({ member, peer, seconds }) => {
       const far = peer === undefined ? "every other member" : memberLabel(peer);
       const ends = member === undefined ? "the members" : `this member and ${far}`;
       return { params: { ends, time: duration(seconds) }, member, others: peer === undefined ? [] : [peer] };

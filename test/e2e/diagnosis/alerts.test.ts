@@ -102,9 +102,20 @@ const backups = (newest: string | number, failures: number): Series => ({
   etcd_backup_failures_total: failures,
 });
 
+/** The member a is the only voter, and b and c are standbys. */
+const standbys = (lag: number): Series => ({
+  'etcd_server_standby{server_id="2"}': 1,
+  'etcd_server_standby{server_id="3"}': 1,
+  'etcd_server_standby_lag_seconds{server_id="3"}': lag,
+});
+const LEARNER: Series = { etcd_server_is_learner: 1 };
+const history = (id: string): Series => ({ [`etcd_server_history{history_id="${id}"}`]: 1 });
+
 /** What the members a, b and c have in place of the healthy series. */
 const FAULTS: Readonly<Partial<Record<CauseName, readonly [Series, Series, Series]>>> = {
   EtcdNoQuorum: [{ ...LEADERLESS, ...missing(2, 3) }, GONE, GONE],
+  EtcdSplitCluster: [{ ...history("a"), ...missing(3) }, history("a"), history("b")],
+  EtcdStandbyBehind: [{ ...standbys(90), ...missing(3) }, { ...LEARNER, ...missing(3) }, GONE],
   EtcdNoTargets: [PENDING, PENDING, PENDING],
   EtcdNoLeader: [LEADERLESS, LEADERLESS, LEADERLESS],
   EtcdMemberDown: [missing(3), missing(3), GONE],
@@ -246,6 +257,17 @@ test.runIf(have("prometheus"))("a member without a target counts as down", () =>
     testOf("one", [missing(3), missing(3), PENDING], ["EtcdMemberDown"]),
     testOf("two", [{ ...LEADERLESS, ...missing(2, 3) }, PENDING, PENDING], ["EtcdNoQuorum"]),
     testOf("at another address", [{}, {}, PENDING, {}], []),
+  ];
+  expect(evaluate("5m", tests)).toBe("");
+});
+
+test.runIf(have("prometheus"))("a standby alerts only by its lag, and two leaders are a split", () => {
+  const far = (to: number): Series => slow("etcd_network_peer_round_trip_time_seconds", `{To="${to}"}`);
+  const leader = { etcd_server_is_leader: 1 };
+  const tests = [
+    testOf("distant", [{ ...standbys(0.3), ...far(3) }, LEARNER, { ...LEARNER, ...far(1) }], []),
+    testOf("partitioned", [standbys(90), LEARNER, { ...LEARNER, ...LEADERLESS }], ["EtcdStandbyBehind"]),
+    testOf("two leaders", [leader, {}, leader], ["EtcdSplitCluster"]),
   ];
   expect(evaluate("5m", tests)).toBe("");
 });

@@ -27,7 +27,7 @@ const LOOKS_MAX = 5;
 export const IS_LOAD =
   /^Etcd(SlowLog|SlowDatabase|SlowLink|MemberLags|LeaderChanges|ProposalsFail|ProposalsPending|CallsFail):/;
 /** Commands that only look, or save a copy. */
-const HARMLESS = /^etcdctl (\S+ )?(member list|endpoint hashkv|snapshot save)/;
+const HARMLESS = /^etcdctl (\S+ )?(du|member list|endpoint hashkv|snapshot save)/;
 
 interface Options extends DiagnosedClusterOptions {
   /** Starts the members of the healthy cluster again first, one after the other. */
@@ -138,13 +138,18 @@ export function plantInTurn(faults: readonly Fault[], options: Options = {}): vo
 
 const commandOf = (told: Told): string => told.replace(/^\w+: /, "");
 
-/** Runs the `member remove` that a remedy mentions. It is never the command that a finding offers to copy. */
-export async function removeAsAdvised(cluster: DiagnosedCluster): Promise<void> {
+/** Runs the destructive commands that a remedy has in parentheses. A finding never offers those to copy. */
+async function doAsAdvised(cluster: DiagnosedCluster, start: string): Promise<void> {
   const { stdout } = await runOurs({ args: ["doctor", "--patience=0s"], env: environmentOf(cluster) });
-  const removal = /remedy: .*(etcdctl member remove \w+)/.exec(stdout);
-  if (removal === null) throw new Error(`no remedy removes a member: ${stdout}`);
-  await type(cluster, removal[1]);
+  const advised = new RegExp(`remedy: .*(etcdctl ${start} [^)]+)`).exec(stdout);
+  if (advised === null) throw new Error(`no remedy has "${start}": ${stdout}`);
+  await type(cluster, advised[1]);
 }
+
+export const removeAsAdvised = (cluster: DiagnosedCluster): Promise<void> =>
+  doAsAdvised(cluster, "member remove");
+export const compactAsAdvised = (cluster: DiagnosedCluster): Promise<void> =>
+  doAsAdvised(cluster, "compaction");
 
 /** Types a command as it is printed. */
 export async function type(cluster: DiagnosedCluster, line: string): Promise<void> {

@@ -3,15 +3,31 @@
 groups:
   - name: etcd
     rules:
+      - alert: EtcdSplitCluster
+        expr: |-
+          (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
+          or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: the endpoints belong to separate clusters, with {{ $value | printf "%.0f" }} leaders or histories
+          risk: clients see different data, and the writes of one side never reach the other
+          remedy: "delete nothing: the side with fewer members may have the only copy of the data. Read your keys on each side, and take the wrong side out of the clients' endpoints"
+          command: etcdctl endpoint status -w table
+          guide: docs/troubleshooting.md#two-leaders-or-two-histories
       - alert: EtcdNoQuorum
-        expr: (sum by (job) (up{job="etcd"}) <= max by (job) (count by (job) (up{job="etcd"}) or count by (job, instance) (etcd_network_known_peers{job="etcd"})) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
+        expr: |-
+          (sum by (job) (up{job="etcd"}) <= max by (job) (count by (job) (up{job="etcd"}) or count by (job, instance) (etcd_network_known_peers{job="etcd"})) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
+          unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
+          or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: 'the cluster has lost quorum, because these members do not respond: {{ range $i, $one := query `(up{job="etcd"} == 0 or on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) up{job="etcd"} unless on (job, server_id) etcd_server_id{job="etcd"}))` }}{{ if $i }}, {{ end }}{{ $one.Labels.instance }}{{ end }}'
           risk: all writes and linearizable reads fail
-          remedy: 'restart the members that are down. Only if they are permanently lost, recover from {{ with query `topk(1, last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | label "instance" }}{{ end }}, which has the highest Raft index ({{ with query `topk(1, last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | value | printf "%.0f" }}{{ end }}): copy its data directory, then start it once with --force-new-cluster'
+          remedy: 'restart the members that are down. Only if they are permanently lost, recover from {{ with query `topk(1, last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | label "instance" }}{{ end }}, which has the highest Raft index ({{ with query `topk(1, last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | value | printf "%.0f" }}{{ end }}): make sure that the others stay stopped, stop it, run etcdutl recover --data-dir DIR on its machine, and start it as usual'
           guide: docs/backup-and-recovery.md#lost-quorum
       - alert: EtcdNoTargets
         expr: absent(up{job="etcd"})
@@ -27,6 +43,8 @@ groups:
         expr: |-
           max by (job) (etcd_server_has_leader{job="etcd"}) == 0 unless on (job) (sum by (job) (up{job="etcd"}) <= max by (job) (count by (job) (up{job="etcd"}) or count by (job, instance) (etcd_network_known_peers{job="etcd"})) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
           unless on (job) (count by (job) (count by (job, instance) (etcd_certificate_expiry_timestamp_seconds{job="etcd", side="peer"} < time())) >= count by (job) (up{job="etcd"}) / 2)
+          unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
+          or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 1m
         labels:
           severity: critical
@@ -50,7 +68,7 @@ groups:
           label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, server_id) label_replace(count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
           and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) > 1 or (count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
           and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) unless on (job, Remote) label_replace((etcd_server_id{job="etcd"} and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)), "Remote", "$1", "server_id", "(.*)")),
-          "server_id", "$1", "Remote", "(.*)"))
+          "server_id", "$1", "Remote", "(.*)")) unless on (job, server_id) (max by (job, server_id) (etcd_server_standby_lag_seconds{job="etcd"}) > 10)
         for: 3m
         labels:
           severity: warning
@@ -82,6 +100,9 @@ groups:
           and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) unless on (job, Remote) label_replace((etcd_server_id{job="etcd"} and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)), "Remote", "$1", "server_id", "(.*)")),
           "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
           or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds{job="etcd"} > 5, "write", "database commit", "", ""))
+          unless on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"}) and on (job, server_id) (max by (job, server_id) (etcd_server_standby_lag_seconds{job="etcd"}) > 10))
+          unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
+          or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 1m
         labels:
           severity: critical
@@ -112,6 +133,8 @@ groups:
           and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1))
           unless on (job, instance) (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
           or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds{job="etcd"} > 5, "write", "database commit", "", "")) unless on (job, instance) (etcd_disk_full{job="etcd"} == 1)
+          unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
+          or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 1m
         labels:
           severity: critical
@@ -125,6 +148,8 @@ groups:
         expr: |-
           etcd_network_active_peers{job="etcd"} == 0 and on (job, Remote) label_replace((etcd_server_id{job="etcd"} and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)), "Remote", "$1", "server_id", "(.*)")
           and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)
+          unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
+          or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 3m
         labels:
           severity: warning
@@ -138,7 +163,7 @@ groups:
         expr: |-
           label_replace((max by (job, Remote) (etcd_network_known_peers{job="etcd"})
           unless on (job, Remote) (max by (job, Remote) (etcd_network_active_peers{job="etcd"}) == 1) unless on (job, Remote) label_replace((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
-          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")), "Remote", "$1", "server_id", "(.*)")), "server_id", "$1", "Remote", "(.*)")
+          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")), "Remote", "$1", "server_id", "(.*)")), "server_id", "$1", "Remote", "(.*)") unless on (job, server_id) (max by (job, server_id) (etcd_server_standby_lag_seconds{job="etcd"}) > 10)
         for: 10m
         labels:
           severity: warning
@@ -259,8 +284,8 @@ groups:
         annotations:
           summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}its database has exceeded the space quota"
           risk: the whole cluster rejects writes with 'database space exceeded'
-          remedy: compact old revisions and defragment. If that does not free enough space, delete keys first, or restart all members with a larger --quota-backend-bytes
-          command: etcdctl compaction {{ with query `max(etcd_debugging_mvcc_current_revision{job="etcd"})` }}{{ . | first | value | printf "%.0f" }}{{ end }}; etcdctl defrag --cluster; etcdctl alarm disarm
+          remedy: see which prefixes take the space. If live keys fill the database, delete some, or restart all members with a larger --quota-backend-bytes. To free deleted keys and old revisions, discard the history (etcdctl compaction {{ with query `max(etcd_debugging_mvcc_current_revision{job="etcd"})` }}{{ . | first | value | printf "%.0f" }}{{ end }}; etcdctl defrag --cluster; etcdctl alarm disarm)
+          command: etcdctl du --depth 2
           guide: docs/troubleshooting.md#database-space-exceeded
       - alert: EtcdAlarmLeft
         expr: |-
@@ -276,14 +301,17 @@ groups:
           command: etcdctl alarm disarm
           guide: docs/troubleshooting.md#database-space-exceeded
       - alert: EtcdCorrupt
-        expr: max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="CORRUPT"}) == 1
+        expr: |-
+          max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="CORRUPT"}) == 1
+          unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
+          or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 0s
         labels:
           severity: critical
         annotations:
           summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}the CORRUPT alarm is active, because the members' data differs"
           risk: the whole cluster rejects writes, and reads may return wrong data
-          remedy: compare the hashes to confirm which member differs. Keep its data directory for a bug report, remove it (etcdctl member remove {{ if eq $labels.server_id "0" }}ID{{ else }}{{ $labels.server_id }}{{ end }}) and add it again. Then run etcdctl alarm disarm
+          remedy: 'save a snapshot of each member, and check which has the keys that your applications expect: a majority of equal hashes does not prove that. Only if this member is the wrong one, keep its data directory, remove it (etcdctl member remove {{ if eq $labels.server_id "0" }}ID{{ else }}{{ $labels.server_id }}{{ end }}) and add it again. Then run etcdctl alarm disarm'
           command: etcdctl endpoint hashkv --cluster
           guide: docs/troubleshooting.md#data-corruption
       - alert: EtcdQuotaNearlyUsed
@@ -296,8 +324,8 @@ groups:
         annotations:
           summary: '{{ with $labels.instance }}{{ . }}: {{ end }}its database uses {{ $value | printf "%.0f" }} % of the space quota'
           risk: when it reaches the quota, the whole cluster rejects writes
-          remedy: compact old revisions and defragment. If that does not free enough space, delete keys first, or restart all members with a larger --quota-backend-bytes
-          command: etcdctl compaction {{ with query `max(etcd_debugging_mvcc_current_revision{job="etcd"})` }}{{ . | first | value | printf "%.0f" }}{{ end }}; etcdctl defrag --cluster
+          remedy: see which prefixes take the space. If live keys fill the database, delete some, or restart all members with a larger --quota-backend-bytes. To free deleted keys and old revisions, discard the history (etcdctl compaction {{ with query `max(etcd_debugging_mvcc_current_revision{job="etcd"})` }}{{ . | first | value | printf "%.0f" }}{{ end }}; etcdctl defrag --cluster)
+          command: etcdctl du --depth 2
           guide: docs/troubleshooting.md#database-space-exceeded
       - alert: EtcdFreeSpace
         expr: |-
@@ -344,7 +372,9 @@ groups:
           < on (job) group_left () max by (job) (etcd_server_proposals_committed_total{job="etcd"} offset 2m)
           and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) unless on (job, instance) (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
           or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds{job="etcd"} > 5, "write", "database commit", "", ""))
-          unless on (job, instance) (etcd_server_has_leader{job="etcd"} == 0)
+          unless on (job, instance) (etcd_server_has_leader{job="etcd"} == 0) unless on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"}) and on (job, server_id) (max by (job, server_id) (etcd_server_standby_lag_seconds{job="etcd"}) > 10))
+          unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
+          or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 5m
         labels:
           severity: warning
@@ -354,6 +384,19 @@ groups:
           remedy: check its disk, CPU and network
           command: etcdctl top
           guide: docs/troubleshooting.md#high-latency-and-frequent-elections
+      - alert: EtcdStandbyBehind
+        expr: |-
+          (max by (job, server_id) (etcd_server_standby_lag_seconds{job="etcd"}) > 10)
+          and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}the standby is up to {{ $value | humanizeDuration }} behind"
+          risk: if the main site is lost, so are the writes that the standby lacks
+          remedy: check that it runs, its disk, and the link between the sites. It then catches up by itself
+          command: etcdctl member list
+          guide: docs/standby.md#monitoring-the-lag
       - alert: EtcdSlowLog
         expr: |-
           round(rate(etcd_disk_wal_fsync_duration_seconds_sum{job="etcd"}[5m]) / rate(etcd_disk_wal_fsync_duration_seconds_count{job="etcd"}[5m]), 0.01) > 0.1
@@ -379,10 +422,14 @@ groups:
           guide: docs/cluster-operations.md#slow-fsync-and-hung-disks
       - alert: EtcdSlowLink
         expr: |-
-          min by (job) (round(rate(etcd_network_peer_round_trip_time_seconds_sum{job="etcd"}[5m]) / rate(etcd_network_peer_round_trip_time_seconds_count{job="etcd"}[5m]), 0.01)) > 0.15
-          or on (job) ((min by (job, instance) (round(rate(etcd_network_peer_round_trip_time_seconds_sum{job="etcd"}[5m]) / rate(etcd_network_peer_round_trip_time_seconds_count{job="etcd"}[5m]), 0.01)) > 0.15)
-          or on (job, instance) (round(rate(etcd_network_peer_round_trip_time_seconds_sum{job="etcd"}[5m]) / rate(etcd_network_peer_round_trip_time_seconds_count{job="etcd"}[5m]), 0.01) > 0.15
-          unless on (job, To) label_replace((min by (job, instance) (round(rate(etcd_network_peer_round_trip_time_seconds_sum{job="etcd"}[5m]) / rate(etcd_network_peer_round_trip_time_seconds_count{job="etcd"}[5m]), 0.01)) > 0.15) * on (job, instance) group_left (server_id) etcd_server_id{job="etcd"}, "To", "$1", "server_id", "(.*)")))
+          min by (job) ((round(rate(etcd_network_peer_round_trip_time_seconds_sum{job="etcd"}[5m]) / rate(etcd_network_peer_round_trip_time_seconds_count{job="etcd"}[5m]), 0.01)
+          unless on (job, instance) (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"}) unless on (job, To) label_replace(etcd_server_standby{job="etcd"}, "To", "$1", "server_id", "(.*)"))) > 0.15
+          or on (job) ((min by (job, instance) ((round(rate(etcd_network_peer_round_trip_time_seconds_sum{job="etcd"}[5m]) / rate(etcd_network_peer_round_trip_time_seconds_count{job="etcd"}[5m]), 0.01)
+          unless on (job, instance) (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"}) unless on (job, To) label_replace(etcd_server_standby{job="etcd"}, "To", "$1", "server_id", "(.*)"))) > 0.15)
+          or on (job, instance) ((round(rate(etcd_network_peer_round_trip_time_seconds_sum{job="etcd"}[5m]) / rate(etcd_network_peer_round_trip_time_seconds_count{job="etcd"}[5m]), 0.01)
+          unless on (job, instance) (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"}) unless on (job, To) label_replace(etcd_server_standby{job="etcd"}, "To", "$1", "server_id", "(.*)")) > 0.15
+          unless on (job, To) label_replace((min by (job, instance) ((round(rate(etcd_network_peer_round_trip_time_seconds_sum{job="etcd"}[5m]) / rate(etcd_network_peer_round_trip_time_seconds_count{job="etcd"}[5m]), 0.01)
+          unless on (job, instance) (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"}) unless on (job, To) label_replace(etcd_server_standby{job="etcd"}, "To", "$1", "server_id", "(.*)"))) > 0.15) * on (job, instance) group_left (server_id) etcd_server_id{job="etcd"}, "To", "$1", "server_id", "(.*)")))
         for: 10m
         labels:
           severity: warning
@@ -480,10 +527,12 @@ groups:
           guide: docs/migrating-from-etcd.md#downgrading-to-the-go-etcd
       - alert: EtcdEvenSize
         expr: |-
-          (count by (job) (count by (job, Remote) (etcd_network_known_peers{job="etcd"})) - sum by (job) (etcd_server_is_learner{job="etcd"})) and on (job) (count by (job) (count by (job, Remote) (etcd_network_known_peers{job="etcd"})) - sum by (job) (etcd_server_is_learner{job="etcd"})) % 2 == 0 unless on (job) (sum by (job) (up{job="etcd"}) <= max by (job) (count by (job) (up{job="etcd"}) or count by (job, instance) (etcd_network_known_peers{job="etcd"})) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
-          unless on (job) (etcd_server_is_learner{job="etcd"} == 1) unless on (job) (max by (job, Remote) (etcd_network_known_peers{job="etcd"})
+          count by (job) (count by (job, Remote) (etcd_network_known_peers{job="etcd"}) unless on (job, Remote) label_replace(etcd_server_standby{job="etcd"}, "Remote", "$1", "server_id", "(.*)")) and on (job) count by (job) (count by (job, Remote) (etcd_network_known_peers{job="etcd"}) unless on (job, Remote) label_replace(etcd_server_standby{job="etcd"}, "Remote", "$1", "server_id", "(.*)")) % 2 == 0 unless on (job) (sum by (job) (up{job="etcd"}) <= max by (job) (count by (job) (up{job="etcd"}) or count by (job, instance) (etcd_network_known_peers{job="etcd"})) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
+          unless on (job) (etcd_server_is_learner{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"})) unless on (job) (max by (job, Remote) (etcd_network_known_peers{job="etcd"})
           unless on (job, Remote) (max by (job, Remote) (etcd_network_active_peers{job="etcd"}) == 1) unless on (job, Remote) label_replace((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
           label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")), "Remote", "$1", "server_id", "(.*)"))
+          unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
+          or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 1h
         labels:
           severity: warning
@@ -495,8 +544,10 @@ groups:
           guide: docs/installing.md#a-three-member-cluster
       - alert: EtcdLearnerReady
         expr: |-
-          (etcd_server_is_learner{job="etcd"} == 1) * on (job, instance) group_left (server_id) etcd_server_id{job="etcd"}
+          (etcd_server_is_learner{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"})) * on (job, instance) group_left (server_id) etcd_server_id{job="etcd"}
           and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+          unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
+          or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 10m
         labels:
           severity: warning

@@ -12,12 +12,12 @@ import {
   exportsAlarms,
   figureOf,
   type Gap,
-  gapsOfStrangers,
   idOf,
   type Listed,
   listedMembers,
   type MemberFacts,
   responseOf,
+  strangersAmong,
   unlistedMembers,
 } from "#diagnosis";
 import { ErrUserEmpty } from "#proto";
@@ -84,8 +84,8 @@ export async function examine(
   let members = listed === undefined ? unlistedMembers(responses) : listedMembers(listed, responses);
   if (client !== undefined && options.reader !== undefined)
     members = await withAlarms(members, client, call, gaps);
-  const facts = { nowMs: Date.now(), members };
-  return { facts, gaps: [...gaps, ...gapsOfStrangers(facts, responses)], client };
+  const facts = { nowMs: Date.now(), members, strangers: strangersAmong(responses, members) };
+  return { facts, gaps, client };
 }
 
 interface Call {
