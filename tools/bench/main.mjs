@@ -30,6 +30,7 @@ import { measureRestore, measureUndo } from "./recovery.mjs";
 import { Report } from "./report.mjs";
 import { measureRestarts } from "./restarts.mjs";
 import { measureScale } from "./scale.mjs";
+import { measureStandby } from "./standby.mjs";
 import { measureStreams } from "./streams.mjs";
 import { measureTls } from "./tls.mjs";
 import { measureValues } from "./values.mjs";
@@ -38,7 +39,7 @@ import { measureWatch } from "./watch.mjs";
 const USAGE = `usage: npm run bench -- [options]
 
   --only LIST           sections to run, of load,tls,lists,scale,restarts,watch,streams,clients,queue,cluster,
-                        catch-up,long-requests,cold,archive,values,kubernetes,restore,undo,large,bad-day;
+                        catch-up,long-requests,cold,archive,standby,values,kubernetes,restore,undo,large,bad-day;
                         clients includes queue
                         (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
   --scenarios LIST      of the bad-day section (default: all); "floods" stands for all floods
@@ -103,6 +104,7 @@ const SECTIONS = {
   "long-requests": measureLongRequests,
   cold: measureCold,
   archive: measureArchive,
+  standby: measureStandby,
   values: measureValues,
   kubernetes: measureKubernetes,
   restore: measureRestore,
