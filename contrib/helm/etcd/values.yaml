@@ -16,7 +16,8 @@ survivor: ""
 # RollingUpdate restarts the pods from the last to the first. With OnDelete, you delete each pod to update it.
 updateStrategy: RollingUpdate
 # Before a shrink, `helm rollback` and each sync of Argo CD, a Job checks that the change keeps the cluster's quorum.
-rolloutCheck: true
+# With auto, a release that began with version 0.1.0 of the chart gets no such Job, as its deployer may lack the permission.
+rolloutCheck: auto
 
 # The guide explains how to grow the volumes of an existing release. The class cannot change.
 storage:

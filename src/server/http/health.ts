@@ -15,6 +15,9 @@ export type Check = () => Promise<CheckResult>;
 
 const PROBE_KEY = utf8("consistent_index");
 
+/** Checks that run only with `?include=NAME` or under their own path, because a member that fails them still serves. */
+export const OPTIONAL_CHECKS: readonly string[] = ["disk"];
+
 export class HealthChecks {
   // Results so far, for the metrics.
   healthSuccess = 0;
@@ -38,6 +41,7 @@ export class HealthChecks {
       ["serializable_read", serializableRead],
       ["linearizable_read", () => this.linearizableRead()],
       ["non_learner", async () => (replica.isLearner ? "not supported for learner" : undefined)],
+      ["disk", () => this.disk()],
     ]);
   }
 
@@ -66,6 +70,13 @@ export class HealthChecks {
     if (error !== undefined) return error.message;
     // In etcd this read fails when the disks of a quorum hang, and load balancers rely on that.
     return !ignoresWrites && (await this.stuckWrites.exist()) ? STUCK_WRITES : this.probe();
+  }
+
+  /** A full disk passes, because clients must still reach a cluster without space to delete keys. */
+  private async disk(): Promise<CheckResult> {
+    const { replica } = this;
+    const isFull = (replica.origin.wal.spaceProblem ?? replica.spaceProblem) !== undefined;
+    return isFull || (await replica.probeDisk()) ? undefined : "a write has not completed in time";
   }
 
   /**

@@ -10,7 +10,7 @@ import type { PeerVersions } from "#peer";
 import { BoundedHttpServer } from "#rpc";
 import type { Metrics } from "../metrics/registry.js";
 import { type Exchange, type Route, respond, respondWithError, TEXT } from "./exchange.js";
-import type { HealthChecks } from "./health.js";
+import { type HealthChecks, OPTIONAL_CHECKS } from "./health.js";
 import { isWebSocket, onUpgrade } from "./upgrade.js";
 
 /** How long a connection may be idle between two requests. */
@@ -221,7 +221,11 @@ async function runChecks(
   checks: HealthChecks,
 ): Promise<void> {
   const wanted = url.pathname.slice(type.length + 2);
-  const excluded = url.searchParams.getAll("exclude");
+  const included = url.searchParams.getAll("include");
+  const excluded = [
+    ...url.searchParams.getAll("exclude"),
+    ...OPTIONAL_CHECKS.filter((name) => !included.includes(name)),
+  ];
   const chosen = [...checks[type]].filter(([name]) =>
     wanted === "" ? !excluded.includes(name) : name === wanted,
   );

@@ -25,6 +25,8 @@ async function startCluster(directory: string) {
   });
 }
 
+const CHART_PROBE = "/readyz?exclude=listed&include=disk";
+
 test.skipIf(!have("mount"))(
   "a member serves through a hung disk, up to the bound of its backlog",
   async () => {
@@ -55,6 +57,8 @@ test.skipIf(!have("mount"))(
         await client.kv.put("key", "as a follower");
         expect(await client.namespace("").get("key")).toBe("as a follower");
         expect([await statusOf("/livez"), await statusOf("/readyz")]).toEqual([200, 200]);
+        expect(await statusOf(CHART_PROBE)).toBe(503);
+        await until(async () => (await fetch(other.url + CHART_PROBE)).ok, "a sound member is ready");
         expect(await metric("etcd_disk_wal_write_pending_seconds")).toBeGreaterThan(1);
         expect((await client.maintenance.alarms()).alarms).toEqual([]);
         // After this read, listing the alarms is the second half of `etcdctl endpoint health`.
@@ -74,7 +78,7 @@ test.skipIf(!have("mount"))(
       } finally {
         execFileSync("fsfreeze", ["--unfreeze", directory]);
       }
-      await until(async () => (await statusOf("/readyz")) === 200, "it is ready again");
+      await until(async () => (await statusOf(CHART_PROBE)) === 200, "it is ready again");
       expect(await client.namespace("").get("key")).toBe("elsewhere");
       await until(() => readFileSync(`${directory}/log`, "utf8").includes("a WAL write is still pending"));
       await until(leads, "leadership returns to it");

@@ -21,10 +21,15 @@ async function helm(command: "lint" | "template", values: string, chart = CHART)
   return (await promisify(execFile)(join(helmBin(), "helm"), args)).stdout;
 }
 
-/** Returns the rendered objects by "KIND/NAME". */
+/** Returns the rendered objects by "KIND/NAME", and hooks without the checksum in their names. */
 async function render(values: string, chart = CHART) {
   const objects = parseAllDocuments(await helm("template", values, chart)).map((document) => document.toJS());
-  return Object.fromEntries(objects.map((object) => [`${object.kind}/${object.metadata.name}`, object]));
+  return Object.fromEntries(
+    objects.map((object) => {
+      const { name, annotations } = object.metadata;
+      return [`${object.kind}/${annotations?.["helm.sh/hook"] ? name.replace(/-\w{5}$/, "") : name}`, object];
+    }),
+  );
 }
 
 /** Copies the chart to `path` in a new directory, and returns that directory. Symlinks are not followed. */
@@ -140,6 +145,25 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     expect(spec.template.spec.containers[0].args.slice(1)).toEqual(["3", "rolling"]);
     expect(Object.keys(spec.template.spec)).not.toContain("volumes");
     expect(Object.keys(spec.template.spec)).not.toContain("serviceAccountName");
+  });
+
+  test("a Job that changes gets another name, so that kubectl can apply the chart again", async () => {
+    const name = "n".repeat(52);
+    const namesFor = async (image: string): Promise<string[]> => {
+      const objects = await render(
+        `fullnameOverride=${name},survivor=${name}-1,auth.rootPassword.secretName=p,image=${image}`,
+      );
+      return Object.values(objects).flatMap(({ kind, metadata }) => (kind === "Job" ? metadata.name : []));
+    };
+    const names = [...(await namesFor("etcd:1")), ...(await namesFor("etcd:2"))];
+    expect(new Set(names).size).toBe(6);
+    expect(names.filter(({ length }) => length > 63)).toEqual([]);
+  });
+
+  test("readiness depends on the disk, and liveness does not", async () => {
+    const [container] = (await render("replicas=3"))["StatefulSet/db-etcd"].spec.template.spec.containers;
+    expect(container.readinessProbe.httpGet.path).toBe("/readyz?exclude=listed&include=disk");
+    expect(container.livenessProbe.httpGet.path).toBe("/livez");
   });
 
   test("only a survivor is restarted while it is not ready, and a former budget is removed", async () => {

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
+import { eventually } from "../../support/eventually.js";
 import { type Cluster, Release, UPGRADE } from "./release.js";
 
 const NO_IMAGE = "registry.example/missing/etcd:1";
@@ -22,6 +23,40 @@ export async function rejections(cluster: Cluster): Promise<void> {
   console.log("ok        an adoption is rejected if the members would not start, or be cut off");
   await passwordAfterRestore(cluster);
   console.log("ok        a restore gets its own Job for the password");
+  await narrowRole(cluster);
+  console.log(
+    "ok        a role without pods and Jobs takes a rollout back, and five members do not become three at once",
+  );
+}
+
+/** The pods are never scheduled, so this reports their readiness. */
+async function narrowRole(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "narrow", "etcd");
+  await release.createNamespace();
+  const untilReady = (count: number): Promise<string> =>
+    release.run(`kubectl wait --timeout=2m statefulset/etcd --for=jsonpath={.status.readyReplicas}=${count}`);
+  const conditions = [{ type: "Ready", status: "True", lastTransitionTime: "2020-01-01T00:00:00Z" }];
+  const patch = JSON.stringify({ status: { phase: "Running", conditions } });
+  const kinds = "statefulsets,services,secrets,serviceaccounts,poddisruptionbudgets,networkpolicies";
+  await release.run(`kubectl create role deployer --verb='*' --resource=${kinds}`);
+  await release.run("kubectl create rolebinding deployer --role=deployer --user=deployer");
+  const values = `image=${NO_IMAGE},replicas=5,tls.client.source=none,tls.peer.source=none,auth.allowAnonymous=true,nodeSelector.no=node`;
+  await release.run(`helm install etcd contrib/helm/etcd --set ${values}`);
+  await eventually("five pods", () =>
+    release.run(`kubectl patch pod etcd-{0..4} --subresource status --type merge -p '${patch}'`),
+  );
+  await untilReady(5);
+  await release.rejects(`${UPGRADE} --set replicas=3`, /only just a quorum.*retiringPods=2/);
+  for (const consent of ["retiringPods=2", "rolloutCheck=false"])
+    await release.run(`${UPGRADE} --set replicas=3,${consent} --dry-run=server`);
+
+  // Version 0.1.0 of the chart did not set this annotation.
+  await release.run("kubectl annotate statefulset etcd etcd-ts/pod-checksum-");
+  const upgrade = `${UPGRADE} --kube-as-user=deployer`;
+  await release.run(`${upgrade}; ${upgrade}; ${upgrade} --set image=registry.example/misspelt:1`);
+  await untilReady(4);
+  await release.run(`${upgrade} --set image=${NO_IMAGE}; helm rollback etcd 3 --kube-as-user=deployer`);
+  await release.uninstall();
 }
 
 async function passwordAfterRestore(cluster: Cluster): Promise<void> {

@@ -49,8 +49,9 @@ export async function lifecycle(cluster: Cluster): Promise<void> {
 
   const [resize] = release.steps("Resize", 3);
   await release.stage("3 to 5", 5, () => release.run(resize, { REPLICAS: "5" }));
-  await release.stage("5 to 3", 3, async () => {
-    await release.run(`${UPGRADE} --set replicas=3`);
+  await release.stage("5 to 3 in one step, which needs consent", 3, async () => {
+    await release.rejects(resize, /only just a quorum/, { REPLICAS: "3" });
+    await release.run(`${UPGRADE} --set replicas=3,rolloutCheck=false`);
     await release.rejects(resize, /stopping 3 of 5 members/, { REPLICAS: "2" });
     await release.run(resize, { REPLICAS: "3" });
     assert.equal((await release.members()).length, 3, "the commands have returned before the members left");
@@ -246,7 +247,7 @@ export async function released(cluster: Cluster): Promise<void> {
     release.install("replicas=3", "old/contrib/helm/etcd"),
   );
   const [members, secrets] = [await release.members(), await release.run(SECRETS)];
-  const kinds = "statefulsets,services,secrets,serviceaccounts,poddisruptionbudgets,networkpolicies,jobs";
+  const kinds = "statefulsets,services,secrets,serviceaccounts,poddisruptionbudgets,networkpolicies";
   await release.run(`kubectl create role deployer --verb='*' --resource=${kinds}`);
   await release.run("kubectl create rolebinding deployer --role=deployer --user=deployer");
   await release.stage("upgrade to this chart, by a user who may manage only the old chart's objects", 3, () =>

@@ -58,14 +58,23 @@ A retiring member is on no list, but stays ready until it has been removed.
 {{- $members := 0 }}
 {{- $first := dig "spec" "ordinals" "start" 0 .set | int }}
 {{- $ready := list }}
-{{- /* If the controller reports every pod as ready and updated, which a terminating one is not, no permission to read pods is needed. */}}
-{{- $isSettled := eq (dig "status" "observedGeneration" 0 .set | int) (int .set.metadata.generation) }}
-{{- range list "replicas" "readyReplicas" "updatedReplicas" }}
-  {{- $isSettled = and $isSettled (eq (dig "status" . 0 $.set | int) (int $.set.spec.replicas)) }}
-{{- end }}
-{{- range $i := untilStep $first (add $first .set.spec.replicas | int) 1 }}
-  {{- $pod := dict "metadata" dict "spec" $.set.spec.template.spec "status" (dict "conditions" (list (dict "type" "Ready" "status" "True"))) }}
-  {{- if not $isSettled }}
+{{- /*
+The StatefulSet's status spares the permission to read pods in two states, so that whoever can start a rollout can take
+it back. Either every pod is ready and updated, which a terminating one is not. Or a rollout waits for one pod, which is
+then the last that it has reached.
+*/}}
+{{- $status := .set.status | default dict }}
+{{- $size := int .set.spec.replicas }}
+{{- $updated := int $status.updatedReplicas }}
+{{- $unready := sub $size (int $status.readyReplicas) }}
+{{- $isObserved := and (eq (int $status.observedGeneration) (int .set.metadata.generation)) (le (int $status.replicas) $size) }}
+{{- $isSettled := and $isObserved (eq $unready 0) (eq $updated $size) }}
+{{- $isUnderway := and (eq .set.spec.updateStrategy.type "RollingUpdate") (ne (toString $status.currentRevision) (toString $status.updateRevision)) }}
+{{- $isWaiting := and $isObserved $isUnderway (le $unready 1) (eq $pods $size) (not $values.survivor) }}
+{{- range $i := untilStep $first (add $first $size | int) 1 }}
+  {{- $isAwaited := and (eq $unready 1) (eq $i (sub (add $first $size) (max $updated 1))) }}
+  {{- $pod := dict "metadata" dict "spec" $.set.spec.template.spec "status" (dict "conditions" (list (dict "type" "Ready" "status" (ternary "False" "True" $isAwaited)))) }}
+  {{- if not (or $isSettled $isWaiting) }}
     {{- $pod = lookup "v1" "Pod" $.set.metadata.namespace (printf "%s-%d" $name $i) }}
   {{- end }}
   {{- range dig "status" "conditions" list $pod }}
@@ -123,8 +132,24 @@ A retiring member is on no list, but stays ready until it has been removed.
     {{- /* There is no quorum to lose, and the upgrade may be the repair. */}}
   {{- else if lt $running $quorum }}
     {{- fail (printf "only %d of the members that stay are ready, and the quorum is %d. Repair the others before you shrink the cluster" $running $quorum) }}
+  {{- else if and $isRolling $isSettled (gt $size $pods) (gt $pods 2) (eq $pods $quorum) (ne (toString $values.rolloutCheck) "false") }}
+    {{- fail (printf "%d of the %d members are only just a quorum, so it would be lost during each of their restarts. First upgrade with retiringPods=%d, then with retiringPods=0 (docs/helm.md#resize), or accept the outages with rolloutCheck=false" $pods $members (sub $members $replicas)) }}
   {{- else if and $isRolling $down (le (add $running $restartedFirst) $quorum) }}
     {{- fail (printf "%s is not ready, so restarting another member would lose quorum. Repair it first. If this upgrade is the repair, follow docs/helm.md#while-a-member-is-down" (first $down)) }}
+  {{- end }}
+{{- end }}
+{{- end -}}
+
+{{/*
+Takes the chart's context, and prints something if the release began with version 0.1.0 of the chart and has not set
+rolloutCheck. That version needed no Job, so the deployer's role may not cover one, and no rollback would work.
+*/}}
+{{- define "etcd-ts.predatesCheckJob" -}}
+{{- if not (kindIs "bool" .Values.rolloutCheck) }}
+  {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "etcd-ts.name" .) }}
+    {{- $annotations := .metadata.annotations | default dict }}
+    {{- $isOurs := has "--auto-join" ((first .spec.template.spec.containers).args | default list) }}
+    {{- if or (hasKey $annotations "etcd-ts/predates-check-job") (and $isOurs (not (hasKey $annotations "etcd-ts/pod-checksum"))) }}true{{ end }}
   {{- end }}
 {{- end }}
 {{- end -}}

@@ -131,8 +131,9 @@ spec:
         timeoutSeconds: 10
         failureThreshold: 6
       # New pods count as ready until the old ones list them, or the rollout that tells the old ones would not begin.
+      # A pod whose disk hangs is not ready, so that a drain or a rollout stops no other member.
       readinessProbe:
-        httpGet: {port: metrics, path: "/readyz?exclude=listed"}
+        httpGet: {port: metrics, path: "/readyz?exclude=listed&include=disk"}
         periodSeconds: 2
         timeoutSeconds: 5
         failureThreshold: 3

@@ -11,6 +11,14 @@ tolerate the absence of a value that was added after 0.1.0.
 {{- .Values.fullnameOverride | default (print .Release.Name $suffix) -}}
 {{- end -}}
 
+{{/*
+Takes the beginning of a Job's name, and its spec. A Job cannot change, and `kubectl apply` does not delete a hook
+first, so each spec gets a name of its own.
+*/}}
+{{- define "etcd-ts.jobName" -}}
+{{ first . | trunc 57 }}-{{ last . | sha256sum | trunc 5 }}
+{{- end -}}
+
 {{- define "etcd-ts.labels" -}}
 app.kubernetes.io/name: etcd
 app.kubernetes.io/instance: {{ .Release.Name | quote }}

@@ -1,14 +1,17 @@
 {{- if .Values.auth.rootPassword.secretName }}
 {{- $name := include "etcd-ts.name" . }}
+{{- $hook := include "etcd-ts.authJob" (list . "2m") }}
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-auth
+  name: {{ include "etcd-ts.jobName" (list (print $name "-auth") $hook) }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
   annotations:
     helm.sh/hook: post-install,post-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-spec: {{- include "etcd-ts.authJob" (list . "2m") | nindent 2 }}
+spec:
+  ttlSecondsAfterFinished: 86400
+  {{- $hook | nindent 2 }}
 
 {{- /*
 Helm does not run that hook if it times out while it waits for the members. They would start later, and accept anyone.
@@ -24,7 +27,7 @@ after a restore, so its name follows its spec and the revision.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-auth-{{ print $spec .Release.Revision | sha256sum | trunc 5 }}
+  name: {{ include "etcd-ts.jobName" (list (print $name "-auth") (print $spec .Release.Revision)) }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
 spec: {{- $spec | nindent 2 }}
 {{- end }}

@@ -8,6 +8,9 @@ metadata:
   annotations:
     # Tells the next upgrade whether it restarts the members.
     etcd-ts/pod-checksum: {{ sha256sum $pod | quote }}
+    {{- if include "etcd-ts.predatesCheckJob" . }}
+    etcd-ts/predates-check-job: "true"
+    {{- end }}
 spec:
   {{- with .Values.survivor }}
   # Only this pod gets --force-new-cluster, so no second cluster can be forced. All claims are kept.

@@ -13,7 +13,7 @@ import { objectionTo, ROLLOUT_KINDS } from "../rollout.js";
 /** The StatefulSet may have more pods now than afterwards, but no cluster has more members than this. */
 const PODS_MAX = 16;
 /** The CORRUPT alarm makes all members unready, although they have a quorum. */
-const READINESS = "/readyz?exclude=data_corruption";
+const READINESS = "/readyz?exclude=data_corruption&include=disk";
 const USAGE = `check rollout needs a metrics URL with %d for a pod's number, the number of pods, one of ${ROLLOUT_KINDS.join(", ")}, and for a forced one the survivor's number`;
 
 export const CHECK_ROLLOUT: CtlCommand = {
@@ -24,7 +24,7 @@ export const CHECK_ROLLOUT: CtlCommand = {
 interface Probe {
   /** Why the member is not ready. Undefined if it is. */
   readonly failure?: string;
-  /** The number of members that it knows, including learners. */
+  /** The number of members that it knows, including learners, but not standbys, which have no pod. */
   readonly members: number;
   readonly isLearner: boolean;
 }
@@ -58,7 +58,8 @@ async function probe(url: string, timeoutMs: number): Promise<Probe> {
   const member = { metrics: metricsIn(page.value.text) };
   return {
     failure: readiness.status === "rejected" ? errorText(readiness.reason) : undefined,
-    members: samplesOf(member, "etcd_network_known_peers").length,
+    members:
+      samplesOf(member, "etcd_network_known_peers").length - samplesOf(member, "etcd_server_standby").length,
     isLearner: samplesOf(member, "etcd_server_is_learner").some(({ value }) => value === 1),
   };
 }
