@@ -37,6 +37,17 @@ describe("a configuration file", () => {
     expect([config.name, config.maxTxnOps]).toEqual(["filed", 128]);
   });
 
+  test("accepts a unit in every duration", () => {
+    const { config } = read(
+      "backup-dir: b\nbackup-interval: 1h30m\nelection-timeout: 2s\ngrpc-keepalive-timeout: 1.5s\n",
+    );
+    expect(config).toMatchObject({
+      backupIntervalMs: 5_400_000,
+      electionTimeoutMs: 2000,
+      grpcKeepaliveTimeoutMs: 1500,
+    });
+  });
+
   test.each(["[/a/, /b/]", "/a/,/b/"])("accepts the prefixes of the audit log as %s", (prefixes) => {
     const { config } = read(`audit-log: stdout\naudit-log-read-prefixes: ${prefixes}\n`);
     expect(config.auditLogReadPrefixes).toEqual(["/a/", "/b/"]);
@@ -228,12 +239,12 @@ const REFUSALS: readonly (readonly [text: string, reason: string])[] = [
     "FILE:1: max-concurrent-streams must be a whole number from 0 to 4294967295, not 4294967296: write it without quotes",
   ],
   [
-    "backend-batch-interval: 100ms\n",
-    'FILE:1: backend-batch-interval must be a whole number of nanoseconds, not the string "100ms": for example 100000000',
+    "backup-dir: b\nbackup-interval: 3600\n",
+    "FILE:2: backup-interval: 3600 means 3600 nanoseconds, which would expire all earlier backups: add a unit, as in 3600s or 1h",
   ],
   [
     "backend-batch-interval: soon\n",
-    'FILE:1: backend-batch-interval must be a whole number of nanoseconds, not the string "soon": for example 1000000000',
+    'FILE:1: backend-batch-interval must be a duration, not the string "soon": write it with a unit, as in 100ms, 30s or 1h',
   ],
   [
     'pre-vote: "true"\n',

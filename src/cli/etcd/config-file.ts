@@ -1,6 +1,6 @@
 // Applies the file given with --config-file: a YAML or JSON mapping whose keys are flag names, in any letter
-// case. The value types are etcd's. Durations are integer nanoseconds, URL lists are comma-separated strings,
-// log outputs are a list, and a string that looks like a number needs quotes.
+// case. The value types are etcd's. URL lists are comma-separated strings, log outputs are a list, and a
+// string that looks like a number needs quotes. A duration is an integer as in etcd, or has a unit, as in `1h`.
 //
 // A value of the wrong type is rejected with the file, line, cause and remedy. Unknown keys are ignored as in
 // etcd, but reported, because they may be misspelt settings.
@@ -26,6 +26,16 @@ const BOUNDS: Readonly<Partial<Record<EtcdFlag["type"], readonly [min: bigint, m
   uint: [0n, (1n << 64n) - 1n],
   uint32: [0n, (1n << 32n) - 1n],
 };
+
+/** The durations whose flags are plain integers, each with its unit in nanoseconds. */
+const UNITS_NS: Readonly<Record<string, number | undefined>> = {
+  "heartbeat-interval": 1e6,
+  "election-timeout": 1e6,
+  "auth-token-ttl": 1e9,
+};
+
+/** A smaller number was meant as seconds or milliseconds. */
+const BACKUP_INTERVAL_NS_MIN = 1e8;
 
 /**
  * Returns a flag's key in the file, where `a.b` means `b` in the mapping `a`. It is empty if there is none.
@@ -76,6 +86,7 @@ export class ConfigFile {
    * @throws ConfigError
    */
   applyTo(values: FlagValues, flags: readonly EtcdFlag[]): YamlEntry[] {
+    this.checkBackupInterval();
     for (const flag of flags) {
       const entry = this.consume(fileKeyOf(flag).toLowerCase());
       if (entry === undefined) continue;
@@ -84,6 +95,18 @@ export class ConfigFile {
       if (!Array.isArray(value) || value.length > 0) values.set(flag.name, value);
     }
     return [...this.entries.values()].filter(({ key }) => !SECTIONS.has(key.toLowerCase()));
+  }
+
+  /** Retention counts in intervals, so a forgotten unit would expire all earlier backups within seconds. */
+  private checkBackupInterval(): void {
+    const entry = this.entries.get("backup-interval");
+    const hasLocation = ["backup-dir", "backup-url"].some((key) => this.entries.get(key)?.value);
+    if (entry === undefined || !hasLocation || !["number", "bigint"].includes(typeof entry.value)) return;
+    const ns = Number(entry.value);
+    if (ns <= 0 || ns >= BACKUP_INTERVAL_NS_MIN) return;
+    throw new ConfigError(
+      `${this.path}:${entry.line}: ${entry.key}: ${ns} means ${ns} nanoseconds, which would expire all earlier backups: add a unit, as in ${ns}s or 1h`,
+    );
   }
 
   /** Removes and returns an entry. Returns undefined if the key is absent or has no value. */
@@ -116,12 +139,12 @@ export class ConfigFile {
   }
 
   private integer(flag: EtcdFlag, entry: YamlEntry, min: bigint, max: bigint): number {
-    const { value } = entry;
+    const unitNs = flag.type === "duration" ? 1 : UNITS_NS[flag.name];
+    const value = unitNs === undefined ? entry.value : inUnits(entry.value, unitNs);
     const whole = typeof value === "number" && Number.isInteger(value) ? BigInt(value) : value;
     if (typeof whole === "bigint" && whole >= min && whole <= max) return clampToNumber(whole);
-    if (flag.type === "duration") {
-      throw this.mismatch(entry, "a whole number of nanoseconds", `for example ${nanoseconds(value)}`);
-    }
+    if (flag.type === "duration")
+      throw this.mismatch(entry, "a duration", "write it with a unit, as in 100ms, 30s or 1h");
     throw this.mismatch(entry, `a whole number from ${min} to ${max}`, "write it without quotes");
   }
 
@@ -141,16 +164,14 @@ export class ConfigFile {
   }
 }
 
-/**
- * Converts a duration such as "5s" to nanoseconds, for the example in an error. Anything else gives one
- * second.
- */
-function nanoseconds(value: unknown): number {
+/** Converts a duration such as "5s" to a number of units. Any other value is returned as it is. */
+function inUnits(value: unknown, unitNs: number): unknown {
+  if (typeof value !== "string") return value;
   try {
-    return parseDuration(String(value));
+    return parseDuration(value) / unitNs;
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
-    return 1e9;
+    return value;
   }
 }
 

@@ -159,6 +159,6 @@ Names and meanings are those of etcd 3.7.
   A list has commas between its entries. If a flag is repeated, only the last one counts, and for a list the member logs a warning.
 - **Environment**: \`--${EXAMPLE.name}\` is \`${envName("ETCD", EXAMPLE)}\`. Different values for both are rejected. An empty variable counts as none.
 - **File**: with \`--config-file FILE\` everything else is ignored. The file is YAML or JSON. Its keys are the names of the flags, or those in
-  parentheses. Durations are whole nanoseconds, URLs are text with commas, lists are YAML lists. A few flags have no key, as in etcd, so
+  parentheses. Durations have a unit, as in 1h, or are whole nanoseconds, URLs are text with commas, lists are YAML lists. A few flags have no key, as in etcd, so
   a member with \`--config-file\` cannot use them. The tables say which.
 `;

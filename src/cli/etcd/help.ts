@@ -20,7 +20,7 @@ export const USAGE = `Usage:
 
   etcd --config-file
     Reads all settings from a YAML or JSON file, and ignores other flags and environment variables.
-    Durations in the file are integers, in nanoseconds.
+    Durations in the file have a unit, as in 1h, or are integers, in nanoseconds.
 
   etcd gateway start [flags]
     Forwards TCP connections to the members of a cluster.

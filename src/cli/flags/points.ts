@@ -7,8 +7,8 @@ import { type Flag, type FlagValues, flag } from "./flag.js";
 import { parsed } from "./go-values.js";
 import { localNow, parseTime } from "./time.js";
 
-export const TIMES_HELP = `A time is RFC 3339 (2026-12-26T14:05:00Z), a local time ("2026-12-26 14:05", 14:05), or a duration before now
-(10m, "2 hours ago").`;
+export const TIMES_HELP = `A time is RFC 3339 (2026-12-26T14:05:00Z), a local time ("2026-12-26 14:05", 14:05), the output of date,
+or a duration before now (10m, "2 hours ago").`;
 
 /** @param help the description, in which POINT stands for "time" or "revision" */
 export function pointFlags(name: string, help: string): Flag[] {

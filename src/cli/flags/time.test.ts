@@ -32,6 +32,13 @@ test.each([
   ["2026-10-25 01:59:59", "2026-10-24T23:59:59Z"],
   ["2026-10-25 03:00", "2026-10-25T02:00:00Z"],
   ["2026-03-29 03:00", "2026-03-29T01:00:00Z"],
+  ["Sun Dec  6 14:05:00 UTC 2026", "2026-12-06T14:05:00Z"],
+  ["Sat Dec 26 02:05:00 PM CET 2026", "2026-12-26T13:05:00Z"],
+  ["Sat 26 Dec 2026 02:05:00 PM EST", "2026-12-26T19:05:00Z"],
+  ["Sat 26 Dec 14:05:00 -03 2026", "2026-12-26T17:05:00Z"],
+  ["Sat, 26 Dec 2026 14:05:00 +0100", "2026-12-26T13:05:00Z"],
+  ["Sun Oct 25 02:30:00 CEST 2026", "2026-10-25T00:30:00Z"],
+  ["Dec 26 14:05 2026", "2026-12-26T13:05:00Z"],
   // The local day is already December 27.
   ["0:10", "2026-12-26T23:10:00Z"],
   ["14:05Z", "2026-12-26T14:05:00Z"],
@@ -57,6 +64,7 @@ test.each([
   ["2026-12-26", "without a time of day"],
   ["11/12/2026 14:05", "order of day and month"],
   ["2026-12-26 14:05 CST", 'names such as "CST"'],
+  ["Sat Dec 25 14:05:00 UTC 2026", "Dec 25 2026 is not a Sat"],
   ["2026-02-29 14:05", "no day 2026-02-29"],
   ["2026-26-12 14:05", "no day 2026-26-12"],
   ["2026-12-26 24:00", "no time of day 24:00"],
@@ -71,4 +79,11 @@ test.each([
   ["", "not a time"],
 ])("%j is rejected", (text, cause) => {
   expect(() => parse(text)).toThrow(cause);
+});
+
+test.each([
+  ["America/Chicago", "2026-12-26T20:05:00Z"],
+  ["Asia/Shanghai", "2026-12-26T06:05:00Z"],
+])("in %s, CST has its local meaning", (zone, expected) => {
+  expect(formatTime(parseTime("Sat Dec 26 14:05:00 CST 2026", { ...NOW, zone }, ""))).toBe(expected);
 });

@@ -1,19 +1,26 @@
-// Parses a past moment as people type it: RFC 3339, a local date and time, or a duration before now. The
-// result decides which data a restore or an undo brings back, so nothing is guessed. Input with two meanings,
-// or with none, is rejected with the cause and an unambiguous way to write it.
+// Parses a past moment as people type it: RFC 3339, a local date and time, the output of `date`, or a duration
+// before now. The result decides which data a restore or an undo brings back, so nothing is guessed. Input with
+// two meanings, or with none, is rejected with the cause and an unambiguous way to write it.
 
 import { formatTime, quoteText, ValueError } from "#base";
+import { hoursOfZone, withNumericDate } from "./date-output.js";
 
 /** The current time and the local time zone, which relative and local times depend on. */
 export interface Now {
   readonly timeMs: number;
+  /** Such as Europe/Berlin. */
+  readonly zone?: string;
   /** Returns how far local time is ahead of UTC at the given moment. */
   offsetMsAt(timeMs: number): number;
 }
 
 /** Returns the time and the time zone of this process. */
 export function localNow(): Now {
-  return { timeMs: Date.now(), offsetMsAt: (timeMs) => -new Date(timeMs).getTimezoneOffset() * MINUTE_MS };
+  return {
+    timeMs: Date.now(),
+    zone: new Intl.DateTimeFormat().resolvedOptions().timeZone,
+    offsetMsAt: (timeMs) => -new Date(timeMs).getTimezoneOffset() * MINUTE_MS,
+  };
 }
 
 const MINUTE_MS = 60_000;
@@ -48,8 +55,8 @@ function momentOf(text: string, now: Now, revisionFlag: string): number {
     throw new ValueError(`a day without a time of day is ambiguous: add one, as in "${text} 14:05"`);
   if (/^\d\d?[/.-]\d\d?[/.-]\d{2,4}\b/.test(text))
     throw new ValueError("the order of day and month is ambiguous: write the date as YYYY-MM-DD");
-  const timeMs =
-    calendarTimeOf(text.replace(BASIC_FORMAT, "$1-$2-$3T$4:$5:$6"), now) ?? relativeTimeOf(text, now);
+  const numeric = withNumericDate(text).replace(BASIC_FORMAT, "$1-$2-$3T$4:$5:$6");
+  const timeMs = calendarTimeOf(numeric, now) ?? relativeTimeOf(text, now);
   if (timeMs === undefined) throw new ValueError(`this is not a time: ${EXAMPLES}`);
   return timeMs;
 }
@@ -93,20 +100,23 @@ type Fields = Readonly<Record<string, string | undefined>>;
 function calendarTimeOf(text: string, now: Now): number | undefined {
   const fields: Fields | undefined = CALENDAR_TIME.exec(text)?.groups;
   if (fields === undefined) return undefined;
-  const offsetMs = offsetOf(fields);
+  const offsetMs = fields["zone"] === undefined ? offsetOf(fields) : offsetOfZone(fields["zone"], now);
   const wallNowMs = now.timeMs + (offsetMs ?? now.offsetMsAt(now.timeMs));
   const wallMs = midnightOf(fields, wallNowMs) + timeOfDay(fields);
   return offsetMs === undefined ? fromLocal(wallMs, now) : wallMs - offsetMs;
 }
 
+function offsetOfZone(zone: string, now: Now): number {
+  const hours = hoursOfZone(zone, now.zone);
+  if (hours !== undefined) return hours * HOUR_MS;
+  throw new ValueError(
+    `time zone names such as ${quoteText(zone)} are ambiguous or unknown: write Z or an offset such as +01:00`,
+  );
+}
+
 /** Returns undefined for local time. */
-function offsetOf({ offset, zone }: Fields): number | undefined {
-  if (zone !== undefined && !/^(z|utc|gmt)$/i.test(zone)) {
-    throw new ValueError(
-      `time zone names such as ${quoteText(zone)} are not accepted, because many are ambiguous: write Z or an offset such as +01:00`,
-    );
-  }
-  if (offset === undefined) return zone === undefined ? undefined : 0;
+function offsetOf({ offset }: Fields): number | undefined {
+  if (offset === undefined) return undefined;
   const [, hours, minutes = "0"] = /^.(\d\d??):?(\d\d)?$/.exec(offset) ?? [];
   if (Number(hours) > 23 || Number(minutes) > 59) throw new ValueError(`there is no UTC offset ${offset}`);
   return (offset[0] === "-" ? -1 : 1) * (Number(hours) * HOUR_MS + Number(minutes) * MINUTE_MS);
