@@ -1,9 +1,8 @@
 // Decides what `etcdctl undo` writes, as a pure function of the keys at the target and the keys now.
 //
 // The mistake is what happened after the target, up to and including the revision `until`. A key that was
-// changed later is a conflict, because that write may be legitimate. By default the mistake is the first
-// revision that changed the selected keys. A deletion often takes many revisions, so if that revision began
-// one, the later deletions count as part of it. The plan marks them.
+// written or deleted later is a conflict, because that change may be deliberate. By default the mistake is the
+// first revision that changed the selected keys.
 
 import { compareBytes } from "#base";
 import { type KeyValue, NO_LEASE } from "#proto";
@@ -18,8 +17,6 @@ export interface Facts {
   readonly until: number;
   /** The revision of each key's last deletion, or the end of a gap after the mistake that has it. */
   readonly deletedAt: ReadonlyMap<string, number>;
-  /** Whether the deletions after `until` are part of the mistake. */
-  readonly includesLaterDeletions: boolean;
   readonly liveLeases: ReadonlySet<bigint>;
   readonly overwritesConflicts: boolean;
 }
@@ -54,7 +51,7 @@ export function planUndo(facts: Facts): Plan {
     if (step === undefined) continue;
     const lease = step.wanted?.lease ?? NO_LEASE;
     if (lease !== NO_LEASE && !facts.liveLeases.has(lease)) leaseGone.push(step);
-    else if (isConflict(facts, step) && !facts.overwritesConflicts) conflicts.push(step);
+    else if (step.changedAt > facts.until && !facts.overwritesConflicts) conflicts.push(step);
     else writes.push(step);
   }
   // Keys come back in the order in which they were created, so that a running application sees an object
@@ -66,10 +63,6 @@ export function planUndo(facts: Facts): Plan {
     conflicts: conflicts.sort((a, b) => a.changedAt - b.changedAt || byKey(a, b)),
     leaseGone: leaseGone.sort(byKey),
   };
-}
-
-function isConflict({ until, includesLaterDeletions }: Facts, { action, changedAt }: Step): boolean {
-  return changedAt > until && !(action === "create" && includesLaterDeletions);
 }
 
 function stepFor({ atTarget, current, deletedAt }: Facts, name: string): Step | undefined {

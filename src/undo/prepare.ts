@@ -31,7 +31,7 @@ export interface Prepared {
   readonly plan: Plan;
 }
 
-type Mistake = Pick<Facts, "until" | "deletedAt" | "includesLaterDeletions"> & { readonly gaps: Gap[] };
+type Mistake = Pick<Facts, "until" | "deletedAt"> & { readonly gaps: Gap[] };
 
 export async function prepare(
   past: Past,
@@ -70,19 +70,14 @@ async function mistakeOf(
 ): Promise<Mistake> {
   const deletedAt = new Map<string, number>();
   const gaps: Gap[] = [];
-  const firstKeys = new Set<string>();
-  let isDeletion = false;
   let until = given;
   for await (const change of changes) {
     if ("key" in change) {
       const name = mapKeyOf(change.key);
       until ??= change.revision;
       if (!atTarget.has(name)) continue;
-      if (change.revision === until) firstKeys.add(name);
       if (change.after === undefined) deletedAt.set(name, change.revision);
       else deletedAt.delete(name);
-      // A deletion can begin with a write, as when Kubernetes marks an object as terminating.
-      isDeletion ||= change.after === undefined && firstKeys.has(name);
     } else {
       gaps.push(change);
       // The first change may be in the gap, so no write can be assumed to be the mistake.
@@ -91,14 +86,10 @@ async function mistakeOf(
   }
   until ??= target;
   if (gaps.length > 0 && target < until && until <= gaps[0].after) {
-    for (const name of atTarget.keys()) {
-      if (current.has(name) || deletedAt.has(name)) continue;
-      deletedAt.set(name, gaps[0].upTo);
-      isDeletion ||= firstKeys.has(name);
-    }
+    for (const name of atTarget.keys())
+      if (!current.has(name) && !deletedAt.has(name)) deletedAt.set(name, gaps[0].upTo);
   }
-  const includesLaterDeletions = given === undefined && (until === target || isDeletion);
-  return { until, deletedAt, includesLaterDeletions, gaps };
+  return { until, deletedAt, gaps };
 }
 
 async function liveLeasesOf(

@@ -176,25 +176,27 @@ test("nothing is written without a confirmation, or with bad arguments", async (
   expect([await reply("Yes\r\n"), await keys()]).toEqual([0, []]);
 });
 
-test("a deletion after a wrong write is a conflict", async () => {
+test.each(["write", "deletion"])("a deletion after a wrong %s is a conflict", async (mistake) => {
   const { kv, ctl, keys } = await start();
   await kv.txn({ success: [op.put("/app/config", "good"), op.put("/app/token", "secret")] });
-  await kv.put("/app/config", "wrong");
+  await (mistake === "write" ? kv.put("/app/config", "wrong") : kv.delete("/app/config"));
   await kv.delete("/app/token");
   const { stdout } = await ctl("undo", "/app/", "--to-revision=2", "--yes");
   expect(stdout).toContain('conflict  "/app/token"  (deleted at revision 4)');
   expect(await keys()).toEqual(["/app/config=good"]);
 });
 
-test("a deletion that takes several revisions is undone, and the plan marks the later ones", async () => {
+test("a deletion that takes several revisions is undone only up to its given end", async () => {
   const { kv, ctl, keys } = await start();
   await kv.txn({ success: [op.put("/app/owner", "active"), op.put("/app/part", "1")] });
   await kv.put("/app/owner", "terminating");
   await kv.delete("/app/part");
   await kv.delete("/app/owner");
   const { stdout } = await ctl("undo", "/app/", "--to-revision=2", "--yes");
-  expect(stdout).toContain('create    "/app/part"  (deleted later, at revision 4)');
-  expect(stdout).toContain("this plan creates 2 of them again. With --until-revision 3, they are conflicts");
+  expect(stdout).toContain('conflict  "/app/part"  (deleted at revision 4)');
+  expect(stdout).toContain("--until-revision 5 includes all of them");
+  expect(await keys()).toEqual([]);
+  await ctl("undo", "/app/", "--to-revision=2", "--until-revision=5", "--yes");
   expect(await keys()).toEqual(["/app/owner=active", "/app/part=1"]);
 });
 
@@ -380,7 +382,7 @@ describe("from backups", () => {
     await kv.compact(6);
     const undo = (...args: string[]) => ctl("undo", "/app/", "--to-revision=2", ...args);
     const plan = await undo("--from", location, "--cluster-id=c1", "--dry-run");
-    expect(plan.stdout).toContain('create    "/app/d"  (deleted later, by revision 6)');
+    expect(plan.stdout).toContain('conflict  "/app/d"  (deleted by revision 6)');
     const { stdout } = await undo("--from", file, "--until-revision=3", "--yes");
     expect(stdout).toContain("The single changes of revisions 5 to 6 are unknown.\n");
     expect(stdout).toContain('conflict  "/app/c"  (deleted at revision 4)');

@@ -18,8 +18,7 @@ With --from alone, the target is the newest state in the backups.
 
 Find the mistake with "etcdctl history", and go back to the revision before it. The mistake ends at --until, by
 default at the first revision after the target that changed these keys. A key that was written or deleted after
-the mistake is a conflict, and stays as it is. Without --until, a mistake that deleted keys includes the later
-deletions. Keys whose lease is gone are left out.
+the mistake is a conflict, and stays as it is. Keys whose lease is gone are left out.
 
 ${TIMES_HELP}
 
