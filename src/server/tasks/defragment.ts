@@ -89,6 +89,8 @@ export class Defragment implements BackgroundTask {
     const before = backend.sizeOnDisk();
     this.neededAtRewrite = store.logSpace;
     logger.info("starting defragment", { "current-db-size-bytes": before });
+    if (backend.viewCount() > 0)
+      logger.info("defragment is waiting until no backup or snapshot reads the database");
     statistics.defragmentsInFlight++;
     try {
       await backend.defragment();

@@ -371,10 +371,10 @@ export class BboltBackend implements StorageBackend {
     await this.commit();
     let idle = 0;
     for (let before = Number.POSITIVE_INFINITY; idle < 3 && !this.isClosed; ) {
-      // The file cannot shrink while a view is open. A busy member opens one every few seconds, for
-      // `saveHeads`.
-      while (this.tree.briefViews.size > 0) {
-        await Promise.all(this.tree.briefViews);
+      // The file cannot shrink while a view is open.
+      while (this.tree.views.size > 0) {
+        await Promise.all(this.tree.views);
+        if (this.isClosed) throw new Error("the database was closed before it could be defragmented");
         idle = 0;
       }
       await this.transactEmpty(MOVES);

@@ -163,20 +163,23 @@ test("a small database that grows gets a thread for its commits, but not while a
   rmSync(directory, { recursive: true });
 });
 
-test("a defragmentation waits for the member's own brief view, which keeps the file from shrinking", async () => {
-  const disk = new FaultyDisk();
-  const backend = await open(disk);
-  for (let main = 1; main <= 20; main++) backend.appendRevision(main, 0, false, new Uint8Array(1_000_000));
-  await backend.commit();
-  for (let main = 1; main <= 15; main++) backend.deleteRevision(main, 0);
-  const view = await backend.openView(true);
-  const defragmented = backend.defragment();
-  await turns();
-  await view.close();
-  await defragmented;
-  expect((await disk.stat(PATH))?.size).toBeLessThan(8_000_000);
-  await backend.close();
-});
+test.each([true, false])(
+  "a defragmentation waits for a view, as of a backup (brief: %s)",
+  async (isBrief) => {
+    const disk = new FaultyDisk();
+    const backend = await open(disk);
+    for (let main = 1; main <= 20; main++) backend.appendRevision(main, 0, false, new Uint8Array(1_000_000));
+    await backend.commit();
+    for (let main = 1; main <= 15; main++) backend.deleteRevision(main, 0);
+    const view = await backend.openView(isBrief);
+    const defragmented = backend.defragment();
+    await turns();
+    await view.close();
+    await defragmented;
+    expect((await disk.stat(PATH))?.size).toBeLessThan(8_000_000);
+    await backend.close();
+  },
+);
 
 test("a defragmentation frees disk space without waiting for more writes", async () => {
   const disk = new FaultyDisk();

@@ -363,12 +363,14 @@ describe.each([
       for (let i = 0; round < 10 && i < 20; i++) run.step();
       await run.commit();
       await turns();
+      if (round !== 5) continue;
+      // A view from before goes on showing what it showed.
+      expect(await recordsOf(view)).toEqual(seen);
+      await view.close();
     }
     await done;
     check(run.backend, run.model);
-    // A view from before goes on showing what it showed.
-    expect(await recordsOf(view)).toEqual(seen);
-    await view.close();
+    expect(run.backend.viewCount()).toBe(0);
     await run.backend.defragment();
     expect(run.backend.sizeOnDisk()).toBeLessThan(before);
     expect(run.backend.sizeOnDisk()).toBeLessThan(1.3 * run.backend.sizeInUse());

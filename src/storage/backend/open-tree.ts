@@ -38,8 +38,8 @@ async function lockFile(disk: Disk, path: string): Promise<DiskLock | undefined>
 }
 
 export class OpenTree {
-  /** One promise for each brief view, which resolves when it is closed. */
-  readonly briefViews = new Set<Promise<void>>();
+  /** One promise for each open view, which resolves when it is closed. */
+  readonly views = new Set<Promise<void>>();
   private readonly pins: number[] = [];
   private isClosing = false;
 
@@ -87,9 +87,9 @@ export class OpenTree {
     const closed = new Promise<void>((resolve) => {
       onClosed = resolve;
     });
-    if (isBrief === true) this.briefViews.add(closed);
+    this.views.add(closed);
     return new TreeView(this.file, this.reader.pin(isBrief), async () => {
-      this.briefViews.delete(closed);
+      this.views.delete(closed);
       onClosed();
       this.pins.splice(this.pins.indexOf(transaction), 1);
       await this.closeUnread();
