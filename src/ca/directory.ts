@@ -21,6 +21,7 @@ import { Authority, PEER_SUFFIX } from "./authority.js";
 import { expiryOf, isAmong, isSignedBy } from "./chains.js";
 import { Files, failure } from "./files.js";
 import { LOOPBACK_HOSTS } from "./hosts.js";
+import { revocationsIn } from "./revocations.js";
 import { DAY_MS } from "./signer.js";
 import { holderOf } from "./verification.js";
 import { type NewFile, writeFiles } from "./write-files.js";
@@ -111,7 +112,9 @@ export class CertificateDirectory {
   async finishRotation(isPeerOnly: boolean): Promise<Found[]> {
     const rotating = this.authorities(isPeerOnly).filter((one) => one.isRotating);
     if (rotating.length === 0) throw failure(`no CA rotation is in progress in ${this.files.directory}`);
+    const listOf = revocationsIn(this.files);
     const outdated = this.leaves().filter((found) => {
+      if (listOf(found.certificate) !== undefined) return false;
       const authority = this.authorityOf(found);
       return (
         rotating.includes(authority) && authority.retiring().some((old) => isSignedBy(found.certificate, old))
@@ -171,13 +174,22 @@ export class CertificateDirectory {
 
   /**
    * Signs certificates again, keeping their names and keys.
-   * @param names all certificates if empty; a member's name includes its peer certificate
+   * @param names all that are not revoked if empty; a member's name includes its peer certificate
    * @param days undefined to keep the lifetime of each certificate
    */
   async renew(names: readonly string[], days: number | undefined): Promise<Found[]> {
     this.main.requireExists();
-    const selected = names.length === 0 ? this.leaves() : names.flatMap((name) => this.leavesNamed(name));
-    if (selected.length === 0) throw failure(`there are no certificates in ${this.files.directory}`);
+    const wanted = names.length === 0 ? this.leaves() : names.flatMap((name) => this.leavesNamed(name));
+    if (wanted.length === 0) throw failure(`there are no certificates in ${this.files.directory}`);
+    const listOf = revocationsIn(this.files);
+    const selected = wanted.filter(({ name, certificate }) => {
+      const list = listOf(certificate);
+      if (list === undefined) return true;
+      const problem = `${name}.pem is not renewed, because ${list} revokes it: delete it, or issue it with a new key by --overwrite`;
+      if (names.length > 0) throw failure(problem);
+      this.warn(problem);
+      return false;
+    });
     const created: NewFile[] = [];
     for (const found of this.withoutLinks(selected)) {
       const { name, certificate } = found;

@@ -42,3 +42,4 @@ export { authoritiesIn, serverNameFault, trustOptions } from "./tls/trust.js";
 export { commonNameIn, isValidFor, namesOf } from "./x509/certificate-names.js";
 export { Usage } from "./x509/certificate-path.js";
 export { CLIENT_MARK } from "./x509/client-mark.js";
+export { plainSerial, revokedSerials } from "./x509/revocation-list.js";

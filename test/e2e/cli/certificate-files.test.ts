@@ -5,6 +5,7 @@ import { chmodSync, renameSync, rmSync, statSync, symlinkSync } from "node:fs";
 import { beforeEach, expect, test } from "vitest";
 import { tidyPem } from "#base";
 import { certificatesIn } from "#embed";
+import { Authority } from "../client/certificates.js";
 import {
   certificate,
   fail,
@@ -154,3 +155,25 @@ test("a CA's key is never overwritten or deleted while it is the only one", asyn
   for (const file of ["ca.pem", "authority.pem"]) rmSync(path(file));
   expect(await fail("authority")).toContain("authority.key already exists");
 });
+
+test.each([
+  ["crl.pem", "pem"],
+  ["crl.der", "raw"],
+] as const)(
+  "a certificate that %s revokes is not renewed, and does not hold up a rotation",
+  async (file, format) => {
+    await succeed("client", "revoked");
+    await succeed("client", "valid");
+    const [revoked, valid] = [text("revoked.pem"), text("valid.pem")];
+    // Like the members, the command compares only serial numbers.
+    const list = await (await Authority.create()).revocationList([{ cert: revoked, key: "" }], format);
+    write(file, list.subarray(0, 60));
+    expect(await fail("renew")).toContain("cannot tell which certificates");
+    write(file, list);
+    expect(await fail("renew", "valid", "revoked")).toContain(`${file} revokes it`);
+    await succeed("authority", "--next");
+    expect(await warnings("renew")).toContain("revoked.pem is not renewed");
+    expect([text("revoked.pem") === revoked, text("valid.pem") === valid]).toEqual([true, false]);
+    await succeed("authority", "--finish");
+  },
+);

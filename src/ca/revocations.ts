@@ -1,0 +1,37 @@
+// Finds the certificates that the CRLs in a certificate directory revoke. A CRL lists serial numbers, and a
+// renewal gives the same key a new one, so a revoked certificate must never be renewed.
+
+import type { X509Certificate } from "node:crypto";
+import { readdirSync, readFileSync } from "node:fs";
+import { errorText } from "#base";
+import { plainSerial, revokedSerials } from "#rpc";
+import { type Files, failure } from "./files.js";
+
+/** Such a file must be a CRL. Any other with a `CANDIDATE` name is one if it has the PEM label. */
+const CRL_NAME = /\.crl$|crl.*\.der$/i;
+const CANDIDATE = /\.(pem|crl|der)$/i;
+
+/**
+ * Returns a function that gives the path of the CRL that revokes a certificate, if there is one.
+ * @throws ExitError if a CRL cannot be read
+ */
+export function revocationsIn(files: Files): (certificate: X509Certificate) => string | undefined {
+  const lists = readdirSync(files.directory)
+    .filter((file) => CANDIDATE.test(file))
+    .map((file) => ({ path: files.path(file), serials: serialsIn(files.path(file), file) }));
+  return ({ serialNumber }) => lists.find(({ serials }) => serials?.has(plainSerial(serialNumber)))?.path;
+}
+
+function serialsIn(path: string, file: string): ReadonlySet<string> | undefined {
+  let content: Buffer | undefined;
+  try {
+    content = readFileSync(path);
+    return CRL_NAME.test(file) || content.includes("BEGIN X509 CRL") ? revokedSerials(content) : undefined;
+  } catch (error) {
+    // Other unreadable files are reported where certificates are listed.
+    if (content === undefined && !/crl/i.test(file)) return undefined;
+    throw failure(
+      `cannot tell which certificates ${path} revokes: ${errorText(error)}. No file was changed; repair this one or move it out of the directory`,
+    );
+  }
+}
