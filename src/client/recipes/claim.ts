@@ -5,6 +5,10 @@
 //
 // The create revision also serves as a fencing token, because each owner has a higher one than all earlier
 // owners.
+//
+// Calls with the same lease share the key, even in different processes, as when a client retries Lock at another
+// member. The cleanup of a canceled call can take effect arbitrarily late, so it deletes the key only at version
+// 1, and a call that wins with a key that it has not created writes that key first.
 
 import { type LeaseId, RangeRequest, type ResponseHeader, StatusCode } from "#proto";
 import type { BaseClient } from "../base-client.js";
@@ -94,18 +98,29 @@ export class Claim {
   }
 
   /** Replaces the key's value. */
-  write(value: BytesLike): ReturnType<Claim["whileHeld"]> {
-    return this.whileHeld([op.put(this.key, value, { lease: this.lease })], { repeatable: true });
+  write(value: BytesLike, signal?: AbortSignal): ReturnType<Claim["whileHeld"]> {
+    return this.whileHeld([op.put(this.key, value, { lease: this.lease })], { repeatable: true, signal });
   }
 
   /** Deletes the key, which lets the next session proceed. */
   async release(signal?: AbortSignal): Promise<ResponseHeader> {
-    const onGone = SharedKey.of(this.client, this.key).abandon(this);
+    const onGone = SharedKey.of(this.client, this.key).abandon((later) => this.release(later));
     const { header } = await this.whileHeld([op.delete(this.key)], { repeatable: true, signal });
     onGone();
     return header;
   }
+
+  /** Deletes the key of a call that has given up, unless another call has won with it. */
+  async withdraw(signal?: AbortSignal): Promise<void> {
+    const { client, key, metadata, revision } = this;
+    const onDone = SharedKey.of(client, key).abandon((later) => this.withdraw(later));
+    const txn = { compare: [compare.modRevision(key, "=", revision)], success: [op.delete(key)] };
+    await client.kv.txn(txn, { metadata, signal, repeatable: true });
+    onDone();
+  }
 }
+
+type Deletion = (signal?: AbortSignal) => Promise<unknown>;
 
 const SHARED = new WeakMap<BaseClient, Map<string, SharedKey>>();
 /** For each session, the create revision of every key that it has won. */
@@ -117,12 +132,14 @@ const HELD = new WeakMap<SessionLease, Map<string, number>>();
  * deleted only when the last one gives up.
  */
 export class SharedKey {
+  /** Whether one of these calls may have written the key after its creation. */
+  isRewritten = false;
   /** The number of calls that are creating the key or waiting with it. */
   private calls = 0;
   /** The key's create revision, if one of these calls created it. */
   private created = 0;
-  /** A released claim whose key may still exist. A new call must not mistake that key for its own. */
-  private leftover: Claim | undefined;
+  /** Repeats a deletion that is not confirmed. A new call must not mistake that key for its own. */
+  private leftover: Deletion | undefined;
 
   private constructor(
     /** The client's shared keys that are in use, by name. */
@@ -142,7 +159,7 @@ export class SharedKey {
   /** Registers a call. Resolves once any leftover key of an earlier call is deleted. */
   async enter(signal?: AbortSignal): Promise<void> {
     this.calls++;
-    await this.leftover?.release(signal);
+    await this.leftover?.(signal);
   }
 
   onCreated(revision: number): void {
@@ -179,10 +196,10 @@ export class SharedKey {
   }
 
   /** Records that the key is being deleted. Call the returned function once the deletion is confirmed. */
-  abandon(claim: Claim): () => void {
-    this.leftover = claim;
+  abandon(deletion: Deletion): () => void {
+    this.leftover = deletion;
     return () => {
-      if (this.leftover === claim) this.leftover = undefined;
+      if (this.leftover === deletion) this.leftover = undefined;
       this.tidy();
     };
   }

@@ -2,9 +2,10 @@
 // leased key under the lock's name, and then waits until fewer older keys remain than the lock may have
 // holders. If it gives up, it deletes the key so that it does not block the sessions behind it.
 
-import type { KeyValue, ResponseHeader } from "#proto";
+import { ErrLeaseNotFound, type KeyValue, type ResponseHeader } from "#proto";
+import type { BaseClient } from "../base-client.js";
 import { type BytesLike, bytesOf } from "../check.js";
-import { canceled } from "../errors.js";
+import { canceled, EtcdError } from "../errors.js";
 import { op } from "../kv.js";
 import type { GetResponse } from "../kv-messages.js";
 import type { GetOptions } from "../range.js";
@@ -18,6 +19,13 @@ import type { SessionLease } from "./session.js";
 
 /** The backoff after a watch has ended without the awaited deletion. */
 const RESUME_MS = 200;
+
+/**
+ * The keys with which each client has won most recently. No cleanup threatens those, so a holder that asks again
+ * causes no write, as in etcd.
+ */
+const RECENT_WINS = new WeakMap<BaseClient, Set<string>>();
+const RECENT_WINS_MAX = 1024;
 
 /** The lock or election that sessions compete for. */
 export interface Contest {
@@ -42,41 +50,63 @@ export interface Won {
  * @throws EtcdError Canceled if `signal` is aborted. The key is then deleted, unless another call of the
  *   session needs it.
  */
-export async function win(
+export function win(
   session: SessionLease,
   contest: Contest,
   value: BytesLike,
   { signal }: WaitOptions,
 ): Promise<Won> {
-  const { claim, header: created, isFirst, existing } = await enter(session, contest, value, signal);
-  try {
-    const wanted = bytesOf(value, "the value");
-    if (existing !== undefined && Buffer.compare(existing.value, wanted) !== 0) {
-      const { isHeld } = await claim.write(wanted);
-      if (!isHeld) throw new ClaimGoneError(contest.expired, session.lost.reason);
-    }
-    const header = isFirst ? created : await waitForTurn(session, claim, contest, signal);
-    sharedKey(session, claim).keep(session, claim);
-    return { claim, created, header };
-  } catch (error) {
-    await giveUp(session, claim);
-    throw error;
-  }
+  return compete(session, contest, value, signal, true) as Promise<Won>;
 }
 
 /** Like `win`, but returns undefined instead of waiting. */
-export async function tryToWin(
+export function tryToWin(
   session: SessionLease,
   contest: Contest,
   { signal }: WaitOptions,
 ): Promise<Won | undefined> {
-  const { claim, header, isFirst } = await enter(session, contest, "", signal);
-  if (isFirst) {
-    sharedKey(session, claim).keep(session, claim);
-    return { claim, created: header, header };
+  return compete(session, contest, "", signal, false);
+}
+
+async function compete(
+  session: SessionLease,
+  contest: Contest,
+  value: BytesLike,
+  signal: AbortSignal | undefined,
+  waits: boolean,
+): Promise<Won | undefined> {
+  const { claim, header: created, isFirst, existing } = await enter(session, contest, value, signal);
+  if (!isFirst && !waits) return void (await giveUp(session, claim));
+  const mayBeWithdrawn = existing?.version === 1 && !RECENT_WINS.get(session.client)?.has(idOf(claim));
+  try {
+    const header = isFirst ? created : await waitForTurn(session, claim, contest, signal);
+    const wanted = waits || existing === undefined ? bytesOf(value, "the value") : existing.value;
+    if (mayBeWithdrawn || Buffer.compare(existing?.value ?? wanted, wanted) !== 0) {
+      sharedKey(session, claim).isRewritten = true;
+      const { isHeld } = await claim.write(wanted, signal);
+      if (!isHeld) throw new ClaimGoneError(contest.expired, session.lost.reason);
+    }
+    keep(session, claim);
+    return { claim, created, header };
+  } catch (error) {
+    await giveUp(session, claim);
+    if (!(error instanceof ClaimGoneError && mayBeWithdrawn) || session.lost.aborted) throw error;
+    // The call that created the key has given up, so this one needs a key of its own.
+    return compete(session, contest, value, signal, waits).catch((again: unknown) => {
+      throw again instanceof EtcdError && again.row === ErrLeaseNotFound ? error : again;
+    });
   }
-  await giveUp(session, claim);
-  return undefined;
+}
+
+function keep(session: SessionLease, claim: Claim): void {
+  sharedKey(session, claim).keep(session, claim);
+  const wins = RECENT_WINS.get(session.client) ?? new Set<string>();
+  RECENT_WINS.set(session.client, wins.add(idOf(claim)));
+  if (wins.size > RECENT_WINS_MAX) wins.delete(wins.values().next().value!);
+}
+
+function idOf({ lease, revision }: Claim): string {
+  return `${lease}@${revision}`;
 }
 
 interface Entered {
@@ -142,13 +172,18 @@ function giveUp(session: SessionLease, claim: Claim): Promise<void> {
 }
 
 async function leave(session: SessionLease, claim: Claim): Promise<void> {
-  if (!sharedKey(session, claim).giveUp(session, claim) || session.lost.aborted) return;
+  const shared = sharedKey(session, claim);
+  if (!shared.giveUp(session, claim) || session.lost.aborted) return;
+  // A session of this process knows that its own write has not led to a win.
+  const isUnused = shared.isRewritten && session.ended !== undefined;
+  const remove = (signal?: AbortSignal): Promise<unknown> =>
+    isUnused ? claim.release(signal) : claim.withdraw(signal);
   try {
-    await claim.release(session.cleanupOver);
+    await remove(session.cleanupOver);
   } catch (error) {
     // Keep retrying, because the key would otherwise block all other sessions for as long as this one lives.
     if (session.ended === undefined || !isTransient(error)) throw error;
-    await persist(session.ended, () => claim.release());
+    await persist(session.ended, () => remove());
   }
 }
 
