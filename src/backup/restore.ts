@@ -8,7 +8,7 @@
 // WAL directory is renamed last, because a member rejects a database without a WAL, but not a WAL without a
 // database.
 //
-// The data directory is not locked. While a restore runs, a member may start there, a volume may be mounted, or
+// The data directory is not locked. While a restore runs, a Go etcd may start there, a volume may be mounted, or
 // another restore may finish. So a restore that fails deletes only what it has written itself.
 
 import { existsSync, readdirSync, renameSync } from "node:fs";
@@ -61,6 +61,7 @@ import { checkBump } from "./replay/check-bump.js";
 import { type RestoredPoint, withDatabaseAt } from "./replay/database-at.js";
 import { isLocation, type RestorePoint, type SourceOptions } from "./replay/index.js";
 import { freeDiskBytes } from "./replay/scratch.js";
+import { checkRestorable, whileMarked } from "./restore-mark.js";
 
 const TERM = 1;
 /** Revisions are exact only below 2^53. A bump up to this one leaves room for 7 trillion writes. */
@@ -92,6 +93,10 @@ export interface RestoreOptions extends SourceOptions {
    * compacted.
    */
   readonly bumpRevision: number;
+  /** Computes `bumpRevision`. */
+  readonly autoBump?: boolean;
+  /** Receives the amount by which the revision is increased, which the other members must use too. */
+  readonly onBump?: (amount: number) => void;
 }
 
 /** @throws OfflineError if the options are invalid or the snapshot fails its integrity check */
@@ -106,34 +111,42 @@ export async function restoreBackup(
 ): Promise<RestoredPoint | undefined> {
   const { dataDir } = options;
   const members = newMembers(options);
-  if (existsSync(dataDir) && readdirSync(dataDir).length > 0) {
-    throw new OfflineError(`data-dir ${JSON.stringify(dataDir)} not empty or could not be read`);
-  }
+  checkRestorable(dataDir);
   if (options.walDir !== "" && existsSync(options.walDir)) {
     throw new OfflineError(`wal-dir ${JSON.stringify(options.walDir)} exists`);
   }
-  const { snapshotPath, point = "newest", history, clusterId } = options;
+  return whileMarked(dataDir, (mark) => restoreMarked(options, members, mark, logger));
+}
+
+async function restoreMarked(
+  options: RestoreOptions,
+  members: NewMembers,
+  mark: string,
+  logger: Logger,
+): Promise<RestoredPoint | undefined> {
+  const { dataDir, snapshotPath, point = "newest", history, clusterId } = options;
   const ids = members.members.map(({ id }) => id);
   const request = { ...options, newClusterId: hexId(clusterIdOf(ids, sha1)), memberCount: ids.length };
   if (point !== "newest" || history || clusterId || (await isLocation(snapshotPath))) {
-    return withDatabaseAt(request, logger, (path, history) =>
-      restoreFile({ path, history }, options, members, logger),
+    return withDatabaseAt({ ...request, scratchParent: mark }, logger, (path, history, bumpRevision) =>
+      restoreFile({ path, history }, { ...options, bumpRevision }, members, logger),
     );
   }
   // The data directory may be a volume whose parent is small or read-only.
-  const isInside = existsSync(dataDir) && freeDiskBytes(dataDir) >= freeDiskBytes(dirname(resolve(dataDir)));
+  const isInside = freeDiskBytes(dataDir) >= freeDiskBytes(dirname(resolve(dataDir)));
   const copy = temporaryName(isInside ? join(dataDir, "snapshot") : resolve(dataDir));
-  await new NodeDisk().makeDirectory(dirname(copy));
   const warn = (message: string): void => logger.warn(message);
-  const bumping = { ...request, file: snapshotPath, isPinned: true, scratchParent: dirname(copy), warn };
+  const scratchParent = isInside ? mark : dirname(copy);
+  const bumping = { ...request, file: snapshotPath, isPinned: true, scratchParent, warn };
   const restore = async (database: string): Promise<void> => {
     if (!options.skipHashCheck && !checkSnapshotHash(database))
       throw new OfflineError("snapshot missing hash but --skip-hash-check=false");
-    if (options.bumpRevision > 0) {
+    let { bumpRevision } = options;
+    if (bumpRevision > 0 || options.autoBump) {
       const revision = await withDatabase(database, options, logger, revisionOf);
-      await checkBump({ ...bumping, revision });
+      bumpRevision = await checkBump({ ...bumping, revision });
     }
-    return restoreFile({ path: database, history: undefined }, options, members, logger);
+    return restoreFile({ path: database, history: undefined }, { ...options, bumpRevision }, members, logger);
   };
   await withSnapshotFile(snapshotPath, copy, restore, options.identities);
   return undefined;
@@ -189,6 +202,7 @@ async function restoreFile(
     await disk.syncDirectory(dirname(resolve(walDir)));
   });
   logger.info("restored snapshot", fields);
+  options.onBump?.(options.bumpRevision);
 }
 
 function moveIntoPlace(from: string, to: string): void {

@@ -30,6 +30,7 @@ import {
   dataDirPaths,
   NodeDisk,
   openDatabaseFile,
+  openDataDir,
   RecordType,
   rewriteDatabase,
   Snapshotter,
@@ -292,7 +293,7 @@ test("a restore that cannot put its WAL in place leaves nothing behind", async (
   await expect(restoreTo("unplaced", { walDir })).rejects.toThrow(
     `expected "${walDir}" to be empty, got ["db"]`,
   );
-  expect(readdirSync(join(root, "unplaced"))).toEqual([]);
+  expect(existsSync(join(root, "unplaced"))).toBe(false);
 });
 
 /** Returns a logger that calls `act` once, when the restore has written its database. */
@@ -326,17 +327,32 @@ test.each([
   expect(readdirSync(join(root, name, "member"))).toEqual(readdirSync(join(dataDir, "member")));
 });
 
-test("a restore from a location removes the data directory that it has created if it is interrupted", async () => {
+const MARK = expect.stringMatching(/^restore\.tmp-/);
+
+test("no member starts on what a killed restore has left, and the same restore then succeeds", async () => {
+  const killed = join(root, "killed");
+  const logger = duringRestore(() => cpSync(join(root, "unfinished"), killed, { recursive: true }));
+  await restoreTo("unfinished", {}, logger);
+  const start = () => openDataDir(new NodeDisk(), { dataDir: killed });
+  await expect(start()).rejects.toThrow("has not finished");
+  await expect(restoreTo("killed", { snapshotPath: join(root, "missing.db") })).rejects.toThrow("missing.db");
+  await expect(start()).rejects.toThrow("has not finished");
+  await restoreTo("killed", {});
+  expect(readdirSync(killed)).toEqual(["member"]);
+  await (await start()).release();
+});
+
+test("a restore from a location leaves only its mark if it is interrupted, and nothing if it fails", async () => {
   const kill = vi.spyOn(process, "kill").mockReturnValue(true);
   onTestFinished(() => kill.mockRestore());
-  let isLeft = true;
+  let left: unknown;
   const logger = duringRestore(() => {
     process.emit("SIGINT", "SIGINT");
-    isLeft = existsSync(join(root, "abandoned"));
+    left = readdirSync(join(root, "abandoned"), { recursive: true });
   });
   const options = { snapshotPath: backupLocation(), point: { revision: KEYS } };
   await expect(restoreTo("abandoned", options, logger)).rejects.toThrow("ENOENT");
-  expect(isLeft).toBe(false);
+  expect(left).toEqual([MARK]);
   await expect(restoreTo("abandoned", { ...options, point: { revision: 1000 } })).rejects.toThrow("1000");
   expect(existsSync(join(root, "abandoned"))).toBe(false);
 });
@@ -348,7 +364,7 @@ test("a restore keeps the old WAL that an operator has moved to WAL_DIR.tmp", as
   expect(readdirSync(`${walDir}.tmp`)).toEqual(readdirSync(join(dataDir, "member/wal")));
 });
 
-test("a restore that a signal interrupts leaves nothing behind", async () => {
+test("a restore that a signal interrupts leaves only its mark behind", async () => {
   const kill = vi.spyOn(process, "kill").mockReturnValue(true);
   onTestFinished(() => kill.mockRestore());
   const left: string[][] = [];
@@ -360,7 +376,7 @@ test("a restore that a signal interrupts leaves nothing behind", async () => {
   };
   const restoring = restoreTo("interrupted", {}, { ...SILENT, info: interrupt });
   await expect(restoring).rejects.toThrow("ENOENT");
-  expect(left).toEqual([[expect.stringMatching(/^member\.tmp-/)], []]);
+  expect(left).toEqual([[expect.stringMatching(/^member\.tmp-/), MARK], [MARK]]);
   expect(kill).toHaveBeenCalledWith(process.pid, "SIGINT");
 });
 

@@ -91,7 +91,7 @@ export async function openDataDir(disk: Disk, options: DataDirOptions): Promise<
   const { dataDir, logger = SILENT } = options;
   const paths = dataDirPaths(dataDir, options.walDir);
   const existed = await prepare(disk, dataDir, "cannot access data directory", logger);
-  await warnOfUnknownFiles(disk, dataDir, logger);
+  await checkContents(disk, dataDir, logger);
   await prepare(disk, paths.member, "cannot access member directory", logger);
   const locks: DiskLock[] = [];
   const snapLocks: DiskLock[] = [];
@@ -115,6 +115,20 @@ export async function openDataDir(disk: Disk, options: DataDirOptions): Promise<
     for (const lock of [...snapLocks, ...locks]) await lock.release();
     throw error;
   }
+}
+
+/** Whether a name in a data directory is that of a restore's temporary file. */
+export function isRestoreLeftover(name: string): boolean {
+  return /^(restore|member|snapshot)\.tmp-[0-9a-f]{8}$/.test(name);
+}
+
+/** Without this check, the member would serve an empty cluster in place of the restored one. */
+function checkNoUnfinishedRestore(dataDir: string, names: readonly string[]): void {
+  const leftovers = names.filter(isRestoreLeftover);
+  if (leftovers.length === 0 || names.includes("member")) return;
+  throw new DataDirError(
+    `a restore into ${dataDir} has not finished: wait for it, or run it again if it was killed. To start without its data, delete ${leftovers.join(" and ")} there`,
+  );
 }
 
 /** @param locks receives each lock that is taken, so that the caller can release them after a failure */
@@ -195,8 +209,9 @@ async function checkWritable(disk: Disk, path: string, complaint: string): Promi
   });
 }
 
-async function warnOfUnknownFiles(disk: Disk, dataDir: string, logger: Logger): Promise<void> {
+async function checkContents(disk: Disk, dataDir: string, logger: Logger): Promise<void> {
   const names = await attempt("cannot access data directory", () => disk.list(dataDir));
+  checkNoUnfinishedRestore(dataDir, names);
   if (names.includes("member") && names.includes("proxy")) {
     throw new DataDirError("invalid datadir; both member and proxy directories exist");
   }

@@ -2,6 +2,10 @@
 // pass every revision that clients have seen, and after an earlier restore the same amount no longer does. The
 // amount is never raised here, because all members must use the same one, whatever their copies of the backups
 // contain.
+//
+// --auto-bump computes the amount for the first member. An earlier restore may have left no backup, so it also
+// derives a revision from the clock. That rises faster than a cluster writes, and so passes whatever followed an
+// earlier --auto-bump.
 
 import { lstatSync, realpathSync } from "node:fs";
 import { errorText } from "#base";
@@ -20,12 +24,20 @@ const STOPPED_MS = 4 * IDLE_WAIT_MS;
 
 /**
  * The cluster of an earlier restore went on after its last backup. This share of its lead over the restored
- * revision is kept free for those writes, which is 10 million revisions after a bump of a billion.
+ * revision is kept free for those writes, up to the 10 million revisions that a bump of a billion gives.
  */
 const UNRECORDED_SHARE = 0.01;
+const UNRECORDED_MAX = 1e7;
+
+/** The clock's revision stays below 10^14 until 2056. Lua, for one, prints larger numbers inexactly. */
+const CLOCK_EPOCH_MS = Date.UTC(2025, 0);
+const CLOCK_REVISIONS_PER_MS = 100;
+/** What --auto-bump adds to a revision that is ahead of the clock's. */
+const USUAL_BUMP = 1e9;
 
 export interface BumpRequest {
   readonly bumpRevision: number;
+  readonly autoBump?: boolean;
   /** The ID of the cluster that the restore creates, in hex. */
   readonly newClusterId: string;
   readonly memberCount: number;
@@ -61,22 +73,32 @@ type Revisions = Pick<Served, "from" | "to" | "hasStopped">;
 /**
  * Evidence that cannot be read only causes a warning, because the restore does not depend on it.
  * @param listed the location of the file, if the caller has listed it
+ * @returns the amount to add
  * @throws OfflineError with the amount that is needed
  */
-export async function checkBump(bump: Bump, listed?: Inventory): Promise<void> {
-  const { bumpRevision, revision, newClusterId } = bump;
-  if (bumpRevision === 0) return;
-  const bumped = revision + bumpRevision;
+export async function checkBump(bump: Bump, listed?: Inventory): Promise<number> {
+  const { bumpRevision, revision, autoBump = false } = bump;
+  if (bumpRevision === 0 && !autoBump) return 0;
   const [location, name] = placeOf(bump);
-  if (backupOf(name, 0) === undefined) return;
+  const served = backupOf(name, 0) === undefined ? [] : await servedRevisions(bump, location, name, listed);
   // Without a history ID, a line may be that of the other members of this restore, which has to be matched.
   const safeAbove = ({ line, to }: Served): number =>
     line.lineage === undefined || hasBackup(line, { name })
       ? to
-      : to + Math.ceil((to - revision) * UNRECORDED_SHARE);
-  const higher = (await servedRevisions(bump, location, name, listed)).filter(
-    (served) => safeAbove(served) > bumped,
-  );
+      : to + Math.min(UNRECORDED_MAX, Math.ceil((to - revision) * UNRECORDED_SHARE));
+  if (!autoBump) {
+    checkAmount(bump, served, safeAbove);
+    return bumpRevision;
+  }
+  const highest = Math.max(revision, ...served.map(({ to }) => to));
+  const byClock = (Date.now() - CLOCK_EPOCH_MS) * CLOCK_REVISIONS_PER_MS;
+  return Math.max(highest < byClock ? byClock : highest + USUAL_BUMP, ...served.map(safeAbove)) - revision;
+}
+
+function checkAmount(bump: Bump, served: readonly Served[], safeAbove: (served: Served) => number): void {
+  const { bumpRevision, revision, newClusterId } = bump;
+  const bumped = revision + bumpRevision;
+  const higher = served.filter((one) => safeAbove(one) > bumped);
   if (higher.length === 0) return;
   const highest = Math.max(...higher.map(({ to }) => to));
   const amount = Math.max(highest + bumpRevision, ...higher.map(safeAbove)) - revision;

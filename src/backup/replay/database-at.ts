@@ -1,9 +1,7 @@
 // Builds the database of a restore point, from which restore.ts makes a data directory.
 
-import { existsSync } from "node:fs";
 import { formatTime, isInFuture, type Logger } from "#base";
 import { HISTORY_CAUSES, type History } from "#cluster";
-import { allOrNothing, NodeDisk } from "#storage";
 import { lineageOfArchive, lineageOfBackup } from "../labels.js";
 import { type BumpRequest, checkBump } from "./check-bump.js";
 import { choose } from "./choose.js";
@@ -28,38 +26,37 @@ export interface RestoredPoint extends Omit<ResolvedPoint, "historyId"> {
 interface Request extends SourceOptions, BumpRequest {
   readonly snapshotPath: string;
   readonly point?: RestorePoint;
-  readonly dataDir: string;
+  /** An existing directory for temporary files. */
+  readonly scratchParent: string;
   readonly skipHashCheck: boolean;
 }
 
 /**
- * Calls `use` with a verified database file. Temporary files go into the data directory, because its parent
- * may be a small or read-only file system. If it was created here and the restore fails, it is removed again,
- * unless another program has put something into it.
- * @param use also gets the history of the state, if the labels know it and the database does not
+ * Calls `use` with a verified database file.
+ * @param use also gets the history of the state, if the labels know it and the database does not, and the
+ *   amount of the bump
  */
 export async function withDatabaseAt(
   request: Request,
   logger: Logger,
-  use: (path: string, history: History | undefined) => Promise<void>,
+  use: (path: string, history: History | undefined, bumpRevision: number) => Promise<void>,
 ): Promise<RestoredPoint> {
-  const { snapshotPath, dataDir, point = "newest" } = request;
+  const { snapshotPath, scratchParent, point = "newest" } = request;
   const hash = request.skipHashCheck ? "ignored" : "required";
   const warn = (message: string): void => logger.warn(message);
   const source = await BackupSource.open(
     snapshotPath,
     { ...request, warn },
     {
-      scratchParent: dataDir,
+      scratchParent,
       hash,
       isForKeys: false,
     },
   );
   const isPinned =
     source.listed === undefined || (point !== "newest" && "revision" in point && point.index !== undefined);
-  const bump = { ...request, isPinned, scratchParent: dataDir, warn };
+  const bump = { ...request, isPinned, warn };
   const build = async (): Promise<RestoredPoint> => {
-    await new NodeDisk().makeDirectory(dataDir);
     const wanted = await source.routeTo(point);
     try {
       const route = await source.intact(wanted);
@@ -68,8 +65,8 @@ export async function withDatabaseAt(
       const isInDatabase = labeled?.id === start.historyId;
       const { revision, index } = await useEndOf(source, route, logger, async (path, reached) => {
         const [file, isRewound] = [source.pathOf(route.backup), reached < start.revision];
-        await checkBump({ ...bump, file, revision: reached, isRewound }, source.listed);
-        return use(path, isInDatabase ? undefined : labeled);
+        const amount = await checkBump({ ...bump, file, revision: reached, isRewound }, source.listed);
+        return use(path, isInDatabase ? undefined : labeled, amount);
       });
       const { history, backup, nextMs, completeMs } = route;
       const pinned = pinnedArguments(source, route, point, revision, index);
@@ -79,8 +76,7 @@ export async function withDatabaseAt(
       throw await source.explained(error, wanted.backup);
     }
   };
-  const created = existsSync(dataDir) ? [] : [dataDir];
-  return allOrNothing([], () => build().finally(() => source.close()), created);
+  return build().finally(() => source.close());
 }
 
 async function useEndOf(

@@ -40,6 +40,7 @@ const RESTORE_FLAGS: readonly Flag[] = [
   CLUSTER_ID,
   flag("initial-memory-map-size", 10_737_418_240, "accepted for compatibility, but has no effect", { type: "uint" }),
   flag("bump-revision", 0, "add this number to the revision, so that clients never see it go back; needs --mark-compacted", { type: "uint" }),
+  flag("auto-bump", false, "compute --bump-revision, imply --mark-compacted, and print both for the other members"),
   flag("mark-compacted", false, "compact at the raised revision, so that watchers must read the keys again; needs --bump-revision"),
 ];
 
@@ -144,13 +145,15 @@ async function verifyAll(context: Context, location: string): Promise<undefined>
 async function restore(context: Context): Promise<undefined> {
   const { args, flags } = context;
   if (args.length !== 1) throw badArgs("snapshot restore requires exactly one argument");
-  const bumpRevision = flags.number("bump-revision");
-  if (bumpRevision > 0 !== flags.bool("mark-compacted")) {
+  const [bumpRevision, autoBump] = [flags.number("bump-revision"), flags.bool("auto-bump")];
+  if (autoBump && bumpRevision > 0) throw badArgs("--auto-bump and --bump-revision are mutually exclusive");
+  if (!autoBump && bumpRevision > 0 !== flags.bool("mark-compacted")) {
     throw badArgs("--mark-compacted required if --revision-bump > 0");
   }
   const point = restorePointOf(context);
   const { loadIdentities, restoreBackup } = await import("#backup");
   const name = flags.text("name");
+  const bump: string[] = [];
   const options = {
     snapshotPath: args[0],
     dataDir: flags.text("data-dir") || `${name}.etcd`,
@@ -161,13 +164,19 @@ async function restore(context: Context): Promise<undefined> {
     peerUrls: splitAddresses(flags.text("initial-advertise-peer-urls")),
     skipHashCheck: flags.bool("skip-hash-check"),
     bumpRevision,
+    autoBump,
+    onBump: (amount: number): void => {
+      if (autoBump) bump.push("--bump-revision", String(amount), "--mark-compacted");
+    },
     identities: await loadIdentities(flags.list("identity")),
     point,
     history: flags.text("history"),
     clusterId: flags.text("cluster-id"),
   };
   const restored = await restoreBackup(options, await context.logger());
-  if (restored !== undefined) context.streams.out(summaryOf(restored, point));
+  if (restored !== undefined)
+    context.streams.out(summaryOf({ ...restored, pinned: [...restored.pinned, ...bump] }, point));
+  if (autoBump) context.streams.out(`For the other members, replace --auto-bump with: ${bump.join(" ")}\n`);
 }
 
 function restorePointOf({ flags }: Context): RestorePoint {

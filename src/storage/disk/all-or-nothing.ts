@@ -2,14 +2,12 @@
 // SIGHUP. A backup or a restored data directory then either is complete or does not exist.
 
 import { randomBytes } from "node:crypto";
-import { rmdirSync, rmSync } from "node:fs";
-import { errorCode } from "#base";
+import { rmSync } from "node:fs";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 interface Output {
   readonly paths: readonly string[];
-  readonly parents: readonly string[];
 }
 
 /** What all calls are currently writing. */
@@ -23,14 +21,9 @@ export function temporaryName(path: string): string {
 /**
  * Removes `paths` if `work` fails, or if a signal terminates the process before it is done.
  * @param paths are removed with all their contents, so they must not be names that a member's data can have
- * @param parents directories that are removed after that, but only if they are empty
  */
-export async function allOrNothing<T>(
-  paths: readonly string[],
-  work: () => Promise<T>,
-  parents: readonly string[] = [],
-): Promise<T> {
-  const output = { paths, parents };
+export async function allOrNothing<T>(paths: readonly string[], work: () => Promise<T>): Promise<T> {
+  const output = { paths };
   if (unfinished.size === 0) for (const signal of SIGNALS) process.on(signal, endBy);
   unfinished.add(output);
   try {
@@ -60,14 +53,4 @@ function remove(outputs: readonly Output[]): void {
   // Retry, because a write in flight may still add a file.
   for (const path of outputs.flatMap(({ paths }) => paths))
     rmSync(path, { recursive: true, force: true, maxRetries: 5 });
-  for (const parent of outputs.flatMap(({ parents }) => parents)) removeIfEmpty(parent);
-}
-
-function removeIfEmpty(directory: string): void {
-  try {
-    rmdirSync(directory);
-  } catch (error) {
-    // It was never created, or another program has filled, replaced or mounted it.
-    if (!["ENOENT", "ENOTEMPTY", "EEXIST", "ENOTDIR", "EBUSY"].includes(errorCode(error) ?? "")) throw error;
-  }
 }

@@ -532,6 +532,34 @@ describe("at a location with several clusters", () => {
 
   const bumpBy = (amount: number): string[] => [`--bump-revision=${amount}`, "--mark-compacted"];
 
+  async function autoBump(...source: string[]): Promise<number> {
+    const { stdout, stderr } = await restore(...source, "--auto-bump");
+    const amount = Number(
+      /replace --auto-bump with: --bump-revision (\d+) --mark-compacted/.exec(stdout)?.[1],
+    );
+    for (const log of [stderr, (await restore(...source, ...bumpBy(amount))).stderr])
+      expect(log).toMatch(new RegExp(`"new-latest-revision": ?${3 + amount}\\b`));
+    return amount;
+  }
+
+  test("--auto-bump passes an earlier restore that has left no backup", async () => {
+    const location = newPath();
+    const file = join(location, await saveAlone(location, A, 0, 3));
+    const now = vi.spyOn(Date, "now").mockReturnValue(Date.UTC(2030, 0));
+    const first = await autoBump(file);
+    now.mockReturnValue(Date.UTC(2030, 0) + HOUR_MS);
+    expect(await autoBump(location)).toBe(first + 360e6);
+    expect((await restore(file, "--auto-bump", ...bumpBy(1))).stderr).toContain("mutually exclusive");
+  });
+
+  test("--auto-bump passes the later backups, even if the clock is behind", async () => {
+    const location = newPath();
+    const file = join(location, await saveAlone(location, A, 0, 3));
+    await saveAlone(location, B, 1, 14);
+    vi.spyOn(Date, "now").mockReturnValue(0);
+    expect(await autoBump(file)).toBe(1e9 + 11);
+  });
+
   test("without an archive, --bump-revision must pass the later full backups, unless the file is alone", async () => {
     const [location, elsewhere] = [newPath(), newPath()];
     const name = await saveAlone(location, A, 0, 3);
