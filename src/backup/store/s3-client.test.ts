@@ -10,7 +10,8 @@ const NO_LISTING = {};
 
 /** Returns a client whose profile asks for virtual hosts, and the styles in which it sends its requests. */
 function clientOf(errorOf: (style: string) => object | undefined) {
-  for (const name of ["AWS_ACCESS_KEY_ID", "AWS_S3_ADDRESSING_STYLE", "AWS_PROFILE"]) vi.stubEnv(name, "");
+  for (const name of ["AWS_ACCESS_KEY_ID", "AWS_S3_ADDRESSING_STYLE", "AWS_PROFILE", "AWS_S3_STRICT"])
+    vi.stubEnv(name, "");
   vi.stubEnv("AWS_ENDPOINT_URL", "http://localhost:1");
   const styles: string[] = [];
   class S3Client {
@@ -34,10 +35,11 @@ function clientOf(errorOf: (style: string) => object | undefined) {
     DeleteObjectCommand: class {},
     parseKnownFiles,
   };
-  const client = new ReloadingClient(library as never, new ManualClock());
+  const warnings: string[] = [];
+  const client = new ReloadingClient(library as never, new ManualClock(), (text) => warnings.push(text));
   const send = (command: object = new ListObjectsV2Command()): Promise<unknown> =>
     client.send(command, { abortSignal: new AbortController().signal });
-  return { styles, send };
+  return { styles, send, warnings };
 }
 
 test("a user without a home directory is told to set HOME", async () => {
@@ -95,4 +97,21 @@ test("a style from the variable has the same fallback", async () => {
 
 test("a bucket that neither style finds is reported with the error of the configured one", async () => {
   await expect(clientOf(() => ({ name: "NoSuchBucket" })).send()).rejects.toThrow("virtual failed");
+});
+
+test("each change of the way is logged once, with its cause", async () => {
+  let working = "";
+  const { send, warnings } = clientOf((style) => (style === working ? undefined : { name: "NoSuchBucket" }));
+  for (working of ["virtual", "path", "path", "virtual"]) await Promise.all([send(), send()]);
+  expect(warnings).toEqual([
+    expect.stringMatching(/fall back .* path style.* virtual failed; AWS_S3_STRICT/),
+    expect.stringMatching(/return to the configured .* path failed/),
+  ]);
+});
+
+test("AWS_S3_STRICT forbids the other style", async () => {
+  const { styles, send } = clientOf((style) => (style === "virtual" ? { name: "NoSuchBucket" } : undefined));
+  vi.stubEnv("AWS_S3_STRICT", "true");
+  await expect(send()).rejects.toThrow("virtual failed");
+  expect(styles).toEqual(["virtual"]);
 });

@@ -3,22 +3,27 @@
 //
 // The SDK reads a key once, but a member runs for longer than a key is valid. So after a failure that the
 // configuration may have caused, the SDK's client is replaced by one that reads the files again.
+//
+// There are up to four ways to the bucket (s3-settings.ts). A request starts with the last one that has worked, and
+// after a failure takes the next that differs only in what may have caused it. Every change of the way is logged.
 
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
-import { backoffMs, type Clock, errorCode, unlessAborted } from "#base";
+import { backoffMs, type Clock, errorCode, errorText, unlessAborted } from "#base";
 import { SILENCE_MS } from "./deadlines.js";
 import { S3Connections } from "./s3-connections.js";
 import {
   explained,
-  isMisaddressed,
+  type Failure,
   listsObjects,
+  mostTelling,
   NoListingError,
   type RequestKind,
   type Suspects,
+  statusOf,
   suspectsOf,
 } from "./s3-failures.js";
-import { type S3Settings, type Settings, s3Settings } from "./s3-settings.js";
+import { describeWay, isStrict, type Settings, type Way, waysOf } from "./s3-settings.js";
 
 /** The configuration is read again at most this often, because that may run a program or call STS. */
 export const RELOAD_MS = 5000;
@@ -66,58 +71,98 @@ export function parseBucketUrl(url: string): { Bucket: string; prefix: string } 
   return { Bucket, prefix: path === "" ? "" : `${path}/` };
 }
 
+interface Candidate extends Way {
+  readonly name: string;
+  readonly connections: S3Connections;
+  /** The SDK's client, which is created at its first use. */
+  readonly client: () => S3Client;
+}
+
+interface Loaded {
+  readonly candidates: Promise<Candidate[]>;
+  readonly sinceMs: number;
+}
+
 export class ReloadingClient implements S3Client {
-  private readonly connections: S3Connections;
-  private current: { readonly clients: Promise<S3Client[]>; readonly sinceMs: number } | undefined;
+  /** By the name of their way. They outlast a reload. */
+  private readonly connections = new Map<string, S3Connections>();
+  private current: Loaded | undefined;
   /** Why the CA bundle cannot be read. That matters only if the system's CAs do not suffice. */
   private bundleError: unknown;
   /** The number of clients in a row that were replaced because a request never ended. */
   private hangs = 0;
-  /** The index of the client that has last succeeded where the other one failed. */
-  private preferred = 0;
+  private isClosed = false;
+  /** The name of the fallback in use. */
+  private fallback: string | undefined;
 
   constructor(
     private readonly library: S3Library,
     private readonly clock: Clock,
-  ) {
-    this.connections = new S3Connections(process.env, clock);
-  }
+    private readonly warn: (message: string) => void,
+  ) {}
 
-  /** Retries at most once for each suspect that has changed since the request was sent. */
   async send(command: object, { abortSignal }: { abortSignal: AbortSignal }): Promise<S3Fields> {
-    const { clock, connections } = this;
-    const retried = new Set<keyof Suspects>();
+    const kind = this.kindOf(command);
+    const failures = new Map<Candidate, Failure & Suspects>();
+    let [loaded, mayReload] = [this.loaded(), true];
     for (;;) {
-      this.current ??= { clients: this.load(), sinceMs: clock.now() };
-      const used = this.current;
-      const { deadTunnels, rejectedRoutes } = connections;
+      const all = await unlessAborted(loaded.candidates, abortSignal).catch((error: unknown) => {
+        this.expire(loaded, RELOAD_MS);
+        throw explained(error, undefined);
+      });
+      const way = this.nextOf(all, failures);
+      if (way === undefined) break;
       try {
-        const sent = used.clients.then((clients) => this.sendByEither(clients, command, abortSignal));
         // While the SDK waits for credentials, it ignores the signal.
+        const sent = way.client().send(command, { abortSignal, requestTimeout: 0 });
         const response = await unlessAborted(sent, abortSignal);
+        if (kind === "list" && !listsObjects(response)) throw new NoListingError(response.$metadata);
         this.hangs = 0;
+        if (failures.size > 0) this.prefer(way, all, [...failures.values()][0].error);
         return response;
       } catch (error) {
+        const suspects = suspectsOf(kind, error, way.connections.isSilent);
+        failures.set(way, { ...suspects, error, isDirect: way.isDirect });
         if (abortSignal.aborted) {
-          if (this.current === used) this.onHung(used.sinceMs);
+          this.onHung(loaded, way, all);
           throw error;
         }
-        const { files, connection, route } = suspectsOf(this.kindOf(command), error);
-        const isDue = this.current === used && clock.now() - used.sinceMs >= RELOAD_MS;
-        if (isDue && (files || connection)) this.current = undefined;
-        let changed: keyof Suspects | undefined;
-        if (files && this.current !== used && !retried.has("files")) changed = "files";
-        else if (connection && connections.deadTunnels > deadTunnels) changed = "connection";
-        // If the other route has not helped, this returns to the first one.
-        else if (route && connections.leaveRoute(rejectedRoutes)) changed = "route";
-        if (changed === undefined || retried.has(changed)) {
-          // After a failover by DNS, retries would keep a connection to the former address open for good.
-          if (this.kindOf(command) !== "delete") connections.closeIdle();
-          throw explained(error, this.bundleError);
-        }
-        retried.add(changed);
+        if (suspects.files || statusOf(error) === undefined) this.expire(loaded, RELOAD_MS);
+        if (!suspects.files || !mayReload || this.current === loaded) continue;
+        [loaded, mayReload] = [this.loaded(), false];
+        failures.clear();
       }
     }
+    // After a failover by DNS, retries would keep a connection to the former address open for good.
+    if (kind !== "delete") for (const { connections } of failures.keys()) connections.closeIdle();
+    throw explained(mostTelling([...failures.values()]), this.bundleError);
+  }
+
+  private nextOf(
+    all: readonly Candidate[],
+    failures: ReadonlyMap<Candidate, Suspects>,
+  ): Candidate | undefined {
+    if (failures.size === 0) return all.find(({ name }) => name === this.fallback) ?? all[0];
+    const mayHelp = (way: Candidate): boolean =>
+      [...failures].some(
+        ([failed, { region, style, route }]) =>
+          (region || way.region === failed.region) &&
+          (style || way.forcePathStyle === failed.forcePathStyle) &&
+          ((route && failed.connections.hasProxy) || way.isDirect === failed.isDirect),
+      );
+    return all.find((way) => !failures.has(way) && mayHelp(way));
+  }
+
+  private prefer(way: Candidate, [configured]: readonly Candidate[], cause: unknown): void {
+    const fallback = way === configured ? undefined : way.name;
+    if (fallback === this.fallback) return;
+    this.fallback = fallback;
+    const change = `(${way.name}) after this failure: ${errorText(explained(cause, this.bundleError))}`;
+    this.warn(
+      fallback === undefined
+        ? `S3 requests return to the configured settings ${change}`
+        : `S3 requests fall back to other settings ${change}; AWS_S3_STRICT=true forbids that`,
+    );
   }
 
   private kindOf(command: object): RequestKind {
@@ -126,75 +171,61 @@ export class ReloadingClient implements S3Client {
     return command instanceof this.library.DeleteObjectCommand ? "delete" : "write";
   }
 
-  /** Tries the client with the other settings if they may help, and prefers it once they have. */
-  private async sendByEither(
-    clients: S3Client[],
-    command: object,
-    abortSignal: AbortSignal,
-  ): Promise<S3Fields> {
-    const kind = this.kindOf(command);
-    const sendBy = async (client: S3Client): Promise<S3Fields> => {
-      const response = await client.send(command, { abortSignal, requestTimeout: 0 });
-      if (kind === "list" && !listsObjects(response)) throw new NoListingError(response.$metadata);
-      return response;
-    };
-    const first = this.preferred % clients.length;
-    try {
-      return await sendBy(clients[first]);
-    } catch (error) {
-      if (clients.length === 1 || abortSignal.aborted || !suspectsOf(kind, error).settings) throw error;
-      const response = await sendBy(clients[1 - first]).catch((other: unknown) => {
-        throw isMisaddressed(error) && !isMisaddressed(other) ? other : error;
-      });
-      this.preferred = 1 - first;
-      return response;
-    }
-  }
-
   /** The SDK's clients own nothing but these connections. */
   destroy(): void {
-    this.connections.close();
+    this.isClosed = true;
+    for (const connections of this.connections.values()) connections.close();
   }
 
   /**
    * All requests of a client wait for the same `credential_process`, which has no timeout. Each replacement may
-   * leave such a process behind, so the backoff doubles.
+   * leave such a process behind, so the backoff doubles. A route that has stayed silent is left.
    */
-  private onHung(sinceMs: number): void {
-    if (this.clock.now() - sinceMs < backoffMs({ firstMs: RELOAD_MS, maxMs: Infinity }, this.hangs)) return;
-    this.hangs++;
-    this.current = undefined;
+  private onHung(loaded: Loaded, way: Candidate, all: readonly Candidate[]): void {
+    if (this.expire(loaded, backoffMs({ firstMs: RELOAD_MS, maxMs: Infinity }, this.hangs))) this.hangs++;
+    const suspects = { files: false, region: false, style: false, route: way.connections.isSilent };
+    const other = this.nextOf(all, new Map([[way, suspects]]));
+    if (other !== undefined && !this.isClosed)
+      this.prefer(other, all, new Error("the server did not respond"));
   }
 
-  /**
-   * Returns a client with the profile's region and the addressing style, and one without them if that differs.
-   * They may be meant for another provider, and 0.5.0 ignored them for a server that a variable names.
-   */
-  private async load(): Promise<S3Client[]> {
+  /** Makes the next request read the configuration again, if it is this old. Returns whether it is. */
+  private expire(loaded: Loaded, ageMs: number): boolean {
+    const isDue = this.current === loaded && this.clock.now() - loaded.sinceMs >= ageMs;
+    if (isDue) this.current = undefined;
+    return isDue;
+  }
+
+  private loaded(): Loaded {
+    this.current ??= { candidates: this.load(), sinceMs: this.clock.now() };
+    return this.current;
+  }
+
+  private async load(): Promise<Candidate[]> {
     const profiles = await this.library.parseKnownFiles?.({ ignoreCache: true });
     const profile = profiles?.[process.env.AWS_PROFILE || "default"] ?? {};
-    const settings = s3Settings(process.env, profile);
-    const plain = s3Settings(
-      { ...process.env, AWS_S3_ADDRESSING_STYLE: undefined },
-      {
-        ...profile,
-        region: undefined,
-        "s3.addressing_style": undefined,
-      },
-    );
-    const { caBundle } = settings;
+    const candidates = waysOf(process.env, profile).map((way) => this.candidateOf(way, profile));
+    const [{ caBundle }] = candidates;
     this.bundleError = undefined;
     try {
       const bundle = caBundle && (await this.library.readFile?.(caBundle, "latin1"));
-      this.connections.trust(bundle?.replace(BYTE_ORDER_MARK, ""));
+      for (const { connections } of candidates) connections.trust(bundle?.replace(BYTE_ORDER_MARK, ""));
     } catch (error) {
       this.bundleError = error;
     }
-    const differs = plain.region !== settings.region || plain.forcePathStyle !== settings.forcePathStyle;
-    return (differs ? [settings, plain] : [settings]).map((one) => this.create(one, profile));
+    return candidates;
   }
 
-  private create({ region, forcePathStyle }: S3Settings, profile: Settings): S3Client {
+  private candidateOf(way: Way, profile: Settings): Candidate {
+    const name = describeWay(way);
+    const route = way.isDirect ? "direct" : isStrict(process.env) ? "only" : "configured";
+    const connections = this.connections.get(name) ?? new S3Connections(route, process.env, this.clock);
+    this.connections.set(name, connections);
+    let client: S3Client | undefined;
+    return { ...way, name, connections, client: () => (client ??= this.create(way, profile, connections)) };
+  }
+
+  private create({ region, forcePathStyle }: Way, profile: Settings, { agents }: S3Connections): S3Client {
     return new this.library.S3Client({
       region,
       forcePathStyle,
@@ -212,7 +243,7 @@ export class ReloadingClient implements S3Client {
         // This is for the SDK's own requests to STS. Ours turn it off, because they have the store's deadlines.
         requestTimeout: SILENCE_MS,
         throwOnRequestTimeout: true,
-        ...this.connections.agents,
+        ...agents,
       },
     });
   }

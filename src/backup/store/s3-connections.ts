@@ -1,11 +1,7 @@
 // Opens the connections of the S3 client: with our CAs, and through the proxy that HTTPS_PROXY or HTTP_PROXY
 // names. The SDK supports neither variable, and Node does so only from version 24 on.
 //
-// With a proxy there are two routes to a server: the tunnel, which is tried first, and a direct connection.
-// Machines often have a proxy for the internet in their environment, and an S3 server next to them that is missing
-// from NO_PROXY. Some proxies grant every tunnel before they dial, or present their own certificate in it, and a
-// bucket's policy may admit only one of the routes. So the route in use is kept until it provides no connection,
-// the server never responds on it, or the client reports that a request was rejected on it.
+// Each instance keeps to one route. s3-client.ts decides when another one is tried.
 
 import { once } from "node:events";
 import {
@@ -25,36 +21,36 @@ import {
   rootCertificates,
   type SecureContext,
 } from "node:tls";
-import { type Clock, errorCode, errorText } from "#base";
+import type { Clock } from "#base";
 import { trustOptions } from "#rpc";
 import { SILENCE_MS } from "./deadlines.js";
+import { TunnelError } from "./s3-failures.js";
 import { proxyFor, type Settings } from "./s3-settings.js";
 
-/** How long the first of the two routes may take to provide a connection. */
+/** How long a route may take to provide a connection, if there is another one. */
 const TUNNEL_MS = 10_000;
 
 /** How long a server may take for its first response in a tunnel. It leaves time for the other route. */
 const FIRST_RESPONSE_MS = SILENCE_MS / 3;
 
+/** "configured" follows the proxy variables, and "only" does so without a fallback. "direct" ignores them. */
+export type Route = "configured" | "only" | "direct";
+
 export class S3Connections {
   /** Given only options, the SDK would send large bodies through an agent of its own, without them. */
   readonly agents = { httpAgent: this.agent(false), httpsAgent: this.agent(true) };
-  /** Counts the tunnels that ended before the server had responded. */
-  deadTunnels = 0;
-  /** Counts how often a route was left because a request was rejected on it. */
-  rejectedRoutes = 0;
-  private prefersDirect = false;
-  /** Whether a connection is direct. It has only the connections to which a proxy applies. */
-  private readonly routes = new WeakMap<Duplex, boolean>();
-  private hasTwoRoutes = false;
-  /** The servers that have responded in a tunnel. */
-  private readonly reached = new Set<string>();
+  /** Whether a proxy applies to a server that was asked for. */
+  hasProxy = false;
+  /** Whether nothing has arrived since the last connection was asked for. */
+  isSilent = false;
+  /** After a first response or timeout, the server may just be slow, so it gets the whole deadline. */
+  private isPatient = false;
   private readonly connecting = new Set<{ destroy(error: Error): void }>();
   private extraCa: string | undefined;
   private context: SecureContext | undefined;
-  private isClosed = false;
 
   constructor(
+    private readonly route: Route,
     private readonly env: Settings,
     private readonly clock: Clock,
   ) {}
@@ -65,26 +61,13 @@ export class S3Connections {
     this.extraCa = extraCa;
   }
 
-  /**
-   * Makes the next request take the other route. Returns false if there is only one.
-   * @param rejectedRoutes its value before the request, so that concurrent requests change the route only once
-   */
-  leaveRoute(rejectedRoutes: number): boolean {
-    if (!this.hasTwoRoutes) return false;
-    if (rejectedRoutes === this.rejectedRoutes) {
-      this.rejectedRoutes++;
-      this.prefer(!this.prefersDirect);
-    }
-    return true;
-  }
-
   /** Makes the next request open a new connection, and so resolve the server's name again. */
   closeIdle(): void {
-    for (const socket of this.idleSockets()) socket.destroy();
+    for (const { freeSockets } of Object.values(this.agents))
+      for (const socket of Object.values(freeSockets).flat()) socket?.destroy();
   }
 
   close(): void {
-    this.isClosed = true;
     for (const attempt of this.connecting) attempt.destroy(new Error("the connection was canceled"));
     for (const agent of Object.values(this.agents)) agent.destroy();
   }
@@ -97,26 +80,7 @@ export class S3Connections {
       this.open(isTls, host, Number(port)).then((socket) => done(null, socket), done);
     };
     const agent = new (isTls ? HttpsAgent : HttpAgent)({ keepAlive: true });
-    // The agent's own listener has run by then, and has put the connection into its pool.
-    agent.on("free", () => this.closeIdleOfOtherRoute());
     return Object.assign(agent, { createConnection });
-  }
-
-  private prefer(isDirect: boolean): void {
-    if (isDirect === this.prefersDirect) return;
-    this.prefersDirect = isDirect;
-    this.closeIdleOfOtherRoute();
-  }
-
-  private closeIdleOfOtherRoute(): void {
-    for (const socket of this.idleSockets())
-      if (this.routes.get(socket) === !this.prefersDirect) socket.destroy();
-  }
-
-  private idleSockets(): Socket[] {
-    return Object.values(this.agents).flatMap(({ freeSockets }) =>
-      Object.values(freeSockets).flatMap((sockets) => sockets ?? []),
-    );
   }
 
   /** The context is kept, because parsing the system's CAs blocks the event loop for milliseconds. */
@@ -131,73 +95,44 @@ export class S3Connections {
 
   private async open(isTls: boolean, host: string, port: number): Promise<Socket> {
     const proxy = proxyFor(this.env, isTls, host, port);
-    const secured = (socket: Socket): Socket => (isTls ? withTls(socket, this.tlsOptions(host)) : socket);
-    if (proxy === undefined) return secured(await this.direct(host, port));
-    this.hasTwoRoutes = true;
-    if (this.prefersDirect) {
-      try {
-        return this.watched(secured(await this.direct(host, port, TUNNEL_MS)), false);
-      } catch (error) {
-        if (this.isClosed) throw error;
-        this.prefer(false);
-      }
-    }
-    try {
-      const target = `${isIPv6(host) ? `[${host}]` : host}:${port}`;
-      return this.watched(this.withFirstDeadline(secured(await this.tunnel(proxy, target)), target), true);
-    } catch (proxyError) {
-      if (this.isClosed) throw proxyError;
-      const socket = await this.direct(host, port).catch((error: unknown) => {
-        // The proxy's URL is left out, because it may contain a password.
-        const failure = new Error(
-          `cannot reach ${host} through the proxy of ${isTls ? "HTTPS" : "HTTP"}_PROXY ` +
-            `(${errorText(proxyError)}), nor directly (${errorText(error)})`,
-        );
-        // The SDK decides by the code whether to retry.
-        throw Object.assign(failure, { code: errorCode(error) });
-      });
-      this.prefer(true);
-      return this.watched(secured(socket), false);
-    }
-  }
-
-  /**
-   * Ends a tunnel to a server that has never responded in one. A command would otherwise spend its only deadline
-   * there. Once a tunnel has been given up, later ones get the whole deadline, because the server may just be slow.
-   */
-  private withFirstDeadline(socket: Socket, target: string): Socket {
-    if (this.deadTunnels > 0 || this.reached.has(target)) return socket;
-    const timer = this.clock.setTimer(FIRST_RESPONSE_MS, () => {
-      if (!this.reached.has(target)) socket.destroy(new Error(`${target} did not respond through the proxy`));
+    const { route } = this;
+    this.hasProxy ||= proxy !== undefined;
+    this.isSilent = true;
+    const hasFallback = proxy !== undefined && route !== "only";
+    const timeoutMs = hasFallback ? TUNNEL_MS : SILENCE_MS;
+    const target = `${isIPv6(host) ? `[${host}]` : host}:${port}`;
+    const isDirect = proxy === undefined || route === "direct";
+    const plain = isDirect
+      ? await this.direct(host, port, timeoutMs)
+      : await this.tunnel(proxy, target, timeoutMs).catch((error: unknown) => {
+          throw new TunnelError(host, isTls, error);
+        });
+    const socket = isTls ? withTls(plain, this.tlsOptions(host)) : plain;
+    if (hasFallback && !isDirect && !this.isPatient) this.limitFirstResponse(socket, target);
+    return socket.once("data", () => {
+      this.isSilent = false;
+      this.isPatient = true;
     });
-    return socket
-      .once("data", () => this.reached.add(target))
-      .once("close", () => this.clock.clearTimer(timer));
   }
 
-  /** Makes the next connection take the other route first, if this one ends before the server has responded. */
-  private watched(socket: Socket, isTunnel: boolean): Socket {
-    this.routes.set(socket, !isTunnel);
-    const { bytesRead } = socket;
-    let isJudged = false;
-    const judge = (): void => {
-      if (!isJudged && socket.bytesRead === bytesRead) {
-        this.prefer(isTunnel);
-        if (isTunnel) this.deadTunnels++;
-      }
-      isJudged = true;
-    };
-    return socket.once("end", judge).once("error", judge).once("close", judge);
+  /** Some proxies grant every tunnel before they dial. A command would spend its only deadline in such a tunnel. */
+  private limitFirstResponse(socket: Socket, target: string): void {
+    const timer = this.clock.setTimer(FIRST_RESPONSE_MS, () => {
+      this.isPatient = true;
+      if (this.isSilent) socket.destroy(new Error(`${target} did not respond through the proxy`));
+    });
+    const clear = (): void => this.clock.clearTimer(timer);
+    socket.once("data", clear).once("close", clear);
   }
 
-  private async direct(host: string, port: number, timeoutMs = SILENCE_MS): Promise<Socket> {
+  private async direct(host: string, port: number, timeoutMs: number): Promise<Socket> {
     const socket = connect({ host, port, noDelay: true });
     const timer = setTimeout(() => socket.destroy(new Error(`${host} did not respond`)), timeoutMs);
     await this.connected(socket).finally(() => clearTimeout(timer));
     return socket;
   }
 
-  private async tunnel(proxy: string, target: string): Promise<Socket> {
+  private async tunnel(proxy: string, target: string, timeoutMs: number): Promise<Socket> {
     const url = new URL(proxy.includes("://") ? proxy : `http://${proxy}`);
     const login = Buffer.from(percentDecoded(`${url.username}:${url.password}`)).toString("base64");
     const headers = { host: target, ...(url.username !== "" && { "proxy-authorization": `Basic ${login}` }) };
@@ -207,7 +142,7 @@ export class S3Connections {
       url.protocol === "https:"
         ? httpsRequest(origin, { ...options, ...this.tlsOptions(url.hostname.replace(/[[\]]/g, "")) })
         : httpRequest(origin, options);
-    const timer = setTimeout(() => request.destroy(new Error("it did not respond")), TUNNEL_MS);
+    const timer = setTimeout(() => request.destroy(new Error("it did not respond")), timeoutMs);
     const connected = this.connected(request.end()).finally(() => clearTimeout(timer));
     const [{ statusCode, statusMessage }, socket] = (await connected) as [IncomingMessage, Socket];
     if (statusCode === 200) return socket.setNoDelay();

@@ -33,27 +33,58 @@ export type RequestKind = "list" | "get" | "write" | "delete";
 
 /** The possible causes of a failure that the client can remove by itself. */
 export interface Suspects {
-  /** The region or the addressing style. */
-  readonly settings: boolean;
+  readonly region: boolean;
+  /** The addressing style. */
+  readonly style: boolean;
   /** The key or the CA bundle, whose files may have changed. */
   readonly files: boolean;
-  /** There was no response, as in a proxy's tunnel that leads nowhere. */
-  readonly connection: boolean;
   /** The proxy or the bucket's policy may admit only the other route. */
   readonly route: boolean;
 }
 
-export function suspectsOf(kind: RequestKind, error: unknown): Suspects {
+/** @param isSilent whether the newest connection has failed before any response */
+export function suspectsOf(kind: RequestKind, error: unknown, isSilent: boolean): Suspects {
+  const isRead = kind === "list" || kind === "get";
   const status = statusOf(error);
   return {
     // A bucket's host name may lead anywhere, so a read can fail in any way. A write must keep its style: a server
     // without such host names would take the start of the key for the bucket.
-    settings: kind === "list" || kind === "get" || hasName(error, WRONG_REGION),
+    style: isRead,
+    region: isRead || hasName(error, WRONG_REGION),
     files: status === undefined ? isUntrusted(error) : REJECTIONS.includes(status),
-    connection: status === undefined,
     // Many buckets deny all deletions.
-    route: status !== undefined && kind !== "delete" && (status === FORBIDDEN || isForeign(error)),
+    route: status === undefined ? isSilent : kind !== "delete" && (status === FORBIDDEN || isForeign(error)),
   };
+}
+
+/** The proxy's URL is left out, because it may contain a password. */
+export class TunnelError extends Error {
+  /** The SDK decides by the code whether to retry. */
+  readonly code: string | undefined;
+
+  constructor(host: string, isTls: boolean, error: unknown) {
+    super(
+      `cannot reach ${host} through the proxy of ${isTls ? "HTTPS" : "HTTP"}_PROXY (${errorText(error)})`,
+    );
+    this.code = errorCode(error);
+  }
+}
+
+export interface Failure {
+  readonly error: unknown;
+  readonly isDirect: boolean;
+}
+
+/** Chooses among the failures of one request: that of the first attempt which has reached the bucket. */
+export function mostTelling(failures: readonly Failure[]): unknown {
+  const reached = failures.find(({ error }) => !isMisaddressed(error));
+  if (reached !== undefined) return reached.error;
+  const tunnel = failures.find(({ error }) => error instanceof TunnelError);
+  const direct = failures.find(({ isDirect }) => isDirect);
+  if (tunnel === undefined || direct === undefined) return failures[0].error;
+  if (statusOf(direct.error) !== undefined) return direct.error;
+  const both = new Error(`${errorText(tunnel.error)}, nor directly (${errorText(direct.error)})`);
+  return Object.assign(both, { code: errorCode(direct.error) });
 }
 
 /** Adds the remedy to an error. @param bundleError why the CA bundle cannot be read, if that is so */
@@ -103,7 +134,7 @@ function isForeign(error: unknown): boolean {
 }
 
 /** Whether the request has not reached the bucket. */
-export function isMisaddressed(error: unknown): boolean {
+function isMisaddressed(error: unknown): boolean {
   return (
     statusOf(error) === undefined || isForeign(error) || hasName(error, [...WRONG_REGION, "NoSuchBucket"])
   );

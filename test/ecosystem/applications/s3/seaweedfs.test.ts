@@ -39,6 +39,7 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
   let server: Program;
   let port: number;
   let clock: ManualClock;
+  let warnings: string[];
   /** The server creates these outside its directory. */
   const sockets: string[] = [];
   const path = (name: string): string => join(directory, name);
@@ -60,9 +61,11 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     writeFileSync(path("config"), "");
     useKey("writer");
     clock = new ManualClock();
+    warnings = [];
   }
 
-  const newStore = (): BucketStore => new BucketStore("s3://backups/etcd", clock, loadLibrary(S3_MODULES));
+  const newStore = (): BucketStore =>
+    new BucketStore("s3://backups/etcd", clock, loadLibrary(S3_MODULES), (text) => warnings.push(text));
 
   function open(): BucketStore {
     const store = newStore();
@@ -355,6 +358,9 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     expect(await routesOf(["direct"], () => Promise.all([store.list(""), store.list("")]))).toMatch(
       /direct ok$/,
     );
+    expect(warnings.map((text) => text.includes("bypassing the proxy"))).toEqual([true, false, true]);
+    vi.stubEnv("AWS_S3_STRICT", "true");
+    expect(await routesOf(["direct"], () => open().list(""))).toBe("proxy rejected");
   });
 
   test.each(["127.0.0.1", "localhost"])("the endpoint %s without a scheme is reported", async (host) => {
@@ -432,6 +438,12 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     clock.advance(SILENCE_MS);
     await expect(first).rejects.toThrow("did not respond");
     expect(await store.list("", "first")).toHaveLength(1);
+  });
+
+  test("with AWS_S3_STRICT, the proxy's denial is final", async () => {
+    await useProxy("wrong");
+    vi.stubEnv("AWS_S3_STRICT", "true");
+    await expect(open().list("")).rejects.toThrow(/HTTPS_PROXY \(it responded with 407 [\w ]+\)$/);
   });
 
   test("if the proxy denies the tunnel, the server is tried directly, and an error names both ways", async () => {
