@@ -19,9 +19,11 @@ import { BackupDirectory, tryToLoad } from "./backup-directory.js";
 import { watchAlone } from "./divergence.js";
 import { OUT_OF_TURN_MAX, type Turn, turnOf } from "./due.js";
 import { Keeper } from "./keeper.js";
+import { Adoption } from "./legacy/adoption.js";
 import type { Policy } from "./retention.js";
+import { BucketStore } from "./store/bucket-store.js";
 import { DirectoryStore } from "./store/directory-store.js";
-import { type BackupStore, type Encoding, encodingOf, openStore } from "./store/index.js";
+import { type BackupStore, type Encoding, encodingOf } from "./store/index.js";
 
 /** The longest interval between two checks for whether a backup is due. It is also the retry backoff. */
 const CHECK_INTERVAL_MS = 30_000;
@@ -64,7 +66,7 @@ interface BackupSettings extends Policy {
 }
 
 const DIRECTORY_REMEDY =
-  "the member needs a quorum, and the directory must exist, be writable by the member, and have space for one more backup than --backup-keep, besides those of an earlier release or from before a restore, which you have to delete yourself";
+  "the member needs a quorum, and the directory must exist, be writable by the member, and have space for one more backup than --backup-keep, besides those from before a restore, which you have to delete yourself";
 const BUCKET_REMEDY =
   "the member needs a quorum, the bucket must exist, and the key must allow listings and multipart uploads; check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and, for a self-hosted server, AWS_ENDPOINT_URL and AWS_S3_ADDRESSING_STYLE";
 
@@ -84,6 +86,7 @@ export class Backups {
   private listed: Turn["own"] = [];
   private misdated: Turn["misdated"] = new Set();
   private readonly keeper: Keeper;
+  private readonly adoption: Adoption;
   /** The values of the metrics. `newestAt` is in Unix milliseconds. */
   readonly figures = { newestAt: 0, newestBytes: 0, failures: 0, intervalMs: 0, unmanaged: 0 };
   /** Undefined without --backup-continuous. */
@@ -113,13 +116,10 @@ export class Backups {
     const encoding = encodingOf(config);
     const common = { intervalMs, keep, encoding, random: ports?.random ?? (() => randomInt(2 ** 32)) };
     if (backupDir === "") {
-      const bucket = new BackupBucket(
-        ports?.openBucket() ?? backupUrl,
-        clusterId.toString(16),
-        undefined,
-        encoding,
-      );
-      const archiveStore = backupContinuous ? (ports?.openBucket() ?? openStore(backupUrl)) : undefined;
+      const open = (): Bucket =>
+        ports?.openBucket() ?? new BucketStore(backupUrl, undefined, undefined, (text) => logger.warn(text));
+      const bucket = new BackupBucket(open(), clusterId.toString(16), undefined, encoding);
+      const archiveStore = backupContinuous ? open() : undefined;
       const where = { "backup-url": withoutUrlPassword(backupUrl) };
       const settings = { ...common, archiveStore, where, remedy: BUCKET_REMEDY };
       return new Backups(bucket, settings, server, clock, logger);
@@ -160,7 +160,10 @@ export class Backups {
     const { archiveStore, encoding, intervalMs, random } = settings;
     this.figures.intervalMs = intervalMs;
     const aloneAfter = watchAlone(server);
+    const confirm = (): Promise<number> => this.confirmState();
+    this.adoption = new Adoption({ server, store: destination.store, confirm, clock, logger });
     this.keeper = new Keeper({
+      adoption: this.adoption,
       store: destination.store,
       clusterId: server.booted.clusterId.toString(16),
       policy: settings,
@@ -230,6 +233,7 @@ export class Backups {
     this.isClosed = true;
     if (this.timer !== undefined) this.clock.clearTimer(this.timer);
     this.destination.close();
+    this.adoption.close();
   }
 
   /** Archives the last writes. Call it after `close`, once clients can no longer write. */

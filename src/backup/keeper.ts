@@ -20,6 +20,7 @@ import {
   NO_LABELS,
   type Origin,
 } from "./labels.js";
+import { type Adoption, NO_VERDICTS } from "./legacy/adoption.js";
 import type { ArchiveDirectory, Holdings, Owner } from "./ownership.js";
 import { type Cut, type Plan, type Policy, planRetention } from "./retention.js";
 import { type BackupStore, isDenied } from "./store/index.js";
@@ -48,6 +49,8 @@ export interface KeeperOptions {
   readonly followed: () => Iterable<string>;
   /** What shows that a file with this history's ID is not of this member's log. */
   readonly evidence: () => Evidence;
+  /** Decides about the files from before history IDs. Without it, they are left alone. */
+  readonly adoption?: Pick<Adoption, "judge">;
   /** Tells how old a listing is, and which backups are dated in the future. */
   readonly clock: Pick<Clock, "now" | "wallTime">;
   /** Receives the files that are left alone, and what cannot be labeled or deleted. */
@@ -66,6 +69,7 @@ export class Keeper {
   private readonly written = new Set<string>();
   /** Those of `written` that were saved before the cluster had a history ID. */
   private readonly unlabeled = new Set<string>();
+  private verdicts = NO_VERDICTS;
   private listed: { readonly holdings: Holdings; readonly key: string; readonly atMs: number } | undefined;
   /** The warnings that are in force. Each is logged once. */
   private readonly warned = new Set<string>();
@@ -82,6 +86,7 @@ export class Keeper {
       clusterId,
       history: history(),
       written: this.written,
+      adopted: this.verdicts.adopted,
       followed: new Set([...followed()].map(lastPart)),
     };
   }
@@ -147,14 +152,16 @@ export class Keeper {
   }
 
   private async listAll(): Promise<Holdings> {
-    const { store, clusterId, clock } = this.options;
+    const { store, clusterId, clock, adoption, evidence } = this.options;
     // A label is written before its backup, and a base after it. Listed in the opposite order, every base has
     // its backup and every backup its label, however new they are.
     const directories: ArchiveDirectory[] = [];
     for (const path of (await this.unlessDenied(listHistories(store, clusterId), [])).reverse())
       directories.push(...(await this.unlessDenied(this.listDirectory(path), [])));
     const files = await this.listFiles();
-    const holdings = await this.withDiverged({ ...files, directories, labels: await this.listLabels() });
+    const found = { ...files, directories, labels: await this.listLabels() };
+    this.verdicts = (await adoption?.judge(found, this.owner, evidence().foreign)) ?? NO_VERDICTS;
+    const holdings = await this.withDiverged(found);
     const key = this.keyOf(files);
     await this.addMissingLabels(holdings);
     this.listed = { holdings, key, atMs: clock.now() };
@@ -204,8 +211,12 @@ export class Keeper {
   private async withDiverged(holdings: Holdings): Promise<Holdings> {
     const { clusterId, evidence, logger, store } = this.options;
     const names = newlyDiverged(holdings, this.owner, evidence(), this.run);
-    const added = names.map((name) => ({ path: divergedLabelPath(clusterId, name), clusterId, name }));
-    if (added.length > 0 && !this.warned.has(DIVERGED)) {
+    const added = [...names, ...this.verdicts.foreign].map((name) => ({
+      path: divergedLabelPath(clusterId, name),
+      clusterId,
+      name,
+    }));
+    if (names.length > 0 && !this.warned.has(DIVERGED)) {
       this.warned.add(DIVERGED);
       logger.warn(DIVERGED, {
         location: store.location,

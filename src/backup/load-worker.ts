@@ -1,13 +1,14 @@
 // The entry point of the worker thread in which a member test-loads a backup that it has just written
-// (backup-directory.ts). Loading is synchronous and would block requests on the main thread.
+// (backup-directory.ts), or samples an old one. Both are synchronous and would block requests on the main thread.
 
 import { parentPort } from "node:worker_threads";
 import { assert } from "#base";
 import { loadDatabase } from "#offline";
 import { lowerThreadPriority, serveRequests } from "#storage";
+import { sampleOf } from "./legacy/sample.js";
 
 assert(parentPort !== null, "a backup is read in a worker thread");
-serveRequests(parentPort, (_, path) => {
+serveRequests(parentPort, (kind, path) => {
   lowerThreadPriority();
-  return loadDatabase(path as string);
+  return kind === "sample" ? sampleOf(path as string) : loadDatabase(path as string);
 });

@@ -5,7 +5,7 @@
 // log, and having written the file. A history also inherits the files of the one that it continues through
 // --force-new-cluster. It inherits nothing through a restore, which is also how a test cluster is made from
 // the backup of a cluster that is still running. A label is no proof for a file that has diverged
-// (divergence.ts).
+// (divergence.ts). Files from before history IDs are left to legacy/adoption.ts.
 
 import type { Base, SegmentFile } from "./archive/index.js";
 import { type Backup, stemOf } from "./backup-files.js";
@@ -20,6 +20,8 @@ export interface Owner {
   readonly written: ReadonlySet<string>;
   /** The names of the archive's directories that this process has found to be of its own log. */
   readonly followed: ReadonlySet<string>;
+  /** The stems and directories without a history ID that count as its own. */
+  readonly adopted?: ReadonlySet<string>;
 }
 
 /** One directory of the archive. */
@@ -66,7 +68,7 @@ export class Ownership {
       if (followed.has(name)) return this.ownId;
       if (this.diverged.has(name)) return CONTESTED;
       if (history !== null && isNamedAfter(name, history.id)) return this.ownId;
-      return lineageOfArchive(holdings.labels, clusterId, name)?.id;
+      return lineageOfArchive(holdings.labels, clusterId, name)?.id ?? this.ofAdopted(name);
     };
     for (const { name, bases } of holdings.directories) {
       const id = idOf(name);
@@ -87,7 +89,7 @@ export class Ownership {
     if (!this.ofBackups.has(stem)) {
       const [labeled, rival] = idsOfBackup(this.holdings.labels, stem);
       const isWritten = this.owner.written.has(stem);
-      const unlabeled = isWritten ? this.ownId : this.ofBases.get(stem);
+      const unlabeled = isWritten ? this.ownId : (this.ofBases.get(stem) ?? this.ofAdopted(stem));
       const hasDiverged = !isWritten && (this.diverged.has(stem) || unlabeled === CONTESTED);
       this.ofBackups.set(stem, rival !== undefined || hasDiverged ? CONTESTED : (labeled ?? unlabeled));
     }
@@ -97,6 +99,10 @@ export class Ownership {
   /** Whether retention may delete the files of this history. */
   manages(id: string | undefined): id is string {
     return id !== undefined && (id === this.ownId || this.inherited.has(id));
+  }
+
+  private ofAdopted(name: string): string | undefined {
+    return this.owner.adopted?.has(name) ? this.ownId : undefined;
   }
 
   private findInherited(): void {

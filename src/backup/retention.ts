@@ -238,7 +238,7 @@ function cutOf(
 }
 
 /** Returns the labels of files that are gone, and of the oldest ancestors if nothing is left of them. */
-function unusedLabels({ labels, directories }: Holdings, ownership: Ownership): string[] {
+function unusedLabels({ labels, backups, directories }: Holdings, ownership: Ownership): string[] {
   const names = new Set(directories.map(({ name }) => name));
   const used = new Set([
     ...labels.backups.map(({ id }) => id),
@@ -246,7 +246,7 @@ function unusedLabels({ labels, directories }: Holdings, ownership: Ownership): 
   ]);
   const ancestors = [...ownership.inherited.keys()];
   const unused = new Set(ancestors.slice(ancestors.findLastIndex((id) => used.has(id)) + 1));
-  const stems = new Set(labels.backups.map(({ backup }) => stemOf(backup)));
+  const stems = new Set([...stemsOf(backups), ...labels.backups.map(({ backup }) => stemOf(backup))]);
   return [
     ...labels.diverged.filter(({ name }) => !names.has(name) && !stems.has(name)),
     ...labels.archives.filter(({ id, directory }) => ownership.manages(id) && !names.has(directory)),

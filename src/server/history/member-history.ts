@@ -20,6 +20,7 @@ import {
   historyOfDatabase,
   parseRecord,
   recordJson,
+  UPGRADED,
   writeHistoryToDatabase,
 } from "./record.js";
 import { describeRecord, OtherHistoryError, REMEDY } from "./texts.js";
@@ -65,6 +66,12 @@ export class MemberHistory implements BackgroundTask {
   /** Null until the cluster has a history ID and it is durable here. It does not change after that. */
   get current(): History | null {
     return this.record.history;
+  }
+
+  /** Whether the data is from before history IDs, and its log has simply continued since. */
+  get isUpgraded(): boolean {
+    const { history, directory } = this.record;
+    return history === null ? directory === UPGRADED : history.cause === "upgrade";
   }
 
   /** Must have resolved before the member exchanges any message. */

@@ -1,0 +1,52 @@
+// Tests which files without a history ID an upgraded member expires.
+
+import { expect, test } from "vitest";
+import { utf8 } from "#base";
+import { backupName, backupOf, stemOf } from "../backup-files.js";
+import { backupLabelPath, labelsOf } from "../labels.js";
+import { verdictsOf } from "./adoption.js";
+import { contradicts } from "./sample.js";
+
+const nameAt = (second: number): string => backupName("c", second * 1000);
+const stemAt = (second: number): string => stemOf(nameAt(second));
+const label = (second: number, id?: string): string =>
+  backupLabelPath({ backup: nameAt(second), id, spanMs: 1, nonce: "1" });
+
+/** The cluster got its ID at second 5. The directory "old" has the bases 1 and 2. */
+test.each([
+  ["nothing is known", [], {}, "1 2 3 9 old", ""],
+  ["a label names another history", [label(3, "b".repeat(16))], {}, "1 2 9 old", ""],
+  ["labels record a cluster without an ID", [label(3), label(9)], {}, "1 2 3 old", ""],
+  ["a backup is unreadable", [], { [stemAt(3)]: "unreadable" }, "1 2 9 old", ""],
+  ["a base has other data", [], { [stemAt(2)]: "foreign" }, "3 9", "2"],
+  ["the archive has another log", [], { old: "foreign" }, "3 9", "old"],
+  ["an earlier process has found other data", [`.histories/diverged-c-${stemAt(2)}`], {}, "3 9", ""],
+] as const)("the files that are adopted if %s", (_, paths, contents, adopted, foreign) => {
+  const bases = [1, 2].map((at) => ({ path: "", name: nameAt(at), index: at, revision: at, timeMs: at }));
+  const holdings = {
+    backups: [1, 2, 3, 9].map((at) => backupOf(nameAt(at), 1000)!),
+    unrecognized: [],
+    directories: [{ name: "old", bases, tip: undefined }],
+    labels: labelsOf(paths),
+  };
+  const history = { id: "a".repeat(16), ancestors: [], cause: "upgrade", createdMs: 5000 };
+  const owner = { clusterId: "c", history, written: new Set<string>(), followed: new Set<string>() };
+  const verdicts = verdictsOf(holdings, owner, new Map(Object.entries(contents)));
+  const short = (names: Iterable<string>): string => [...names].join(" ").replace(/etcd\S+(\d)Z/g, "$1");
+  expect([short(verdicts.adopted), short(verdicts.foreign)]).toEqual([adopted, foreign]);
+});
+
+const recordAt = (main: number, value: string) => ({ records: [{ main, sub: 0, value: utf8(value) }] });
+
+test.each([
+  ["the same record", recordAt(2, "own"), false],
+  ["a compacted record", recordAt(5, "any"), false],
+  ["another record", recordAt(2, "other"), true],
+  ["a record that the member lacks", recordAt(6, "any"), true],
+  ["a later revision", { revision: 10 }, true],
+  ["another history ID", { historyId: "b" }, true],
+])("whether a backup with %s is of other data", (_, sample, expected) => {
+  const backend = { readRevision: (main: number) => (main === 2 ? utf8("own") : undefined) };
+  const own = { revision: 9, compactedRevision: 5, historyId: "a", backend };
+  expect(contradicts({ revision: 9, historyId: undefined, records: [], ...sample }, own)).toBe(expected);
+});

@@ -1,0 +1,140 @@
+// Up to 0.5.0, backups had no history ID, and a member expired all those with its cluster ID. Data from that time
+// keeps this duty, or the same flags would need twice the space after an upgrade. Data that began with a bootstrap,
+// a restore or a recovery under a later release adopts nothing.
+//
+// A file is not adopted if it is shown to be of other data: a full backup by its content (sample.ts), and a
+// directory of the archive by its last entry or by one of its bases. Members can read only plain backups in a
+// directory, because they have no private key, and need no permission to read a bucket.
+
+import { type Clock, errorText, type Logger } from "#base";
+import type { Server } from "#server";
+import { WorkerHost, workerFile } from "#storage";
+import { stemOf } from "../backup-files.js";
+import { type Holdings, type Owner, Ownership } from "../ownership.js";
+import { Deadlines, SILENCE_MS } from "../store/deadlines.js";
+import { DirectoryStore } from "../store/directory-store.js";
+import type { BackupStore } from "../store/index.js";
+import { contradicts, type Sample } from "./sample.js";
+
+const HEAP_MB = 128;
+
+/** The stems of backups, and the names of the archive's directories. */
+export interface Verdicts {
+  readonly adopted: ReadonlySet<string>;
+  /** Those that are of other data, and need a label because the proof does not last. */
+  readonly foreign: readonly string[];
+}
+
+export const NO_VERDICTS: Verdicts = { adopted: new Set(), foreign: [] };
+
+type Content = "consistent" | "foreign" | "unreadable";
+
+/**
+ * Decides about the files whose history is unknown. It is pure.
+ * @param contents what has been found in them, by stem or directory
+ */
+export function verdictsOf(
+  holdings: Holdings,
+  owner: Owner,
+  contents: ReadonlyMap<string, Content>,
+): Verdicts {
+  const ownership = new Ownership(holdings, { ...owner, adopted: NO_VERDICTS.adopted });
+  // A cluster that records its lack of an ID after this one has got one is another cluster.
+  const labeled = new Set(holdings.labels.backups.map(({ backup }) => stemOf(backup)));
+  const sinceMs = owner.history?.createdMs ?? Number.POSITIVE_INFINITY;
+  const adopted = new Set<string>();
+  const doubted = new Set<string>();
+  for (const { name, madeAt } of holdings.backups) {
+    const [stem, id] = [stemOf(name), ownership.ofBackup(name)];
+    if (id === ownership.ownId) continue;
+    const isOfAnother = id !== undefined || (labeled.has(stem) && madeAt > sinceMs);
+    (isOfAnother || (contents.get(stem) ?? "consistent") !== "consistent" ? doubted : adopted).add(stem);
+  }
+  const foreign = [...doubted].filter(
+    (stem) => contents.get(stem) === "foreign" && ownership.ofBackup(stem) === undefined,
+  );
+  for (const { name, bases } of holdings.directories) {
+    if (ownership.ofDirectory(name) !== undefined) continue;
+    const stems = bases.map((base) => stemOf(base.name));
+    if (contents.get(name) === "foreign") foreign.push(name);
+    if (contents.has(name) || stems.some((stem) => doubted.has(stem)))
+      for (const stem of stems) adopted.delete(stem);
+    else adopted.add(name);
+  }
+  return { adopted, foreign };
+}
+
+interface AdoptionParts {
+  readonly server: Server;
+  readonly store: BackupStore;
+  /** Rejects unless the member's state is current. */
+  readonly confirm: () => Promise<unknown>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class Adoption {
+  private readonly contents = new Map<string, Content>();
+  private readonly deadlines: Deadlines;
+
+  constructor(private readonly parts: AdoptionParts) {
+    this.deadlines = new Deadlines(parts.store.location, parts.clock);
+  }
+
+  /** @param foreign the directories that the archiver has found to be of another log */
+  async judge(holdings: Holdings, owner: Owner, foreign: readonly string[]): Promise<Verdicts> {
+    const { server, store } = this.parts;
+    if (!server.history.isUpgraded) return NO_VERDICTS;
+    const verdicts = (): Verdicts =>
+      verdictsOf(
+        holdings,
+        owner,
+        new Map([...this.contents, ...foreign.map((name) => [name, "foreign"] as const)]),
+      );
+    const { adopted } = verdicts();
+    const unread = holdings.backups
+      .map(({ name }) => name)
+      .filter(
+        (name) => name.endsWith(".db") && adopted.has(stemOf(name)) && !this.contents.has(stemOf(name)),
+      );
+    if (store instanceof DirectoryStore && unread.length > 0) await this.read(store, unread);
+    return verdicts();
+  }
+
+  /** Rejects the read in flight, so that a hung directory cannot delay the member's shutdown. */
+  close(): void {
+    this.deadlines.close();
+  }
+
+  private async read(store: DirectoryStore, names: readonly string[]): Promise<void> {
+    const { confirm, logger } = this.parts;
+    await confirm();
+    const thread = new WorkerHost(workerFile("load-worker"), store.location, undefined, HEAP_MB);
+    try {
+      for (const name of names) {
+        const unreadable = (error: unknown): undefined =>
+          void logger.warn("keeping a backup that cannot be read", { name, error: errorText(error) });
+        const sample = await this.deadlines.within(SILENCE_MS, () =>
+          thread.request("sample", store.localPath(name)).catch(unreadable),
+        );
+        this.contents.set(stemOf(name), sample === undefined ? "unreadable" : this.compare(sample as Sample));
+      }
+    } finally {
+      // A thread that hangs in a read ends only once that has returned.
+      void thread.terminate();
+    }
+  }
+
+  private compare(sample: Sample): Content {
+    const { state, history, booted, tasks } = this.parts.server;
+    if (tasks.timeline.mark() === undefined) throw new Error("the member is installing a snapshot");
+    const { currentRevision: revision, compactedRevision } = state.store;
+    const own = {
+      revision,
+      compactedRevision,
+      historyId: history.current?.id,
+      backend: booted.origin.backend,
+    };
+    return contradicts(sample, own) ? "foreign" : "consistent";
+  }
+}
