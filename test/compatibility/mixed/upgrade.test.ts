@@ -1,9 +1,9 @@
-// A rolling upgrade from a real build of the last release, the way back, and the upgrade again, while clients
+// A rolling upgrade from real builds of the last releases, the way back, and the upgrade again, while clients
 // write. After every step each member has every acknowledged write. In the end the continuous backup restores
 // the state after every step.
 
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
@@ -21,16 +21,16 @@ import {
 import { runTool } from "../interop/tool.js";
 import { buildRelease } from "../releases/checkout.js";
 
-const RELEASE = "97b6ed83";
+const [V050, V060] = ["97b6ed83", "12d1ac42"];
 const { KV, Lease, Cluster, Maintenance } = rpcpb;
 const EVERYTHING = { key: utf8("\0"), rangeEnd: utf8("\0") };
 const WAIT = { timeout: 100_000, interval: 200 };
 
 const root = mkdtempSync(join(tmpdir(), "etcd-test-upgrade-"));
-const oldBin = join(root, RELEASE, "bin");
-const released = { command: [process.execPath, join(oldBin, "etcd")] };
+const programOf = (release: string, name: string): string => join(root, release, "bin", name);
+const serverOf = (release: string) => ({ command: [process.execPath, programOf(release, "etcd")] });
 
-beforeAll(() => buildRelease(RELEASE, join(root, RELEASE)));
+for (const release of [V050, V060]) beforeAll(() => buildRelease(release, join(root, release)));
 afterAll(() => rmSync(root, { recursive: true }));
 
 interface Point {
@@ -42,9 +42,12 @@ interface Point {
 const SNAPSHOTS = ["--snapshot-count=20", "--snapshot-catchup-entries=5"];
 
 test.each([
-  ["continuous backup", []],
-  ["--auto-join and snapshots too", ["--auto-join", ...SNAPSHOTS]],
-])("an upgrade, a rollback and another upgrade lose nothing, with %s", async (_, flags) => {
+  [V060, "continuous backup", []],
+  [V060, "--auto-join and snapshots too", ["--auto-join", ...SNAPSHOTS]],
+  [V050, "--auto-join and snapshots too", ["--auto-join", ...SNAPSHOTS]],
+])("an upgrade from %s, a rollback and another upgrade lose nothing, with %s", async (release, _, flags) => {
+  const released = serverOf(release);
+  const runOldUtl: Etcdutl = (...args) => runTool(process.execPath, [programOf(release, "etcdutl"), ...args]);
   const location = join(mkdtempSync(join(root, "run-")), "backups");
   mkdirSync(location);
   const backup = [`--backup-dir=${location}`, "--backup-continuous"];
@@ -76,7 +79,50 @@ test.each([
   expect(code, stderr).toBe(0);
 });
 
+test("the backups of 0.5.0 expire after an upgrade, except one of other data with the same cluster ID", async () => {
+  const [location, elsewhere] = [1, 2].map(() => mkdtempSync(join(root, "backups-")));
+  const backupsIn = (directory: string): string[] =>
+    readdirSync(directory)
+      .filter((name) => name.startsWith("etcd-") && !name.endsWith(".partial"))
+      .sort();
+  const [place] = await newPlaces(["m"]);
+  const start = (kind: "process" | ReturnType<typeof serverOf>, directory: string) =>
+    newMember(
+      kind,
+      [`--backup-dir=${directory}`, "--backup-interval=1s", "--backup-keep=3"],
+      `${directory}.etcd`,
+      place,
+    ).start();
+  for (const directory of [elsewhere, location]) {
+    const old = await start(serverOf(V050), directory);
+    onTestFinished(() => old.destroy());
+    expect((await runOurs({ args: ["put", "key", directory, `--endpoints=${old.endpoint}`] })).code).toBe(0);
+    const before = backupsIn(directory);
+    await expect
+      .poll(() => backupsIn(directory).filter((name) => !before.includes(name)).length, WAIT)
+      .toBeGreaterThan(1);
+    await old.stop();
+  }
+  const foreign = backupsIn(elsewhere).at(-1)!;
+  const stranger = foreign.replace(/-\d{4}(?=\d{4}T)/, "-2020");
+  renameSync(join(elsewhere, foreign), join(location, stranger));
+  execFileSync("gzip", [join(location, backupsIn(location)[1])]);
+  const earlier = backupsIn(location);
+
+  await using member = await start("process", location);
+  await expect
+    .poll(() => backupsIn(location).filter((name) => earlier.includes(name)), WAIT)
+    .toEqual([stranger]);
+  const doctor = async (): Promise<string> =>
+    (await runOurs({ args: ["doctor", "-w", "json", "--patience=0s", `--endpoints=${member.endpoint}`] }))
+      .stdout;
+  expect(await doctor()).toContain("EtcdBackupsUnmanaged");
+  rmSync(join(location, stranger));
+  await expect.poll(doctor, WAIT).not.toContain("EtcdBackupsUnmanaged");
+});
+
 test.runIf(have("mount"))("before an upgrade, doctor finds the hung disk of an idle member", async () => {
+  const released = serverOf(V050);
   const disk = mkdtempSync(join(root, "disk-"));
   execFileSync("mkfs.ext4", ["-q", `${disk}.img`, "400M"], { stdio: "ignore" });
   execFileSync("mount", ["-o", "loop", `${disk}.img`, disk]);
@@ -164,8 +210,6 @@ async function memberIds({ endpoint }: ProcessMember): Promise<bigint[]> {
 }
 
 type Etcdutl = (...args: string[]) => Promise<{ stdout: string; stderr: string }>;
-
-const runOldUtl: Etcdutl = (...args) => runTool(process.execPath, [join(oldBin, "etcdutl"), ...args]);
 
 /** Returns the hash of a restored revision, or the error that the restore printed. */
 async function restoredHash(

@@ -7,10 +7,13 @@ import { afterAll, describe, expect, test } from "vitest";
 import { runOurUtl } from "../../e2e/cli/in-process.js";
 import { expectAnswers, memberIn, UNUSED_PEER_URL, unpack } from "./answers.js";
 
-const { folder, answers } = unpack("97b6ed83.tar.gz");
-afterAll(() => rmSync(folder, { recursive: true }));
+const CASES = ["97b6ed83", "12d1ac42"].flatMap((release) => {
+  const { folder, answers } = unpack(`${release}.tar.gz`);
+  afterAll(() => rmSync(folder, { recursive: true }));
+  return ["plain", "gzip", "encrypted"].map((encoding) => ({ release, encoding, folder, answers }));
+});
 
-describe.each(["plain", "gzip", "encrypted"])("%s backups of release 97b6ed83", (encoding) => {
+describe.each(CASES)("$encoding backups of release $release", ({ encoding, folder, answers }) => {
   const location = join(folder, "backups", encoding);
   const identity = encoding === "encrypted" ? ["--identity", join(folder, "backups/identity")] : [];
 

@@ -17,6 +17,7 @@ const CACHES: Readonly<Record<string, readonly string[]>> = {
   "fafbd25b.tar.gz": ["one/member/keys.index"],
   "8d5462df.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
   "97b6ed83.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
+  "12d1ac42.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
 };
 
 describe.each(ARCHIVES)("%s", (archive) => {
@@ -37,7 +38,7 @@ describe.each(ARCHIVES)("%s", (archive) => {
     async () => expectAnswers(await memberIn(folder, "m2", ["--force-new-cluster"]), answers.three),
   );
 
-  test.runIf(archive === "97b6ed83.tar.gz")(
+  test.runIf(["97b6ed83.tar.gz", "12d1ac42.tar.gz"].includes(archive))(
     "a member of --auto-join keeps its ID and its rate limits",
     async () => {
       expect(existsSync(join(folder, "joined/member/auto-join.json"))).toBe(true);
@@ -65,7 +66,7 @@ describe.each(ARCHIVES)("%s", (archive) => {
     );
   });
 
-  test.runIf(["8d5462df.tar.gz", "97b6ed83.tar.gz"].includes(archive))(
+  test.runIf(["8d5462df.tar.gz", "97b6ed83.tar.gz", "12d1ac42.tar.gz"].includes(archive))(
     "the jobs of a work queue with a job in every state still run",
     async () => {
       const member = await memberIn(folder, "queue");
