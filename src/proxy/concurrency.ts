@@ -26,7 +26,7 @@ export function lockMethods(withClient: WithClient): ProxyMethod[] {
       const { signal } = context;
       // The lease is what holds the lock, whichever request asks for it.
       const { header, key } = await competing(lease, context, (session) =>
-        new Mutex(session, name).lock({ signal, reentrant: true }),
+        new Mutex({ ...session, service: withClient }, name).lock({ signal, reentrant: true }),
       );
       return { header: headerMessage(header), key };
     }),
@@ -39,7 +39,7 @@ export function lockMethods(withClient: WithClient): ProxyMethod[] {
 
 export function electionMethods(withClient: WithClient): ProxyMethod[] {
   return [
-    unaryMethod(METHOD.campaign, withClient, campaign),
+    unaryMethod(METHOD.campaign, withClient, (request, context) => campaign(request, context, withClient)),
     unaryMethod(METHOD.proclaim, withClient, async ({ leader, value }, context) => {
       const held = await leadershipOf(leader, context);
       await held.proclaim(value);
@@ -64,10 +64,10 @@ export function electionMethods(withClient: WithClient): ProxyMethod[] {
   ];
 }
 
-function campaign({ name, lease, value }: pb.CampaignRequest, context: CallContext) {
+function campaign({ name, lease, value }: pb.CampaignRequest, context: CallContext, service: object) {
   return competing(lease, context, async (session) => {
     const { header, key, revision } = await new Election(context.client, name).campaign(
-      session,
+      { ...session, service },
       value,
       context,
     );

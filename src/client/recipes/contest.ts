@@ -3,7 +3,6 @@
 // holders. If it gives up, it deletes the key so that it does not block the sessions behind it.
 
 import { ErrLeaseNotFound, type KeyValue, type ResponseHeader } from "#proto";
-import type { BaseClient } from "../base-client.js";
 import { type BytesLike, bytesOf } from "../check.js";
 import { canceled, EtcdError } from "../errors.js";
 import { op } from "../kv.js";
@@ -21,10 +20,10 @@ import type { SessionLease } from "./session.js";
 const RESUME_MS = 200;
 
 /**
- * The keys with which each client has won most recently. No cleanup threatens those, so a holder that asks again
- * causes no write, as in etcd.
+ * The keys with which each client or service has won most recently. No cleanup threatens those, so a holder that
+ * asks again causes no write, as in etcd.
  */
-const RECENT_WINS = new WeakMap<BaseClient, Set<string>>();
+const RECENT_WINS = new WeakMap<object, Set<string>>();
 const RECENT_WINS_MAX = 1024;
 
 /** The lock or election that sessions compete for. */
@@ -77,7 +76,7 @@ async function compete(
 ): Promise<Won | undefined> {
   const { claim, header: created, isFirst, existing } = await enter(session, contest, value, signal);
   if (!isFirst && !waits) return void (await giveUp(session, claim));
-  const mayBeWithdrawn = existing?.version === 1 && !RECENT_WINS.get(session.client)?.has(idOf(claim));
+  const mayBeWithdrawn = existing?.version === 1 && !recentWins(session).has(idOf(claim));
   try {
     const header = isFirst ? created : await waitForTurn(session, claim, contest, signal);
     const wanted = waits || existing === undefined ? bytesOf(value, "the value") : existing.value;
@@ -100,9 +99,14 @@ async function compete(
 
 function keep(session: SessionLease, claim: Claim): void {
   sharedKey(session, claim).keep(session, claim);
-  const wins = RECENT_WINS.get(session.client) ?? new Set<string>();
-  RECENT_WINS.set(session.client, wins.add(idOf(claim)));
+  const wins = recentWins(session).add(idOf(claim));
   if (wins.size > RECENT_WINS_MAX) wins.delete(wins.values().next().value!);
+}
+
+function recentWins({ client, service = client }: SessionLease): Set<string> {
+  const wins = RECENT_WINS.get(service) ?? new Set<string>();
+  RECENT_WINS.set(service, wins);
+  return wins;
 }
 
 function idOf({ lease, revision }: Claim): string {

@@ -104,3 +104,12 @@ describe.each(Object.entries(TAKES))("a retry with %s", (_, take) => {
     await cleanUp();
   });
 });
+
+test("a holder that asks the same member again on a new connection causes no write", async () => {
+  await using member = await newMember("embedded").start();
+  await using first = new Client({ endpoints: [member.endpoint] });
+  await using second = new Client({ endpoints: [member.endpoint] });
+  const { id: lease } = await first.lease.grant(3600);
+  for (const client of [first, second]) await client.call(lockpb.Lock.method.lock, { name, lease });
+  expect((await first.kv.get("l/", { prefix: true })).kvs).toMatchObject([{ version: 1 }]);
+});
