@@ -47,6 +47,6 @@ test.each([
   ["another history ID", { historyId: "b" }, true],
 ])("whether a backup with %s is of other data", (_, sample, expected) => {
   const backend = { readRevision: (main: number) => (main === 2 ? utf8("own") : undefined) };
-  const own = { revision: 9, compactedRevision: 5, historyId: "a", backend };
+  const own = { revision: 9, compactedRevision: 5, historyIds: ["a"], backend };
   expect(contradicts({ revision: 9, historyId: undefined, records: [], ...sample }, own)).toBe(expected);
 });

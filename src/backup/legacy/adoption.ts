@@ -132,7 +132,7 @@ export class Adoption {
     const own = {
       revision,
       compactedRevision,
-      historyId: history.current?.id,
+      historyIds: history.current === null ? [] : [history.current.id, ...history.current.ancestors],
       backend: booted.origin.backend,
     };
     return contradicts(sample, own) ? "foreign" : "consistent";

@@ -20,7 +20,8 @@ export interface Sample {
 export interface OwnData {
   readonly revision: number;
   readonly compactedRevision: number;
-  readonly historyId: string | undefined;
+  /** Its history and the ancestors. */
+  readonly historyIds: readonly string[];
   readonly backend: Pick<Backend, "readRevision">;
 }
 
@@ -48,7 +49,8 @@ export function sampleOf(path: string): Sample {
 
 /** Whether the backup has anything that the member has never had. */
 export function contradicts({ revision, historyId, records }: Sample, own: OwnData): boolean {
-  if (revision > own.revision || (historyId !== undefined && historyId !== own.historyId)) return true;
+  if (revision > own.revision || (historyId !== undefined && !own.historyIds.includes(historyId)))
+    return true;
   return records.some(({ main, sub, value }) => {
     const record = own.backend.readRevision(main, sub);
     return record === undefined ? main > own.compactedRevision : compareBytes(record, value) !== 0;
