@@ -55,6 +55,19 @@ test("clients take turns, however many connections they have", () => {
   expect(granted.slice(0, 3).map(([client]) => client)).toContain("light");
 });
 
+test("a burst passes beside a client that fills the budget and gives nothing back", () => {
+  const budget = new MemoryBudget();
+  new Reservation(connect(budget, "slow")).reserve(budget.serving.limit + 1);
+  const connection = connect(budget, "other");
+  const granted: Reservation[] = [];
+  for (let i = 0; i < 100; i++) {
+    const request = new Reservation(connection);
+    request.claim(MIB, () => granted.push(request));
+  }
+  for (const request of granted) request.release();
+  expect(granted).toHaveLength(100);
+});
+
 test("a stalled connection holds up no other one, and gets no more itself", () => {
   const budget = new MemoryBudget();
   budget.resize(1, 80 * MIB);

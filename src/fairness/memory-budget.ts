@@ -66,10 +66,10 @@ export class ConnectionMemory {
     return this.hasRoom && this.serving.admits(bytes);
   }
 
-  /** A client that has stopped sending or reading keeps its reservations, but nobody waits for them. */
+  /** A client that has stopped sending or reading keeps its reservations, but nobody waits for them unless memory is tight. */
   setStalled(isStalled: boolean): void {
     const bytes = isStalled ? this.serving.bytes : -this.stalledBytes;
-    if (bytes === 0 || (isStalled && !this.waiting.admits(bytes))) return;
+    if (bytes === 0 || (isStalled && this.budget.isTight)) return;
     this.stalledBytes += bytes;
     this.waiting.add(bytes);
     this.serving.add(-bytes);
@@ -81,6 +81,8 @@ export class ConnectionMemory {
     this.serving.add(-bytes);
     this.awaitTurn();
     this.budget.grant();
+    // A light client goes on within the reserve, even if the others give nothing back.
+    if (this.claims.size > 0 && this.admits(this.claims.values().next().value!.bytes)) this.grantOldest();
   }
 
   awaitTurn(): void {
@@ -91,7 +93,10 @@ export class ConnectionMemory {
 
   onTurn(): void {
     this.awaitsTurn = false;
-    if (this.claims.size === 0) return;
+    if (this.claims.size > 0 && this.hasRoom) this.grantOldest();
+  }
+
+  private grantOldest(): void {
     const [[reservation, { bytes, onGranted }]] = this.claims;
     this.claims.delete(reservation);
     this.budget.claimants.charge(this.owner.account, bytes);

@@ -663,6 +663,18 @@ test("a client that ignores the narrowed windows is rejected once its messages e
   expect(memory.waiting.bytes).toBeLessThanOrEqual(5 * MIB);
 });
 
+test("a silent client keeps its reservation, unless memory is tight and others would wait for it", async () => {
+  const { serving } = server.group.memory;
+  serving.limit = KIB;
+  for (const isTight of [false, true]) {
+    if (isTight) makeMemoryTight();
+    (await open()).send(headers(1), data(1, message(Buffer.alloc(MIB)).subarray(0, KIB)));
+    await expect.poll(() => serving.isFull).toBe(true);
+    await pass(BUDGETS.socketStallMs / 1_000 + 4);
+    expect([serving.bytes, logLines.length]).toEqual([0, Number(isTight)]);
+  }
+});
+
 test("a unary request that is never finished is reset once memory is tight", async () => {
   const client = await open();
   makeMemoryTight();

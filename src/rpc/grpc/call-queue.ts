@@ -14,6 +14,8 @@ import type { CallMeter } from "./call-meter.js";
 interface QueuedCall {
   pending: Uint8Array | undefined;
   readonly messageBytes: number;
+  /** Its size, unless it has claimed its memory first. Only the other messages are a reason to stop reading. */
+  unclaimedBytes: number;
   readonly reservation: Reservation;
   readonly ended: boolean;
   readonly method: { readonly isUrgent: boolean };
@@ -27,7 +29,7 @@ export class CallQueue {
   private readonly urgent = new Ring<QueuedCall>(2);
   /** Handlers that have waited and can go on. They arrived before all queued calls, so they go first. */
   readonly resumed = new Ring<() => void>(2);
-  /** The total size of the small queued messages, and how many calls at the front have their own copy of theirs. */
+  /** The total of `unclaimedBytes`, and how many calls at the front have their own copy of their message. */
   private bytes = 0;
   private owned = 0;
   /** The number of calls in flight, and the total size of their messages. */
@@ -98,11 +100,12 @@ export class CallQueue {
     const { reservation } = call;
     const overtakes = this.mayOvertake(call);
     if (!reservation.isServing) {
+      call.unclaimedBytes = call.messageBytes;
       const isSpared = overtakes || (this.isShort && call.messageBytes <= BUDGETS.smallMessageBytes);
       if (this.memory.admits(memoryOf(call))) reservation.reserve(memoryOf(call));
       else if (!reservation.hold(memoryOf(call)) && !isSpared) return false;
     }
-    this.bytes += smallBytesOf(call);
+    this.bytes += call.unclaimedBytes;
     if (overtakes) call.pending = copyBytes(call.pending!);
     (overtakes ? this.urgent : this.calls).push(call);
     return true;
@@ -119,7 +122,7 @@ export class CallQueue {
     if (this.urgent.length === 0 && this.owned > 0) this.owned--;
     if (this.urgent.length === 0 && this.waitingSinceSweep > 0) this.waitingSinceSweep--;
     const call = this.urgent.shift() ?? this.calls.shift()!;
-    this.bytes -= smallBytesOf(call);
+    this.bytes -= call.unclaimedBytes;
     return call.pending !== undefined && !call.ended ? call : undefined;
   }
 
@@ -147,9 +150,4 @@ export class CallQueue {
 
 function memoryOf({ messageBytes }: QueuedCall): number {
   return messageBytes + BUDGETS.callOverheadBytes;
-}
-
-/** Large messages are held back by the windows of their streams, so they are no reason to stop reading. */
-function smallBytesOf({ messageBytes }: QueuedCall): number {
-  return messageBytes <= BUDGETS.smallMessageBytes ? messageBytes : 0;
 }

@@ -109,6 +109,7 @@ interface CallOwner extends Http2Connection, ConnectionSlot {
   readonly relay: object | undefined;
   readonly memory: ConnectionMemory;
   readonly queue: CallQueue;
+  readonly hasMuchUnread: boolean;
   readonly inbox: StreamInbox;
   readonly maxReceiveBytes: number;
   readonly maxSendBytes: number;
@@ -152,6 +153,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
   pending: Uint8Array | undefined = undefined;
   /** Size of the one message. */
   messageBytes = 0;
+  unclaimedBytes = 0;
   waitingMessages = 0;
   /** The call is counted against its connection's `callsInFlight`. */
   private isInFlight = false;
@@ -400,6 +402,11 @@ export class ServerCall extends GrpcStream implements InboxCall {
       (cleansUp ? BUDGETS.competingCallBytes : 0) +
       (isCopied ? this.messageBytes * BUDGETS.waitingCallCopies : 0)
     );
+  }
+
+  /** Whether the client is far behind with reading responses. `inTurn` waits until it has caught up. */
+  get hasMuchUnread(): boolean {
+    return this.owner.hasMuchUnread;
   }
 
   /** Continues a handler that has waited, in its connection's next turn on the event loop. */

@@ -19,7 +19,7 @@ import { literalBlock } from "../http2/hpack-encoder.js";
 import { IncomingFrames } from "../http2/incoming-frames.js";
 import { Keepalive } from "../http2/keepalive.js";
 import { ErrorCode, Setting, STREAM_ID_MAX } from "../http2/protocol.js";
-import { QueueWatch } from "../http2/stall-watch.js";
+import { QueueWatch, StallWatch } from "../http2/stall-watch.js";
 import type { Http2Stream } from "../http2/stream.js";
 import { commonNameOf } from "../x509/certificate-names.js";
 import { BridgeQueue } from "./bridge-queue.js";
@@ -98,6 +98,7 @@ export class ServerConnection extends Http2Connection {
   readonly memory: ConnectionMemory;
   private bridges: BridgeQueue | undefined = undefined;
   private readonly keepalive: Keepalive;
+  private readonly memoryWatch = new StallWatch(BUDGETS.socketStallMs);
   private readonly queueWatch = new QueueWatch();
   private lastPingAt = Number.NEGATIVE_INFINITY;
   private readonly delayedAck: DelayedAck = new DelayedAck(this, this.group.clock);
@@ -178,7 +179,9 @@ export class ServerConnection extends Http2Connection {
   private openBridge(streamId: number, head: RequestHead, endStream: boolean, http: HttpServer): void {
     if (!isBridgeable(head)) return this.reject(streamId, BAD_REQUEST, endStream);
     if (!this.holdHead(streamId, head)) return;
-    this.bridges ??= new BridgeQueue(this.group.memory);
+    this.bridges ??= new BridgeQueue(this.group.memory, () =>
+      this.group.dispatcher.turnFor(this.account, BUDGETS.dispatchQuantumMs),
+    );
     const stream = new HttpBridgeStream(this, streamId, head, this.bridges, !endStream, http);
     this.streams.add(stream);
     stream.remoteClosed = endStream;
@@ -365,7 +368,7 @@ export class ServerConnection extends Http2Connection {
     super.cut(reason, detail);
   }
 
-  private get hasMuchUnread(): boolean {
+  get hasMuchUnread(): boolean {
     const { pacedBytes, queuedBytes } = this.sender;
     // An application may make a call before it reads the next message of a stream, and would wait for itself.
     const exemptBytes = this.group.queuedBytes > BUDGETS.queuedBytesTotal ? 0 : pacedBytes;
@@ -477,7 +480,11 @@ export class ServerConnection extends Http2Connection {
   protected override onSweep(second: number): void {
     const { memory, queue, sender } = this;
     const isSilent = second - this.receivedAt > 1 && queue.length + queue.callsInFlight === 0;
-    memory.setStalled(isSilent || this.hasMuchUnread);
+    const isStalled = isSilent || this.hasMuchUnread;
+    memory.setStalled(isStalled);
+    const blocksOthers = isStalled && memory.serving.bytes > 0 && this.group.memory.serving.isFull;
+    if (this.memoryWatch.isStuck(blocksOthers, sender.bytesSent, second))
+      return this.cut("socket-stalled", "the peer holds memory that others wait for");
     if (!memory.isContended) this.narrowWindows(false);
     this.bridges?.onSweep();
     this.queueWatch.sample(sender.queuedBytes, sender.bytesSent, second);

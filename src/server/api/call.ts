@@ -30,6 +30,7 @@ export interface Caller {
   audit?: CallAudit | undefined;
   /** Absent if the transport does not schedule; see `resume`. */
   inTurn?(work: () => void): void;
+  readonly hasMuchUnread?: boolean;
 }
 
 /**

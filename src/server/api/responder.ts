@@ -126,7 +126,8 @@ class PendingRead<Call extends Unauthorized<unknown>, Request> extends ReadWaite
   onReady(now: number): void {
     if (this.call.cancelled) return;
     this.call.agreedMs = now;
-    if (this.responder.scheduler.readEndedMs - now < LONG_WORK_MS) this.serve(this.call, this.request);
+    if (this.responder.scheduler.readEndedMs - now < LONG_WORK_MS && !this.call.hasMuchUnread)
+      this.serve(this.call, this.request);
     else this.serveLater();
   }
 
