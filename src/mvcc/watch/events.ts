@@ -50,6 +50,8 @@ export class SharedEvent {
   prevKv: Uint8Array | undefined = undefined;
   private prevKnown = false;
   private readonly kvSize: number;
+  /** Kept here, so that summing up a large revision need not visit a million buffers. */
+  private prevSize = 0;
 
   constructor(
     readonly revision: number,
@@ -68,18 +70,19 @@ export class SharedEvent {
     if (createRevisionOfRecord(this.kv) === this.revision) return 0;
     const prev = history.previousKv(keyOfRecord(this.kv), this.revision);
     if (prev !== undefined) this.prevKv = Buffer.from(prev);
-    return prev?.length ?? 0;
+    this.prevSize = prev?.length ?? 0;
+    return this.prevSize;
   }
 
   private eventSize(withPrev: boolean): number {
     const size = (this.isDelete ? 2 : 0) + 1 + varintSize(this.kvSize) + this.kvSize;
-    const prev = this.prevKv;
-    return withPrev && prev !== undefined ? size + 1 + varintSize(prev.length) + prev.length : size;
+    const { prevSize } = this;
+    return withPrev && prevSize > 0 ? size + 1 + varintSize(prevSize) + prevSize : size;
   }
 
   /** The bytes that this event holds, which is about its encoded size with the previous value. */
   get bytes(): number {
-    return this.kvSize + (this.prevKv === undefined ? 0 : this.prevKv.length);
+    return this.kvSize + this.prevSize;
   }
 
   /** Returns the number of bytes that `write` appends. */

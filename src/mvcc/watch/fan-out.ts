@@ -22,6 +22,13 @@ import { eventResponse, type Response } from "./response.js";
 import { VARIANTS, type Watcher, type WatcherGroup } from "./watcher.js";
 import type { WatcherIndex } from "./watcher-index.js";
 
+/** What a group has gathered of a large revision. It is summed up step by step, so that the flush is short. */
+interface Totals {
+  deletes: number;
+  size: number;
+  sizeWithPrev: number;
+}
+
 export class FanOut {
   /** The groups that have gathered events since the last flush. */
   private readonly groups: WatcherGroup[] = [];
@@ -30,6 +37,7 @@ export class FanOut {
   /** Of the revision that is being gathered: the bytes of its previous values, and its matches. */
   private prevBytes = 0;
   private matches = 0;
+  private readonly totals = new Map<WatcherGroup, Totals>();
 
   // Scratch arrays, reused to avoid allocations per event.
   private readonly found: WatcherGroup[] = [];
@@ -94,6 +102,7 @@ export class FanOut {
         // value.
         if (group.prevWatchers > 0) this.prevBytes += event.resolvePrev(this.history);
         if (group.gather(event)) groups.push(group);
+        if (isLarge(changes)) this.sumUp(group, event);
       }
       this.bytes += event.bytes;
       this.matches += found.length;
@@ -102,9 +111,18 @@ export class FanOut {
     return end;
   }
 
+  private sumUp(group: WatcherGroup, event: SharedEvent): void {
+    const totals = this.totals.get(group) ?? { deletes: 0, size: 0, sizeWithPrev: 0 };
+    if (totals.size === 0) this.totals.set(group, totals);
+    if (event.isDelete) totals.deletes++;
+    totals.size += event.size(false);
+    totals.sizeWithPrev += event.size(true);
+  }
+
   /** Drops what has been gathered of the newest revision. */
   discard(revision: number): void {
     for (const group of this.groups) group.discard(revision);
+    this.totals.clear();
   }
 
   /** Queues all gathered events on the watchers' streams. */
@@ -113,15 +131,20 @@ export class FanOut {
     if (groups.length === 0) return;
     for (let i = 0; i < groups.length; i++) this.deliver(groups[i]);
     groups.length = 0;
+    if (this.totals.size > 0) this.totals.clear();
     this.bytes = 0;
   }
 
   private deliver(group: WatcherGroup): void {
     for (const events of segmentsOf(group.takeGathered(), this.responseBytesMax))
-      this.deliverSegment(group.watchers, events);
+      this.deliverSegment(group.watchers, events, this.totals.get(group));
   }
 
-  private deliverSegment(watchers: readonly Watcher[], events: readonly SharedEvent[]): void {
+  private deliverSegment(
+    watchers: readonly Watcher[],
+    events: readonly SharedEvent[],
+    totals?: Totals,
+  ): void {
     const { variants, overflowed } = this;
     const first = events[0].revision;
     variants.fill(undefined);
@@ -130,7 +153,8 @@ export class FanOut {
       let response: Response | null | undefined;
       if (watcher.cursor <= first) {
         response = variants[watcher.variant];
-        if (response === undefined) response = variants[watcher.variant] = responseTo(watcher, events);
+        if (response === undefined)
+          response = variants[watcher.variant] = responseTo(watcher, events, totals);
       } else response = responseTo(watcher, fromRevision(events, watcher.cursor));
       if (response === null) continue;
       if (!watcher.stream.hasRoom) {
@@ -153,12 +177,23 @@ export class FanOut {
   }
 }
 
+/** Whether a revision must be gathered alone, between two flushes. */
+export function isLarge(changes: EventBatch["events"]): boolean {
+  return changes.length > FAN_OUT_STEP_EVENTS;
+}
+
 /** Builds a response with the events that pass the watcher's filters, or returns null if none does. */
-function responseTo(watcher: Watcher, events: readonly SharedEvent[]): Response | null {
-  const wanted =
-    watcher.noPut || watcher.noDelete ? events.filter((event) => watcher.wants(event.isDelete)) : events;
+function responseTo(watcher: Watcher, events: readonly SharedEvent[], totals?: Totals): Response | null {
+  const { noPut, noDelete, prevKv } = watcher;
+  if (totals !== undefined) {
+    const passing = (noPut ? 0 : events.length - totals.deletes) + (noDelete ? 0 : totals.deletes);
+    if (passing === 0) return null;
+    if (passing === events.length)
+      return eventResponse(events[0].revision, events, prevKv, prevKv ? totals.sizeWithPrev : totals.size);
+  }
+  const wanted = noPut || noDelete ? events.filter((event) => watcher.wants(event.isDelete)) : events;
   if (wanted.length === 0) return null;
-  return eventResponse(wanted[wanted.length - 1].revision, wanted, watcher.prevKv);
+  return eventResponse(wanted[wanted.length - 1].revision, wanted, prevKv);
 }
 
 function fromRevision(events: readonly SharedEvent[], revision: number): readonly SharedEvent[] {

@@ -19,9 +19,9 @@ function setUp(queueBytesMax = QUEUE_BYTES_MAX) {
   const store = new ModelStore();
   const options = { random: new SeededRandom(1), fragmentBytes: 1 << 20, progressIntervalMs: 1000 };
   const hub = new WatchHub(store, { ...options, queueBytesMax });
-  const watch = (startRevision = 0): WatchStream => {
+  const watch = (startRevision = 0, flags = {}): WatchStream => {
     const stream = new WatchStream(hub, () => {}, 0);
-    stream.create({ key: utf8("k"), rangeEnd: utf8("l"), startRevision, watchId: 0n, ...FLAGS });
+    stream.create({ key: utf8("k"), rangeEnd: utf8("l"), startRevision, watchId: 0n, ...FLAGS, ...flags });
     pullResponse(stream);
     return stream;
   };
@@ -88,7 +88,7 @@ test("a large revision is gathered and encoded in steps, and nobody sees a part 
   const { store, hub, watch, read } = setUp();
   const length = 3 * FAN_OUT_STEP_EVENTS;
   const live = watch();
-  const batch = store.apply(Array.from({ length }, (_, i) => ({ key: `k${i}`, value: "v".repeat(100) })))!;
+  const batch = store.apply(Array.from({ length }, (_, i) => ({ key: `k${i}`, value: "v".repeat(40) })))!;
   const latecomers: WatchStream[] = [];
   for (const _ of hub.onEventsInSteps(batch)) {
     live.requestProgress();
@@ -117,4 +117,23 @@ test("a revision that is abandoned for a snapshot reaches its watchers once, fro
   expect(read(live)).toEqual([]);
   hub.requeueAll();
   expect(read(live)).toMatchObject([{ events: { length } }]);
+});
+
+test("large revisions between small ones respect the filters and previous values of each watcher", () => {
+  const { store, hub, watch, read } = setUp();
+  const length = FAN_OUT_STEP_EVENTS + 1;
+  const all = (value?: string) => Array.from({ length }, (_, i) => ({ key: `k${i}`, value }));
+  // Two watchers of each kind share a body, whose size must be exact.
+  const streams = [{ prevKv: true }, { noPut: true }, { noDelete: true }].map(
+    (flags) => [watch(0, flags), watch(0, flags)][0],
+  );
+  const small = [{ key: "k", value: "v" }];
+  for (const changes of [small, all("v"), small, [...all(), ...small]]) hub.onEvents(store.apply(changes)!);
+  const responses = streams.map(read);
+  expect(responses.map((each) => each.map(({ events }) => events.length))).toEqual([
+    [1, length, 1, length + 1],
+    [length],
+    [1, length, 1, 1],
+  ]);
+  expect(responses[0][3].events.every(({ prev }) => prev?.value === "v")).toBe(true);
 });

@@ -21,7 +21,7 @@ import { panic, type Random } from "#base";
 import type { EventSink } from "../ports.js";
 import { CatchUp } from "./catch-up.js";
 import type { EventBatch } from "./events.js";
-import { FanOut } from "./fan-out.js";
+import { FanOut, isLarge } from "./fan-out.js";
 import { WatchHeader } from "./header.js";
 import type { History } from "./history.js";
 import {
@@ -158,10 +158,11 @@ export class WatchHub implements EventSink {
     }
   }
 
-  private begin({ revision }: EventBatch): void {
+  private begin({ revision, events }: EventBatch): void {
     if (revision <= this.revision || this.isGathering) {
       panic("watch hub was told of a revision out of turn", { revision, current: this.revision });
     }
+    if (isLarge(events)) this.flush();
     this.isGathering = true;
   }
 
@@ -181,6 +182,7 @@ export class WatchHub implements EventSink {
       this.requeueFrom(batch.revision);
     }
     this.endGathering();
+    if (fanOut.bytes > GATHERED_BYTES_MAX || isLarge(batch.events)) this.flush();
     return length;
   }
 
@@ -193,7 +195,6 @@ export class WatchHub implements EventSink {
       latecomers.clear();
       progressRequests.clear();
     }
-    if (fanOut.bytes > GATHERED_BYTES_MAX) this.flush();
   }
 
   private addSynced(watcher: Watcher): void {

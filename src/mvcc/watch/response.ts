@@ -3,7 +3,7 @@
 // events, which are encoded only once if it has several receivers. A control response (created, canceled or
 // progress) carries its few fields already encoded.
 
-import { BytePages, EMPTY_BYTES, WireWriter } from "#base";
+import { assert, BytePages, EMPTY_BYTES, WireWriter } from "#base";
 import type { SharedEvent } from "./events.js";
 import { ENCODE_STEP_BYTES, SCRATCH_BYTES_MAX } from "./limits.js";
 
@@ -28,9 +28,11 @@ export class Response {
     readonly control: Uint8Array,
     readonly events: readonly SharedEvent[],
     readonly withPrev: boolean,
+    /** The encoded size of the events, if the caller knows it. */
+    eventsSize?: number,
   ) {
-    let size = control.length;
-    for (let i = 0; i < events.length; i++) size += events[i].size(withPrev);
+    let size = control.length + (eventsSize ?? 0);
+    if (eventsSize === undefined) for (let i = 0; i < events.length; i++) size += events[i].size(withPrev);
     this.size = size;
   }
 
@@ -55,7 +57,9 @@ export class Response {
     this.encoded.set(bodyWriter.view(), this.encodedBytes);
     this.encodedBytes += bodyWriter.length;
     bodyWriter.resetWithin(SCRATCH_BYTES_MAX);
-    return this.encodedEvents < events.length;
+    if (this.encodedEvents < events.length) return true;
+    assert(this.encodedBytes === size, "the events of a response fill its body");
+    return false;
   }
 
   /** The bytes that this response counts toward a queue's size limit. */
@@ -74,8 +78,13 @@ function allocate(size: number): Uint8Array {
   return bodies.cut(start, start + size);
 }
 
-export function eventResponse(revision: number, events: readonly SharedEvent[], withPrev: boolean): Response {
-  return new Response(revision, EMPTY_BYTES, events, withPrev);
+export function eventResponse(
+  revision: number,
+  events: readonly SharedEvent[],
+  withPrev: boolean,
+  size?: number,
+): Response {
+  return new Response(revision, EMPTY_BYTES, events, withPrev, size);
 }
 
 const writer = new WireWriter(64);
