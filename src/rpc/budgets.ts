@@ -193,7 +193,7 @@ export const BUDGETS = {
   largeChunkBytes: 16 * KIB,
   /** How long the handlers of all waiting connections may run in one iteration. */
   dispatchTurnMs: 0.5,
-  /** The quanta that a new connection adds to the next turn, which is enough for its first calls. */
+  /** The quanta that a new TLS connection adds to the next turn, which is enough for its first calls. */
   dispatchConnectQuanta: 8,
   /** How long the handlers of light clients may run on arrival, between two turns of the dispatcher. */
   dispatchReserveMs: 2,

@@ -75,7 +75,6 @@ export class RpcServer {
   accept(socket: Socket, first?: Buffer, http?: HttpServer): ServerConnection {
     const connection = new ServerConnection(socket, this, http);
     this.connections.add(connection);
-    this.group.dispatcher.onConnected();
     if (this.draining) connection.startDrain();
     if (first !== undefined) connection.onData(first);
     return connection;

@@ -151,6 +151,7 @@ export class RpcListener {
       this.noteRejected(remoteName(socket), socket.servername || "", rejection);
       return reject(socket, rejection);
     }
+    this.options.rpc?.group.dispatcher.onConnected();
     socket.authorized = rules.clientAuthorities !== undefined;
     if (socket.alpnProtocol === "h2") this.toRpc(socket, undefined, this.options.http);
     else if (socket.alpnProtocol === "http/1.1") this.toHttp(socket);
