@@ -3,6 +3,7 @@ import { availableParallelism } from "node:os";
 import { basename, join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
+import { TimesReporter } from "./test/support/times-reporter.js";
 
 /** Suites with a command of their own: they take minutes, or need clusters, browsers or other languages. */
 const LONG = [
@@ -90,7 +91,7 @@ class LongestFirst extends BaseSequencer {
 const resolve = { conditions: ["source"] };
 const common = {
   globalSetup: ["test/support/global-setup.ts"],
-  setupFiles: ["test/support/property-seed.ts"],
+  setupFiles: ["test/support/cpu-time.ts", "test/support/property-seed.ts"],
   // Tests wait for processes and disks, on machines that may have much else to do. These limits only end what hangs.
   testTimeout: 300_000,
   expect: { poll: { timeout: 100_000 } },
@@ -104,6 +105,7 @@ export default defineConfig({
     // Files wait for timers, disks and processes half of the time.
     maxWorkers: Math.ceil(1.5 * availableParallelism()),
     sequence: { sequencer: LongestFirst },
+    reporters: process.env.CI ? ["default", new TimesReporter()] : ["default"],
     projects: [
       {
         resolve,
