@@ -13,8 +13,9 @@ import { copyFileSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from "vitest/config";
+import { TimesReporter } from "../../support/times-reporter.js";
 import { checkOut, ROOT } from "./checkout.js";
-import { RELEASES } from "./excluded-tests.js";
+import { clientTestsOf, RELEASES } from "./excluded-tests.js";
 import { repairTests } from "./repaired-tests.js";
 
 const PUBLIC_MODULES: Readonly<Record<string, string>> = {
@@ -36,14 +37,14 @@ function unpack(release: string): string {
   return directory;
 }
 
-function resolveModules(directory: string): Plugin {
+function resolveModules(release: string, directory: string): Plugin {
   return {
     name: "released-modules",
     enforce: "pre",
     resolveId(id, importer) {
       if (!id.startsWith("#")) return undefined;
       const isPublicUse =
-        id in PUBLIC_MODULES && importer?.startsWith(join(directory, "test/client")) === true;
+        id in PUBLIC_MODULES && importer?.startsWith(join(directory, clientTestsOf(release))) === true;
       return isPublicUse ? join(ROOT, PUBLIC_MODULES[id]) : join(directory, "src", id.slice(1), "index.ts");
     },
   };
@@ -53,12 +54,12 @@ function projectOf(release: string): TestProjectInlineConfiguration {
   const directory = unpack(release);
   return {
     root: directory,
-    plugins: [resolveModules(directory)],
+    plugins: [resolveModules(release, directory)],
     test: {
       name: release,
-      include: ["test/client/*.test.ts"],
+      include: [`${clientTestsOf(release)}/*.test.ts`],
       globalSetup: release === "4bf73d9" ? [] : ["test/support/global-setup.ts"],
-      setupFiles: [join(import.meta.dirname, "skip-excluded.ts")],
+      setupFiles: [join(ROOT, "test/support/cpu-time.ts"), join(import.meta.dirname, "skip-excluded.ts")],
       // Today's tests cover the Go etcd.
       env: { TARGETS: "process" },
       server: { deps: { external: [new RegExp(`^${ROOT}/dist/`)] } },
@@ -72,4 +73,6 @@ function projectOf(release: string): TestProjectInlineConfiguration {
 }
 
 // The tests spend most of their time waiting for leases and elections.
-export default defineConfig({ test: { maxWorkers: 4, projects: RELEASES.map(projectOf) } });
+export default defineConfig({
+  test: { maxWorkers: 4, reporters: ["default", new TimesReporter()], projects: RELEASES.map(projectOf) },
+});

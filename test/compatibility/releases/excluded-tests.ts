@@ -1,10 +1,15 @@
 // The released client tests that are not run against today's package, each with its reason.
 
-export const RELEASES = ["4bf73d9", "9cc1c08", "fafbd25b", "8d5462df", "97b6ed83"];
+export const RELEASES = ["4bf73d9", "9cc1c08", "fafbd25b", "8d5462df", "97b6ed83", "12d1ac42"];
+
+/** Returns the directory of a release that has its client tests. */
+export function clientTestsOf(release: string): string {
+  return RELEASES.indexOf(release) < RELEASES.indexOf("12d1ac42") ? "test/client" : "test/e2e/client";
+}
 
 interface Exclusion {
   readonly releases: readonly string[];
-  /** In the release's test/client. */
+  /** In the directory of the release's client tests. */
   readonly file: string;
   readonly test: string;
   readonly reason: string;

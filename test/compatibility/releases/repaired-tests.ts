@@ -3,10 +3,11 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { clientTestsOf } from "./excluded-tests.js";
 
 interface Repair {
   readonly release: string;
-  /** In the release's test/client. */
+  /** In the directory of the release's client tests. */
   readonly file: string;
   readonly replacements: readonly (readonly [old: string, replacement: string])[];
 }
@@ -34,7 +35,7 @@ const REPAIRS: readonly Repair[] = [
 /** Repairs the tests of a release that has been unpacked into `directory`. */
 export function repairTests(release: string, directory: string): void {
   for (const { file, replacements } of REPAIRS.filter((repair) => repair.release === release)) {
-    const path = join(directory, "test/client", file);
+    const path = join(directory, clientTestsOf(release), file);
     let source = readFileSync(path, "utf8");
     for (const [old, replacement] of replacements) {
       if (source.split(old).length !== 2) throw new Error(`${file} of ${release} must contain ${old} once`);
