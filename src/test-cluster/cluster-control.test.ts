@@ -1,45 +1,68 @@
 // Tests `Etcd.cluster`: its members can be killed, frozen and partitioned, and come back with their data.
 
 import { existsSync } from "node:fs";
-import { expect, test, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { type Client, compare } from "#client";
 import { until } from "#testing";
 import { Etcd } from "../embed/etcd.js";
 import { Listeners } from "../embed/listeners.js";
 
-test("members can be killed, frozen and partitioned, and they recover", async () => {
-  await using cluster = await Etcd.cluster(3, { memory: true });
-  await cluster.client().kv.put("k", "0");
-  const faults: [(i: number) => unknown, (i: number) => unknown][] = [
-    [(i) => cluster.kill(i), (i) => cluster.restart(i)],
-    [(i) => cluster.freeze(i), (i) => cluster.thaw(i)],
-    [(i) => cluster.partition([i]), () => cluster.heal()],
-  ];
-  for (const [round, [strike, repair]] of faults.entries()) {
+describe("one cluster of three", () => {
+  let cluster: Awaited<ReturnType<typeof Etcd.cluster>>;
+  beforeAll(async () => {
+    cluster = await Etcd.cluster(3, { memory: true });
+  });
+  afterAll(() => cluster.stop());
+
+  test("members can be killed, frozen and partitioned, and they recover", async () => {
+    await cluster.client().kv.put("k", "0");
+    const faults: [(i: number) => unknown, (i: number) => unknown][] = [
+      [(i) => cluster.kill(i), (i) => cluster.restart(i)],
+      [(i) => cluster.freeze(i), (i) => cluster.thaw(i)],
+      [(i) => cluster.partition([i]), () => cluster.heal()],
+    ];
+    for (const [round, [strike, repair]] of faults.entries()) {
+      const leader = await cluster.leader();
+      await strike(leader);
+      const next = await cluster.leader();
+      expect(next).not.toBe(leader);
+      await cluster.client({ endpoints: [cluster.endpoints[next]] }).kv.put("k", "");
+      await repair(leader);
+      const back = cluster.client({ endpoints: [cluster.endpoints[leader]] });
+      expect((await back.kv.get("k")).kvs[0].version).toBe(round + 2);
+    }
+  });
+
+  test("a partitioned member does not serve a transaction that only compares", async () => {
+    const client = cluster.client();
+    const { header } = await client.kv.put("k", "old");
+    const lagging = (await cluster.leader()) === 0 ? 1 : 0;
+    const alone = cluster.client({ endpoints: [cluster.endpoints[lagging]] });
+    const isOld = { compare: [compare.modRevision("k", "=", header.revision)] };
+    expect((await alone.kv.txn(isOld)).succeeded).toBe(true);
+    cluster.partition([lagging]);
+    await cluster.client({ endpoints: [cluster.endpoints[await cluster.leader()]] }).kv.put("k", "new");
+    await expect(alone.kv.txn(isOld, { timeoutMs: 500 })).rejects.toThrow("deadline exceeded");
+    cluster.heal();
+    expect((await alone.kv.txn(isOld)).succeeded).toBe(false);
+  });
+
+  test("members can still be controlled once the cluster has users", async () => {
+    const { auth } = cluster.client();
+    await auth.addUser("root", "p");
+    await auth.addRole("root");
+    await auth.grantRole("root", "root");
+    await auth.enable();
     const leader = await cluster.leader();
-    await strike(leader);
+    await cluster.kill(leader);
     const next = await cluster.leader();
     expect(next).not.toBe(leader);
-    await cluster.client({ endpoints: [cluster.endpoints[next]] }).kv.put("k", "");
-    await repair(leader);
-    const back = cluster.client({ endpoints: [cluster.endpoints[leader]] });
-    expect((await back.kv.get("k")).kvs[0].version).toBe(round + 2);
-  }
-});
-
-test("a partitioned member does not serve a transaction that only compares", async () => {
-  await using cluster = await Etcd.cluster(3, { memory: true });
-  const client = cluster.client();
-  const { header } = await client.kv.put("k", "old");
-  const lagging = (await cluster.leader()) === 0 ? 1 : 0;
-  const alone = cluster.client({ endpoints: [cluster.endpoints[lagging]] });
-  const isOld = { compare: [compare.modRevision("k", "=", header.revision)] };
-  expect((await alone.kv.txn(isOld)).succeeded).toBe(true);
-  cluster.partition([lagging]);
-  await cluster.client({ endpoints: [cluster.endpoints[await cluster.leader()]] }).kv.put("k", "new");
-  await expect(alone.kv.txn(isOld, { timeoutMs: 500 })).rejects.toThrow("deadline exceeded");
-  cluster.heal();
-  expect((await alone.kv.txn(isOld)).succeeded).toBe(false);
+    const rootAt = (i: number): Client =>
+      cluster.client({ endpoints: [cluster.endpoints[i]], username: "root", password: "p" });
+    await rootAt(next).kv.put("k", "written while a member was down");
+    await cluster.restart(leader);
+    expect(await rootAt(leader).namespace("").get("k")).toBe("written while a member was down");
+  });
 });
 
 test("a membership change that arrives just after the leader froze is made by the next leader", async () => {
@@ -170,24 +193,6 @@ test("a member that waits for its peers can be restarted, and still stops with t
   expect(await first).toBe("Error: member 0 was started again before it served");
   await cluster.stop();
   expect(await second).toBe("Error: member 0 was killed before it served");
-});
-
-test("members can still be controlled once the cluster has users", async () => {
-  await using cluster = await Etcd.cluster(3, { memory: true });
-  const { auth } = cluster.client();
-  await auth.addUser("root", "p");
-  await auth.addRole("root");
-  await auth.grantRole("root", "root");
-  await auth.enable();
-  const leader = await cluster.leader();
-  await cluster.kill(leader);
-  const next = await cluster.leader();
-  expect(next).not.toBe(leader);
-  const rootAt = (i: number): Client =>
-    cluster.client({ endpoints: [cluster.endpoints[i]], username: "root", password: "p" });
-  await rootAt(next).kv.put("k", "written while a member was down");
-  await cluster.restart(leader);
-  expect(await rootAt(leader).namespace("").get("k")).toBe("written while a member was down");
 });
 
 test("a server provides an in-process client", async () => {

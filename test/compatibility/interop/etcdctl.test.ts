@@ -107,14 +107,18 @@ for (const target of selectedTargets()) {
     });
 
     test("manages leases", async () => {
+      const start = performance.now();
       const granted = await ctl.out(["lease", "grant", "300"]);
       const id = /^lease ([0-9a-f]{16}) granted with TTL\(300s\)\n$/.exec(granted)?.[1];
       expect(id, granted).toBeDefined();
       expect(await ctl.out(["put", "l", "1", "--lease", id!])).toBe("OK\n");
       expect(await ctl.out(["lease", "list"])).toBe(`found 1 leases\n${id}\n`);
-      expect(await ctl.out(["lease", "timetolive", id!, "--keys"])).toMatch(
+      const described = await ctl.out(["lease", "timetolive", id!, "--keys"]);
+      const remaining = Number(/remaining\((\d+)s/.exec(described)?.[1]);
+      expect(remaining).toBeGreaterThanOrEqual(299 - (performance.now() - start) / 1000);
+      expect(described).toMatch(
         new RegExp(
-          `^lease ${id} granted with TTL\\(300s\\), remaining\\(29[89]s\\), attached keys\\(\\[l\\]\\)\n$`,
+          `^lease ${id} granted with TTL\\(300s\\), remaining\\(2\\d\\ds\\), attached keys\\(\\[l\\]\\)\n$`,
         ),
       );
       expect(await ctl.out(["lease", "keep-alive", "--once", id!])).toBe(

@@ -15,6 +15,8 @@ import { runEtcdctl } from "../../../src/cli/etcdctl/run.js";
 import { have, newMember } from "../../support/index.js";
 import { type Outcome, runOurs, runOurUtl } from "./in-process.js";
 
+/** An inventory opens every backup, and the archive takes seconds to write a segment. */
+const SELDOM = { interval: 500 };
 const directory = mkdtempSync(join(tmpdir(), "etcdctl-undo-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
@@ -429,7 +431,7 @@ describe("from backups", () => {
   async function startArchiving(dataDir: string, location: string, spans: number) {
     const member = await start([`--backup-dir=${location}`, "--backup-continuous"], dataDir);
     await expect
-      .poll(async () => (await inventoryOf(location)).histories.flatMap((one) => one.spans).length)
+      .poll(async () => (await inventoryOf(location)).histories.flatMap((one) => one.spans).length, SELDOM)
       .toBe(spans);
     return member;
   }
@@ -442,7 +444,7 @@ describe("from backups", () => {
       const { kv, server } = await startArchiving(dataDir, location, 1);
       const { header } = await kv.put("/app/a", value);
       await expect
-        .poll(async () => (await inventoryOf(location)).histories[0].spans[0].to.revision)
+        .poll(async () => (await inventoryOf(location)).histories[0].spans[0].to.revision, SELDOM)
         .toBe(header.revision);
       await server.stop();
       if (value === "shared") cpSync(dataDir, copy, { recursive: true });

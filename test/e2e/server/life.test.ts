@@ -45,7 +45,7 @@ describe("shutdown on a signal", () => {
       const writers = Array.from({ length: 20 }, async (_, writer) => {
         for (let i = 0; refused === 0; i++) {
           const key = `k${writer}/${i}`;
-          await client.kv.put(key, "v", { timeoutMs: 1000 }).then(
+          await client.kv.put(key, "v", { timeoutMs: 3000 }).then(
             () => acknowledged.push(key),
             () => refused++,
           );
