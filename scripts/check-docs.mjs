@@ -67,7 +67,7 @@ const files = [
 const pages = files.filter((file) => file.endsWith(".md"));
 const problems = [
   ...pages.flatMap((page) => brokenLinks(page, captures(proseOf(page), /\]\(([^)\s]+)\)/g))),
-  ...[...pages, ".ci/run"].flatMap(unknownSuites),
+  ...pages.flatMap(unknownSuites),
   ...brokenLinks(ALERTS, captures(read(ALERTS), /^ +guide: (\S+)$/gm), "."),
   ...unknownErrorTexts(files.filter((file) => /^src\/.*(?<!\.test)\.ts$/.test(file))),
 ];

@@ -7,12 +7,12 @@
 
 import { spawnSync } from "node:child_process";
 import { resolve } from "node:path";
-import { SUITES } from "./suites.mjs";
+import { commandOf, SUITES } from "./suites.mjs";
 
 function list() {
-  console.log("usage: npm run suite NAME [-- OPTIONS]");
-  for (const [name, { shows, needs, takes, ci }] of Object.entries(SUITES))
-    console.log(`\n${name}\n  ${shows}\n  needs: ${needs}\n  takes: ${takes}\n  in CI: ${ci}`);
+  console.log("usage: npm run suite NAME [-- OPTIONS]\n`.ci/run --list --all` shows what CI runs of them.");
+  for (const [name, { shows, needs, takes }] of Object.entries(SUITES))
+    console.log(`\n${name}\n  ${shows}\n  needs: ${needs}\n  takes: ${takes}`);
 }
 
 function reject(message) {
@@ -23,12 +23,11 @@ function reject(message) {
 function run(name, options) {
   if (!Object.hasOwn(SUITES, name))
     reject(`there is no suite ${JSON.stringify(name)}. The suites are: ${Object.keys(SUITES).join(", ")}`);
-  const { prepare = "node scripts/build.mjs", command, short } = SUITES[name];
+  const { prepare = "node scripts/build.mjs", short } = SUITES[name];
   if (options.includes("--short") && short === undefined) reject(`${name} has no short form`);
-  const words = options.flatMap((word) => (word === "--short" ? short.split(" ") : word));
-  const script = ["node scripts/setup.mjs", prepare, `${command} "$@"`].filter(Boolean).join(" && ");
+  const script = ["node scripts/setup.mjs", prepare, commandOf(name, options)].filter(Boolean).join(" && ");
   const cwd = resolve(import.meta.dirname, "..");
-  process.exitCode = spawnSync("sh", ["-c", script, name, ...words], { cwd, stdio: "inherit" }).status ?? 1;
+  process.exitCode = spawnSync("sh", ["-c", script], { cwd, stdio: "inherit" }).status ?? 1;
 }
 
 const [name, ...options] = process.argv.slice(2);

@@ -3,7 +3,6 @@
 //   shows     what a passing run shows
 //   needs     what must be there besides Node
 //   takes     roughly how long it runs on two cores, without the first download or build of what it needs
-//   ci        how much of it .ci/run runs
 //   prepare   the command that runs first; by default the build
 //   command   a shell command, to which the user's options are appended
 //   short     the options that `--short` stands for
@@ -17,7 +16,6 @@ export const SUITES = {
     shows: "The web console works in Chromium, for users with and without permissions.",
     needs: "Chromium",
     takes: "1 minute",
-    ci: "all",
     command: `${VITEST} --project console`,
   },
   diagnosis: {
@@ -25,7 +23,6 @@ export const SUITES = {
       "For each injected fault, doctor, the console and the alerts name the cause and a command that works.",
     needs: "root, Chromium, Prometheus and other packages (scripts/test-packages)",
     takes: "6 minutes",
-    ci: "all",
     command: `${VITEST} --project diagnosis`,
   },
   trial: {
@@ -33,7 +30,6 @@ export const SUITES = {
       "etcdctl trial finds ten planted bugs, and no difference in a million entries or beside Kubernetes.",
     needs: `${GO_ETCD}, scripts/kubernetes`,
     takes: "15 minutes or more; 30 seconds with --short",
-    ci: "--short",
     command: `TESTS_NEED=reference ${VITEST} --project trial --maxWorkers=1 --disableConsoleIntercept=true`,
     short: "bugs -t (ignore_lease|compaction|permission)",
   },
@@ -41,14 +37,12 @@ export const SUITES = {
     shows: "etcd-ts and the Go etcd give the same responses to random and malformed input.",
     needs: GO_ETCD,
     takes: "minutes",
-    ci: "the cases of npm test",
     command: "node test/compatibility/differential/run.mjs",
   },
   permissions: {
     shows: "etcd-ts and the Go etcd allow and deny the same methods to each kind of user.",
     needs: GO_ETCD,
     takes: "30 seconds",
-    ci: "all",
     command: `PERMISSIONS=all ${VITEST} --project main test/compatibility/differential/permissions`,
   },
   mixed: {
@@ -56,7 +50,6 @@ export const SUITES = {
       "Clusters of etcd-ts and Go members hold identical data, also through upgrades and downgrades. A rolling upgrade from our last release, and the way back, lose nothing.",
     needs: `${GO_ETCD}, strace, a clone with history`,
     takes: "4 minutes",
-    ci: "all",
     command: `${VITEST} --project mixed`,
   },
   archive: {
@@ -64,14 +57,12 @@ export const SUITES = {
       "After kills, compactions and outages of the backup directory, 100 restored revisions equal a model, and etcd 3.7 computes the same hashes.",
     needs: "Go",
     takes: "minutes",
-    ci: "one seed",
     command: `ARCHIVE_SEEDS=$(printenv ARCHIVE_SEEDS || echo 2) REFERENCE_ETCD_BIN=$(scripts/reference-etcd-3.7) ${VITEST} --project mixed test/compatibility/mixed/archive.test.ts`,
   },
   "etcd-common": {
     shows: "etcd's own tests of its API pass (docs/outside-tests.md).",
     needs: "Go",
     takes: "minutes; 20 seconds with --short",
-    ci: "--short",
     command: "node test/compatibility/etcd-suites/run.mjs common",
     short: "--short",
   },
@@ -79,7 +70,6 @@ export const SUITES = {
     shows: "etcd's own tests of linearizability under faults pass (docs/outside-tests.md).",
     needs: "Go",
     takes: "minutes; 15 seconds with --short",
-    ci: "--short",
     command: "node test/compatibility/etcd-suites/run.mjs robustness",
     short: "--short",
   },
@@ -87,14 +77,12 @@ export const SUITES = {
     shows: "The client tests and examples of every release pass with today's package.",
     needs: "a clone with history",
     takes: "3 minutes",
-    ci: "all",
     command: `${VITEST} -c test/compatibility/releases/client-tests.config.ts`,
   },
   languages: {
     shows: "Clients in Go, Java and Rust work.",
     needs: "Go, Maven, Rust, protoc",
     takes: "2 minutes",
-    ci: "all",
     command: `${VITEST} --project languages`,
   },
   kubernetes: {
@@ -102,7 +90,6 @@ export const SUITES = {
       "A kubeadm cluster is taken over, upgraded, restored and given back by the commands of docs/kubernetes.md, and loses no write.",
     needs: `root, ${GO_ETCD}, scripts/kubernetes`,
     takes: "minutes; 1 minute with --short",
-    ci: "--short",
     prepare: RELEASE,
     command: "node test/ecosystem/kubernetes/run.mjs",
     short: "--short",
@@ -112,7 +99,6 @@ export const SUITES = {
       "The chart installs, upgrades, resizes, rolls back, replaces lost volumes, recovers from lost quorum and adopts Bitnami's, and loses no write.",
     needs: `root, ${GO_ETCD}, scripts/kubernetes, scripts/helm`,
     takes: "17 minutes; 3 minutes with --short",
-    ci: "--short",
     prepare: RELEASE,
     command: "node test/ecosystem/helm/run.mjs",
     short: "--short",
@@ -122,7 +108,6 @@ export const SUITES = {
       "Kubernetes' storage layer, Patroni, systemd, Docker and S3 servers work with etcd-ts. --only NAME selects one directory.",
     needs: "root, Go, scripts/s3, and the application; a test that lacks it is skipped",
     takes: "minutes; 20 seconds with --short, which runs SeaweedFS",
-    ci: "--short",
     command: "node test/ecosystem/applications/run.mjs",
     short: "--only s3/seaweedfs",
   },
@@ -130,7 +115,6 @@ export const SUITES = {
     shows: "No acknowledged write is lost when a member is killed under load.",
     needs: "nothing",
     takes: "6 minutes; 40 seconds with --short",
-    ci: "--short",
     command: "node test/reliability/crash/run.mjs",
     short: "--cycles 20 --seed 1",
   },
@@ -138,7 +122,6 @@ export const SUITES = {
     shows: "Real clusters stay linearizable while members are killed, paused, partitioned and replaced.",
     needs: "root for disk stalls",
     takes: "minutes",
-    ci: "--short",
     command: "node test/reliability/faults/run.mjs",
     short: "--runs 10 --seed 1 --parallel 2",
   },
@@ -147,7 +130,6 @@ export const SUITES = {
       "The queue, lock, semaphore, election, registry, view, update and stm match their models under seeded faults.",
     needs: "nothing",
     takes: "30 seconds for 150 seeds",
-    ci: "--short",
     prepare: "",
     command: "node test/reliability/recipes/run.mjs",
     short: "--seeds 1-150",
@@ -156,7 +138,6 @@ export const SUITES = {
     shows: "No lock, lease or registration is lost while leaders are partitioned, frozen and killed.",
     needs: "nothing",
     takes: "7 minutes; 10 seconds with --short",
-    ci: "--short",
     command: "node test/reliability/soak/failover.mjs",
     short: "--rounds 1 --seed 1",
   },
@@ -164,7 +145,6 @@ export const SUITES = {
     shows: "Each job is completed once while workers and members are killed, frozen and partitioned.",
     needs: "nothing",
     takes: "minutes; 5 seconds with --short",
-    ci: "--short",
     command: "node test/reliability/soak/queue.mjs",
     short: "--jobs 100 --faults 1 --seed 1",
   },
@@ -172,17 +152,15 @@ export const SUITES = {
     shows:
       "A member in a cgroup of 256 MiB survives floods of large puts, large lists, slow watchers and connections.",
     needs: "root, a memory cgroup",
-    takes: "1 minute; 15 seconds with --short",
-    ci: "--short",
+    takes: "2 minutes; 1 minute with --short",
     command: "node test/reliability/memory/run.mjs",
-    short: "--seconds 5 --only largePuts,slowWatchers",
+    short: "--seconds 3",
   },
   honest: {
     shows:
       "Bursts, large values, pauses, mass reconnects and raised flags that succeed on the Go etcd succeed here, also at 512 MiB.",
     needs: "Go, OpenSSL, root, a memory cgroup",
     takes: "10 minutes; 1 minute with --short",
-    ci: "--short",
     command: "node test/reliability/honest/run.mjs",
     short: "--short --members 1 --seed 1",
   },
@@ -190,7 +168,6 @@ export const SUITES = {
     shows: "No scheduled backup is missing or unusable while members are killed.",
     needs: "nothing",
     takes: "60 minutes, or --minutes N; 40 seconds with --short",
-    ci: "--short",
     command: "node test/reliability/soak/backups.mjs",
     short: "--minutes 0.3 --interval 5 --seed 1",
   },
@@ -198,7 +175,6 @@ export const SUITES = {
     shows: "Disk and memory use stay level at the full write rate.",
     needs: "tens of GB of free space",
     takes: "30 minutes, or --minutes N; 10 seconds with --short",
-    ci: "--short",
     command: "node test/reliability/soak/run.mjs",
     short: "--minutes 0.15 --keys 500 --value-bytes 4096 --retention 2s --seed 1",
   },
@@ -206,7 +182,6 @@ export const SUITES = {
     shows: "One client can neither crash a member nor starve other clients.",
     needs: "nothing",
     takes: "minutes; 1 minute with --short",
-    ci: "--short",
     command: "node test/security/attack/run.mjs",
     short: "--size short --seed 1",
   },
@@ -214,7 +189,6 @@ export const SUITES = {
     shows: "The package works with every supported module system, type resolution, test runner and runtime.",
     needs: "a package registry",
     takes: "2 minutes",
-    ci: "all",
     command: "node test/packaging/package/consumers.mjs",
   },
   takeover: {
@@ -222,7 +196,6 @@ export const SUITES = {
       "The Debian package replaces Debian's etcd-server, and can be replaced by it again, without losing data.",
     needs: "root, debootstrap",
     takes: "2 minutes",
-    ci: "all",
     prepare: RELEASE,
     command: "node test/packaging/package/takeover.mjs",
   },
@@ -230,18 +203,29 @@ export const SUITES = {
     shows: "The release packages work on Debian without Node. Those for arm64 run in an emulator.",
     needs: "root, debootstrap, qemu-user-static, the files of npm run release",
     takes: "minutes; 10 seconds with --short, which needs only the files for linux-x64",
-    ci: "--short",
-    prepare: "node test/packaging/package/minimal-root.mjs",
-    command: "node test/packaging/package/release.mjs",
+    prepare: "",
+    command: "node test/packaging/package/minimal-root.mjs && node test/packaging/package/release.mjs",
     short: "--short",
   },
   reproducible: {
     shows: "Two builds of the current commit in different directories give byte-identical release files.",
     needs: "a package registry",
     takes: "minutes; 90 seconds with --short, which needs the files of npm run release -- linux-x64",
-    ci: "--short",
     prepare: "",
     command: "node test/packaging/package/reproducible.mjs",
     short: "--with-existing linux-x64",
   },
 };
+
+/**
+ * Returns the shell command of a suite, without its preparation.
+ * @param {string} name
+ * @param {readonly string[]} options in which `--short` stands for the suite's short form
+ * @returns {string}
+ */
+export function commandOf(name, options) {
+  const { command, short } = SUITES[name];
+  const words = options.flatMap((word) => (word === "--short" ? short.split(" ") : word));
+  const quote = (word) => (/^[\w./,=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+  return [command, ...words.map(quote)].join(" ");
+}

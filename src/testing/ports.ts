@@ -7,7 +7,8 @@ import { createServer, type Server } from "node:net";
 
 const FIRST_PORT = 13_000;
 const BLOCK_PORTS = 50;
-const BLOCKS = 180;
+/** etcd's own test suites, which may run at the same time, use fixed ports from 20,000 on. */
+const BLOCKS = 140;
 
 /** A process releases its oldest block when it has more than this many. */
 const BLOCKS_HELD = 10;

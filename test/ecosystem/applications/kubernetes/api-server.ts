@@ -41,7 +41,10 @@ export interface WatchEvent {
 /** Takes minutes the first time; Go keeps what it has built. */
 export function buildApiServer(): void {
   const cwd = join(import.meta.dirname, "apiserver");
-  execFileSync("go", ["build", "-buildvcs=false", "-o", PROGRAM, "."], { cwd, stdio: "inherit" });
+  execFileSync("go", ["build", "-trimpath", "-buildvcs=false", "-o", PROGRAM, "."], {
+    cwd,
+    stdio: "inherit",
+  });
 }
 
 export class ApiServer {

@@ -21,13 +21,9 @@ const COMMANDS = {
 /** The module's directory, as a copy whose test server is ours. Returns the built tests of the package. */
 function buildTests(): string {
   const cwd = join(import.meta.dirname, "apiserver");
-  const format = "{{.Dir}} {{.Version}}";
-  const [source, version] = execFileSync("go", ["list", "-m", "-f", format, "k8s.io/apiserver"], {
-    cwd,
-    encoding: "utf8",
-  })
-    .trim()
-    .split(" ");
+  const { Dir: source, Version: version } = JSON.parse(
+    execFileSync("go", ["mod", "download", "-json", "k8s.io/apiserver"], { cwd, encoding: "utf8" }),
+  );
   const copy = join(CACHE, `apiserver-${version}`);
   if (!existsSync(copy)) {
     cpSync(source, copy, { recursive: true });
@@ -38,7 +34,10 @@ function buildTests(): string {
     join(copy, PACKAGE, "testserver/test_server.go"),
   );
   const program = join(copy, PACKAGE, "etcd3.test");
-  execFileSync("go", ["test", "-c", "-o", program, `./${PACKAGE}`], { cwd: copy, stdio: "inherit" });
+  execFileSync("go", ["test", "-c", "-trimpath", "-vet=off", "-o", program, `./${PACKAGE}`], {
+    cwd: copy,
+    stdio: "inherit",
+  });
   return program;
 }
 

@@ -1,0 +1,136 @@
+// The steps of CI. They start in this order, each as soon as what it needs has passed and its cores are free.
+
+import { commandOf } from "../suites.mjs";
+
+/**
+ * @typedef {object} Step
+ * @property {string} name
+ * @property {string} command for bash
+ * @property {number} cores its CPU time divided by its wall time, on a machine that runs nothing else
+ * @property {readonly string[]} needs the earlier steps that must have passed
+ * @property {"always" | number | "release" | "if needed"} when a number is a turn; `release` needs `--all`
+ * @property {string} [lock] steps with the same lock never run at the same time
+ */
+
+export const TURNS = 3;
+/** For suites that judge whether a member keeps up, and so must have the machine to themselves. */
+const ALONE = Number.POSITIVE_INFINITY;
+/** For work that only computes. It runs at the lowest priority, in the time that other steps leave idle. */
+const SPARE = 0;
+
+const VITEST = "node node_modules/vitest/vitest.mjs run";
+const MAIN = `${VITEST} --project main --project main-replacing`;
+const MIXED = "test/compatibility/mixed";
+const APPLICATIONS = `TARGETS=process ${VITEST} --no-file-parallelism --project applications`;
+const ON_RELEASE_NODE = 'PATH="$(scripts/current-node printenv PATH)"';
+const BUILT = ["build", "etcd-3.5", "conda-packages"];
+
+/**
+ * A step that installs or builds something for other steps.
+ * @returns {Step}
+ */
+function provide(name, cores, command, needs = []) {
+  return { name, cores, command, needs, when: "if needed" };
+}
+
+/**
+ * A step that tests the build, on the Node that releases contain.
+ * @returns {Step}
+ */
+function check(name, cores, command, { needs = [], when = "always", lock, onSystemNode = false } = {}) {
+  const prefix = onSystemNode ? "" : `${ON_RELEASE_NODE}; `;
+  const sparing = cores === SPARE ? "spare" : undefined;
+  return { name, cores, command: prefix + command, needs: [...BUILT, ...needs], when, lock: lock ?? sparing };
+}
+
+const whole = (name, cores, options) => check(name, cores, commandOf(name, []), options);
+const short = (name, cores, options) => check(name, cores, commandOf(name, ["--short"]), options);
+const against = (version) => `export REFERENCE_ETCD_BIN="$(scripts/reference-etcd-${version})"`;
+const releasedClients = (...releases) =>
+  commandOf(
+    "released-clients",
+    releases.map((release) => `--project=${release}`),
+  );
+
+/** @type {readonly Step[]} */
+export const STEPS = [
+  provide("dependencies", 0.5, "node scripts/setup.mjs; scripts/current-node node --version"),
+  provide("debian-packages", 0.5, "scripts/test-packages"),
+  provide("etcd-3.5", 0.2, "scripts/reference-etcd"),
+  provide("conda-packages", 0.2, "scripts/helm; scripts/kubernetes; scripts/s3"),
+  // This is the only build. It leaves in dist what the release contains.
+  provide("build", 1.5, "node scripts/release.mjs linux-x64", ["dependencies", "debian-packages"]),
+  provide("etcd-3.7", SPARE, "scripts/reference-etcd-3.7; scripts/reference-etcd-3.6"),
+
+  // The manual's examples, those of the releases, and etcd's own suites listen on fixed ports.
+  check("npm-test", 2, "npm test", { lock: "ports" }),
+  whole("diagnosis", 0.7),
+  whole("mixed", 1),
+  short("helm", 1),
+  check("last-released-client", 0.8, releasedClients("12d1ac42"), { lock: "ports" }),
+  short("kubernetes", 1),
+  check(
+    "oldest-node",
+    1.5,
+    `${MAIN} src/{auth,certificates,embed,observability,peer,rpc,storage} test/compatibility/{contract,http2}`,
+    { onSystemNode: true },
+  ),
+  // etcd 3.7 applies fewer kinds of log entries than 3.5, and has `etcdutl hashkv`.
+  check(
+    "newer-etcd",
+    1,
+    [
+      against("3.7"),
+      `${VITEST} --project mixed ${MIXED}/{entries,archive,doctor,encodings}.test.ts`,
+      `${MAIN} test/compatibility/{interop/etcdutl,differential/metrics}.test.ts`,
+      `${APPLICATIONS} applications/surface`,
+      against("3.6"),
+      `${VITEST} --project mixed ${MIXED}/encodings.test.ts`,
+    ].join("; "),
+    { needs: ["etcd-3.7"] },
+  ),
+  short("etcd-common", 1, { needs: ["etcd-3.7"], lock: "ports" }),
+  short("etcd-robustness", 1.5, { needs: ["etcd-3.7"], lock: "ports" }),
+  short("faults", 1.5),
+  short("crash", 1),
+  whole("permissions", 0.7),
+  whole("console", 1),
+  short("trial", 1),
+  check("s3", 0.5, `${APPLICATIONS} applications/s3`),
+  short("release", 1),
+  short("backups", 0.5),
+  short("queue", 0.5),
+  short("soak", 1.5),
+
+  check("simulation", SPARE, "node tools/sim.mjs --cores 1 --seeds 1-50"),
+  check("recovery-simulation", SPARE, "node tools/sim.mjs --cores 1 --seeds 5000000000-5000000019"),
+  short("recipes", SPARE),
+  check("exploration", SPARE, "node tools/explore.mjs"),
+
+  check("kubernetes-storage", 1.5, `${APPLICATIONS} kubernetes/storage`, {
+    when: 1,
+  }),
+  check("patroni", 0.5, `${APPLICATIONS} patroni/patroni`, { when: 2 }),
+  whole("languages", 1.5, { when: 2 }),
+  whole("takeover", 1, { when: 2 }),
+  check(
+    "older-released-clients",
+    1.2,
+    releasedClients("4bf73d9", "9cc1c08", "fafbd25b", "8d5462df", "97b6ed83"),
+    { when: 3, lock: "ports", onSystemNode: true },
+  ),
+  whole("package", 1.2, { when: 3, onSystemNode: true }),
+  short("reproducible", 1, { when: 3, onSystemNode: true }),
+
+  short("attack", ALONE),
+  short("failover", ALONE),
+  short("memory", ALONE),
+  short("honest", ALONE, { needs: ["etcd-3.7"] }),
+
+  check("all-applications", ALONE, `${against("3.7")}; ${APPLICATIONS}`, {
+    when: "release",
+    needs: ["etcd-3.7"],
+  }),
+  check("all-helm", ALONE, commandOf("helm", []), { when: "release" }),
+  check("all-kubernetes", ALONE, commandOf("kubernetes", []), { when: "release" }),
+];
