@@ -2,8 +2,9 @@
 // Writes V8's code cache for every file of dist/bundle, for the Node that runs this script, so that the
 // programs start fast. bin/launch.js reads it.
 //
-// The cache is part of the packages, so it must have the same bytes in every build. That rules out recording
-// what a real run compiles. Instead, every function is compiled and none is run.
+// The cache is part of the release packages, so it must have the same bytes in every build. That rules out
+// recording what a real run compiles. Instead, every function is compiled and none is run. The npm package
+// omits it, because it fits only one version of Node; there, each program saves a cache after its first run.
 
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -117,6 +117,9 @@ function installPackage(packed, system) {
   fs.writeFileSync(join(out, `etcd-${number}-${system}.sbom.json`), sbomOf(directory, date));
   fs.mkdirSync(join(directory, "node_modules/etcd-ts"));
   run("tar", ["-xzf", packed, "--strip-components=1"], join(directory, "node_modules/etcd-ts"));
+  // The npm package has no code cache, because few of its users have exactly the release's Node.
+  const cache = "dist/bundle/compiled";
+  fs.cpSync(join(root, cache), join(directory, "node_modules/etcd-ts", cache), { recursive: true });
   const manifest = join(directory, "node_modules/etcd-ts/package.json");
   const content = JSON.parse(fs.readFileSync(manifest, "utf8"));
   fs.writeFileSync(manifest, JSON.stringify({ ...content, version }));
@@ -167,7 +170,7 @@ async function writeLinuxPrograms(system, files, programs, license) {
   imageContents.push({ ...content, work: join(work, `image-${arch}`) });
 }
 
-/** Builds the npm package with the release's Node, whose code cache it then contains. Returns its path. */
+/** Builds the npm package with the release's Node, whose code cache stays in dist. Returns its path. */
 function packForNpm() {
   execFileSync(builder, [join(root, "scripts/build.mjs"), "--publish"], { stdio: "inherit" });
   const [{ files, filename }] = [

@@ -11,6 +11,8 @@ FROM node:24-slim
 COPY --from=build /tmp/etcd-ts-*.tgz /tmp/
 RUN npm install --global /tmp/etcd-ts-*.tgz && rm -rf /tmp/etcd-ts-*.tgz /root/.npm \
   && install -d -m 0777 /var/lib/etcd
+# V8's code cache is not part of the npm package.
+COPY --from=build /src/dist/bundle/compiled /usr/local/lib/node_modules/etcd-ts/dist/bundle/compiled
 # As in etcd's image the user is root, because only root can write to the directories that Docker creates for
 # volumes. --user works too.
 # The data directory is <name>.etcd in the working directory. Setting ETCD_DATA_DIR here would conflict with

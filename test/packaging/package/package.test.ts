@@ -73,7 +73,9 @@ describe("the published package", () => {
       ]),
     );
     expect(
-      files.filter((name) => /\.map$|\.built$|\.precompiled$|^dist\/sim|\.test\.|testkit/.test(name)),
+      files.filter((name) =>
+        /\.map$|\.built$|\.precompiled$|bundle\/compiled|^dist\/sim|\.test\.|testkit/.test(name),
+      ),
     ).toEqual([]);
   });
 
