@@ -39,7 +39,7 @@ const IGNORED = ["SIGUSR1", "SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGXCPU", "SIGXF
 
 /** The V8 flags of `etcd`. They are set once, before any of its code is loaded or a thread exists. */
 const MEMBER_FLAGS = {
-  // Lets an idle member return memory to the system (src/cli/etcd/memory.ts).
+  // Lets a member collect garbage before it reaches its memory limit (src/cli/etcd/memory.ts).
   "expose-gc": "",
   // V8 counts request buffers as heap growth. At its own pace, large writes cause a full collection every 12
   // MB.

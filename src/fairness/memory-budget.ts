@@ -58,8 +58,12 @@ export class ConnectionMemory {
     return this.claims.size > 0 || this.budget.serving.isFull || this.budget.isTight;
   }
 
+  get reservedBytes(): number {
+    return this.serving.bytes + this.stalledBytes;
+  }
+
   private get hasRoom(): boolean {
-    return this.serving.bytes + this.stalledBytes < CONNECTION_SERVING_BYTES;
+    return this.reservedBytes < CONNECTION_SERVING_BYTES;
   }
 
   admits(bytes: number): boolean {

@@ -630,8 +630,8 @@ test("memory is allocated for the bytes received, not for the claimed length", a
   // 4 GiB were claimed.
   const { serving, waiting } = server.group.memory;
   expect(serving.bytes + waiting.bytes).toBeLessThan(48 * MIB);
-  await pass(BUDGETS.halfSentCallMs / 1_000 + 2);
-  expect(await client.until((f) => f.type === RST_STREAM)).toMatchObject({ streamId: 1 });
+  await pass(3);
+  expect(serving.bytes).toBe(0);
 });
 
 test("the first frames of many requests stay within the memory for requests", async () => {
@@ -673,15 +673,6 @@ test("a silent client keeps its reservation, unless memory is tight and others w
     await pass(BUDGETS.socketStallMs / 1_000 + 4);
     expect([serving.bytes, logLines.length]).toEqual([0, Number(isTight)]);
   }
-});
-
-test("a unary request that is never finished is reset once memory is tight", async () => {
-  const client = await open();
-  makeMemoryTight();
-  client.send(headers(1));
-  await turns();
-  await pass(BUDGETS.halfSentCallMs / 1_000 + 1);
-  expect(await client.until((f) => f.type === RST_STREAM && f.streamId === 1)).toBeDefined();
 });
 
 function gzipCall(stream: number, body: Buffer, path?: string): Buffer {

@@ -156,8 +156,6 @@ export const BUDGETS = {
   partialFrameMs: 10_000,
   /** How long after the end of an HTTP response a request that is still sending its body is reset. */
   bodyAfterResponseMs: 10_000,
-  /** The timeout from the headers of a unary request to the end of its message, while memory is contended. */
-  halfSentCallMs: 60_000,
   /** How long a socket may accept no data while output is waiting: see `endsStalls`. */
   socketStallMs: 20_000,
   /**

@@ -1,5 +1,4 @@
-// Manages the memory of the `etcd` process: it finds the process's memory limit, and returns memory to the
-// system once a load is over.
+// Finds the memory limit of the `etcd` process, and the means to measure and free its memory.
 
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
@@ -10,10 +9,6 @@ import { findTrimmer, mapLargeBuffers } from "./allocator.js";
 import { type Collect, findCollector } from "./node-internals.js";
 
 const CHECK_MS = 1000;
-/** V8 sizes the young generation by what was allocated in the last 5 s. */
-const IDLE_CHECKS = 6;
-/** An idle member uses less than this share of a CPU. */
-const BUSY_SHARE = 0.05;
 /** Memory that was returned costs page faults when it is used again, so that is done only this close to the limit. */
 const TRIMMED_FROM_SHARE = 0.7;
 
@@ -59,22 +54,4 @@ export function findMemoryLimit(logger: Logger): EmbedOptions["memoryLimit"] {
 /** A limit above the machine's memory is none. LXC and gVisor show the limit itself as the machine's memory. */
 export function effectiveLimit(limitBytes: number, totalBytes: number): number {
   return limitBytes <= totalBytes ? limitBytes : Number.POSITIVE_INFINITY;
-}
-
-/**
- * V8 keeps the young generation as large as a load needed it until the next full collection, and an idle
- * member creates too little garbage to cause one.
- */
-export function collectWhenIdle(collect: Collect): void {
-  let before = process.cpuUsage();
-  let idleChecks = 0;
-  setInterval(() => {
-    const { user, system } = process.cpuUsage(before);
-    idleChecks = user + system > BUSY_SHARE * CHECK_MS * 1000 ? 0 : idleChecks + 1;
-    // V8 samples the allocation rate at each collection, so a minor one closes the sample of the load.
-    if (idleChecks === 1) collect({ type: "minor" });
-    else if (idleChecks === 1 + IDLE_CHECKS) collect();
-    // The collection itself must not count as load, or it would lead to the next one.
-    before = process.cpuUsage();
-  }, CHECK_MS).unref();
 }

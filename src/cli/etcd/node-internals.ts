@@ -1,5 +1,5 @@
 // The two places where the `etcd` process relies on behavior that Node does not guarantee. It calls V8's
-// garbage collector to return memory when idle, and it enlarges libuv's thread pool so that a hung disk
+// garbage collector to stay below a memory limit, and it enlarges libuv's thread pool so that a hung disk
 // cannot occupy every thread. A member works without either. ARCHITECTURE.md lists both under "Node's
 // internals".
 
@@ -19,7 +19,7 @@ export function findCollector(logger: Logger): Collect | undefined {
     collect({ type: "minor" });
     return collect;
   } catch (error) {
-    logger.info("V8's garbage collector cannot be called; an idle member returns less memory to the system", {
+    logger.info("V8's garbage collector cannot be called; the member reaches its memory limit sooner", {
       node: process.version,
       error: errorText(error),
     });

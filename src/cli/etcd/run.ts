@@ -6,8 +6,7 @@ import { errorStack, NODE_CLOCK, withDeadline } from "#base";
 import { Etcd, type EtcdConfig, RemovedError } from "#embed";
 import { logFiles, ZapShapedLogger } from "#observability";
 import { SIGPIPE_CODE } from "../command/process.js";
-import { collectWhenIdle, findMemoryLimit } from "./memory.js";
-import { findCollector } from "./node-internals.js";
+import { findMemoryLimit } from "./memory.js";
 import { notifyReady } from "./notify.js";
 
 /** How long to wait for a startup that a signal has aborted. */
@@ -53,8 +52,6 @@ export async function runMember(config: EtcdConfig, logger: ZapShapedLogger): Pr
   // Flushing to a stalled output would block the process, and with it the timer that kills it.
   finishLog = () => withDeadline(flush.drained(), NODE_CLOCK, LOG_MS_MAX, () => process.off("exit", flush));
   notifyReady(process.env, logger);
-  const collect = findCollector(logger);
-  if (collect !== undefined) collectWhenIdle(collect);
 
   function raise(signal: NodeJS.Signals): void {
     // Node ignores SIGPIPE, so use its exit code instead.

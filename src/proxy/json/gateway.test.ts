@@ -49,7 +49,7 @@ test.each([
 ])("the unread response to %s counts as output, and shedding it closes its socket", async (path, bytes) => {
   const { rpc, socket } = await unread(path);
   const [served] = rpc.group.members;
-  expect(served.outputBytes).toBeGreaterThan(bytes);
+  expect(served.heldBytes).toBeGreaterThan(bytes);
   expect(rpc.group.shed(1, 0, ({ heldBytes }) => heldBytes)).toBe(1);
   expect(socket.destroyed).toBe(true);
 });
@@ -137,7 +137,7 @@ test("a large message of a stream is converted in parts, and sent in order as on
   ]);
   expect(print.mock.results.filter(({ value }) => value.length > 2 * CHUNK_CHARS).length).toBe(0);
   const [served] = rpc.group.members;
-  expect(served.outputBytes).toBe(0);
+  expect(served.heldBytes).toBe(0);
 });
 
 test.each(["in one chunk", "in a chunk each"])(

@@ -4,7 +4,7 @@
 
 import type { IncomingMessage } from "node:http";
 import { ErrRequestTooManyRequests, StatusCode } from "#proto";
-import { BUDGETS, type ServerConnection } from "#rpc";
+import { BUDGETS, Reservation, type ServerConnection } from "#rpc";
 import { failure } from "./errors.js";
 
 /**
@@ -40,7 +40,7 @@ export async function* jsonObjects(
 ): AsyncGenerator<Uint8Array> {
   let held: Buffer[] = [];
   let length = 0;
-  const reservation = served.newReservation();
+  const reservation = new Reservation(served.memory);
   let paidBytes = 0;
   const bodyBytes = Math.min(Number(body.headers["content-length"] ?? served.maxReceiveBytes), bytesMax);
   const end = new ObjectEnd(Math.max(PARTS_MAX, Math.floor(bytesMax / 20)));
@@ -58,7 +58,7 @@ export async function* jsonObjects(
           if (!reservation.isServing)
             await reserve(reservation, at === undefined ? bodyBytes : length, body, served);
           if (length > reservation.bytes) reservation.reserve(length);
-          served.receivedAt = served.group.second;
+          served.readBytes += part.length;
         }
         if (part.length > paidBytes) {
           paidBytes = part.length + Math.min(rest.length + body.readableLength, TURN_BYTES);
@@ -127,7 +127,7 @@ function tooLong(bytes: number, bytesMax: number): Error {
 
 /** Waits for the memory of an object. Throws if there is none to wait with, or if the client has left. */
 async function reserve(
-  reservation: ReturnType<ServerConnection["newReservation"]>,
+  reservation: Reservation,
   bytes: number,
   body: IncomingMessage,
   served: ServerConnection,

@@ -64,7 +64,7 @@ export abstract class GrpcStream extends Http2Stream {
       pos += MESSAGE_PREFIX_BYTES + length;
     }
     if (pos < end && this.wantsMessages) {
-      this.partial = new PartialMessage(this.connection.group.second);
+      this.partial = new PartialMessage();
       this.continuePartial(buf, pos, end, this.partial);
     }
     if (last) this.receiveEnd();
@@ -217,9 +217,6 @@ export class PartialMessage {
   isExpected = false;
   /** Its part of the connection's `assemblyBytes`. */
   counted = 0;
-
-  /** @param startedAt the second in which its first byte arrived, or it got its window */
-  constructor(public startedAt: number) {}
 
   expectBody(bytes: number): void {
     this.bodyExpected = true;

@@ -159,8 +159,6 @@ export class ServerCall extends GrpcStream implements InboxCall {
   private isInFlight = false;
   /** The memory of the request, or of the message that a stream is receiving. */
   readonly reservation: Reservation;
-  /** The second in which the call was opened. */
-  readonly openedAt: number;
   private headersSent = false;
   /** How many bytes are still missing from a response that `beginReply` has begun. */
   private pieceBytesLeft = 0;
@@ -178,7 +176,6 @@ export class ServerCall extends GrpcStream implements InboxCall {
     this.reservation = new Reservation(owner.memory);
     this.encoding = head.encoding;
     this.contentLeft = head.contentLength;
-    this.openedAt = owner.group.second;
     this.beganMs = owner.receivedMs;
     this.metadata = head.metadata;
     if (head.timeoutMs >= 0) this.deadline = owner.group.clock.now() + head.timeoutMs;
@@ -525,10 +522,8 @@ export class ServerCall extends GrpcStream implements InboxCall {
   private onReserved(): void {
     const { owner, partial } = this;
     owner.replenishStreamWindow(this, partial === undefined ? 0 : partial.need - partial.length);
-    if (partial !== undefined) {
-      partial.isExpected = true;
-      partial.startedAt = owner.group.second;
-    } else if (owner.queue.add(this)) owner.awaitTurn();
+    if (partial !== undefined) partial.isExpected = true;
+    else if (owner.queue.add(this)) owner.awaitTurn();
   }
 
   protected override onGrown({ bytes, need }: PartialMessage): void {

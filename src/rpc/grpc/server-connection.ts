@@ -5,7 +5,7 @@
 import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import type { Panic } from "#base";
-import { type Account, addressOf, ConnectionMemory, Reservation, targetOf } from "#fairness";
+import { type Account, addressOf, ConnectionMemory, targetOf } from "#fairness";
 import { BUDGETS, DEFAULTS } from "../budgets.js";
 import type { CutReason } from "../http2/abuse.js";
 import { CLOSED_BY_US } from "../http2/closed-streams.js";
@@ -77,8 +77,6 @@ export class ServerConnection extends Http2Connection {
   private awaitsTurn = false;
   /** True from a rejection until the connection's next turn. */
   private restsAfterRejection = false;
-  /** The last second in which the queue was full, so that the client could not send its messages. */
-  private fullAt = 0;
   /** True while streams begin with a window of `smallMessageBytes`. */
   private isNarrow = false;
   /** So little that narrowing closes no window of a stream whose input is consumed. */
@@ -98,6 +96,7 @@ export class ServerConnection extends Http2Connection {
   readonly memory: ConnectionMemory;
   private bridges: BridgeQueue | undefined = undefined;
   private readonly keepalive: Keepalive;
+  private readonly inputWatch = new StallWatch(BUDGETS.sweepMs);
   private readonly memoryWatch = new StallWatch(BUDGETS.socketStallMs);
   private readonly queueWatch = new QueueWatch();
   private lastPingAt = Number.NEGATIVE_INFINITY;
@@ -263,11 +262,6 @@ export class ServerConnection extends Http2Connection {
     this.charged = account;
   }
 
-  /** For a relay, whose requests take memory before they become calls. */
-  newReservation(): Reservation {
-    return new Reservation(this.memory);
-  }
-
   /** Changes the window of every stream (RFC 9113 §6.9.2). A narrow one lets only small messages pass. */
   narrowWindows(isNarrow = true): void {
     if (isNarrow === this.isNarrow || this.stopped) return;
@@ -347,16 +341,11 @@ export class ServerConnection extends Http2Connection {
     return this.awaitsTurn;
   }
 
-  override get outputBytes(): number {
-    const backlogOf = (stream: unknown): number =>
-      stream instanceof ServerCall ? (stream.observer?.backlogBytes ?? 0) : 0;
-    const streams = this.streams.all((stream) => backlogOf(stream) > 0);
-    const bytes = super.outputBytes + (this.relay?.outputBytes ?? 0);
-    return streams.reduce((sum, stream) => sum + backlogOf(stream), bytes);
-  }
-
   override get heldBytes(): number {
-    return super.heldBytes + this.memory.waiting.bytes;
+    let bytes = super.heldBytes + this.memory.waiting.bytes + (this.relay?.outputBytes ?? 0);
+    for (const stream of this.streams.all())
+      if (stream instanceof ServerCall) bytes += stream.observer?.backlogBytes ?? 0;
+    return bytes;
   }
 
   override get remoteSocket(): Socket {
@@ -479,11 +468,16 @@ export class ServerConnection extends Http2Connection {
 
   protected override onSweep(second: number): void {
     const { memory, queue, sender } = this;
-    const isSilent = second - this.receivedAt > 1 && queue.length + queue.callsInFlight === 0;
+    const awaitsInput = memory.reservedBytes > 0 && queue.length + queue.callsInFlight === 0;
+    const isSilent = this.inputWatch.isStuck(
+      awaitsInput,
+      Math.floor(this.readBytes / BUDGETS.frameBytes),
+      second,
+    );
     const isStalled = isSilent || this.hasMuchUnread;
     memory.setStalled(isStalled);
     const blocksOthers = isStalled && memory.serving.bytes > 0 && this.group.memory.serving.isFull;
-    if (this.memoryWatch.isStuck(blocksOthers, sender.bytesSent, second))
+    if (this.memoryWatch.isStuck(blocksOthers, isSilent ? 0 : sender.bytesSent, second))
       return this.cut("socket-stalled", "the peer holds memory that others wait for");
     if (!memory.isContended) this.narrowWindows(false);
     this.bridges?.onSweep();
@@ -495,31 +489,8 @@ export class ServerConnection extends Http2Connection {
       this.decideDrain();
       if (this.stopped) return;
     }
-    if (!this.keepalive.sweep(this, second, this.receivedAt)) return;
-    this.cutHalfSent(second);
+    this.keepalive.sweep(this, second, this.receivedAt);
   }
-
-  /** Resets the calls whose client has not finished a message within `halfSentCallMs`. */
-  private cutHalfSent(second: number): void {
-    const limit = sweeps(BUDGETS.halfSentCallMs);
-    if (!this.wantsData) this.fullAt = second;
-    if (second - this.fullAt < limit || !this.memory.isContended) return;
-    for (const stream of this.streams.all((one) => second - waitsSince(one) >= limit)) {
-      this.streamError(stream, ErrorCode.Cancel, "the request was not finished in time");
-      if (this.stopped) return;
-    }
-  }
-}
-
-/**
- * Returns the second since which a call has been waiting for (the rest of) a message, or Infinity if it is
- * not.
- */
-function waitsSince(stream: Http2Stream): number {
-  if (!(stream instanceof ServerCall) || stream.remoteClosed || stream.reservation.isClaiming)
-    return Number.POSITIVE_INFINITY;
-  if (stream.partial !== undefined) return stream.partial.startedAt;
-  return stream.dispatched || stream.pending !== undefined ? Number.POSITIVE_INFINITY : stream.openedAt;
 }
 
 /**

@@ -36,7 +36,6 @@ export interface GroupedConnection {
   readonly remoteSocket: Socket;
   readonly unread: boolean;
   readonly heldBytes: number;
-  readonly outputBytes: number;
   readonly openStreams: number;
   flush(): void;
   sweep(second: number): void;

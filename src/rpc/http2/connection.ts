@@ -59,7 +59,9 @@ export abstract class Http2Connection {
   /** A stream's window is replenished once this much of it is used. */
   protected readonly replenishBytes: number = BUDGETS.streamWindowBytes / 2;
   /** The second in which the last byte arrived. */
-  receivedAt: number;
+  protected receivedAt: number;
+  /** All input so far, including what a relay has read for this connection. */
+  readBytes = 0;
   /** When the last chunk arrived, on the group's clock. */
   receivedMs = 0;
   /** The size of the last chunk. */
@@ -178,12 +180,8 @@ export abstract class Http2Connection {
     // TLS keeps buffers as large as the largest read and write.
     const tlsBytes =
       "encrypted" in socket ? out.peakBytes + Math.min(socket.bytesRead, DEFAULT_WINDOW_BYTES) : 0;
-    return tlsBytes + socket.readableLength + this.outputBytes + this.openStreams * BUDGETS.callOverheadBytes;
-  }
-
-  /** The output that the other side has not read yet. */
-  get outputBytes(): number {
-    return this.sender.queuedBytes + this.socket.writableLength;
+    const bufferedBytes = socket.readableLength + socket.writableLength + this.sender.queuedBytes;
+    return tlsBytes + bufferedBytes + this.openStreams * BUDGETS.callOverheadBytes;
   }
 
   /** Sends the initial SETTINGS, one of which depends on the role, and enlarges the connection's window. */
@@ -201,6 +199,7 @@ export abstract class Http2Connection {
     if (this.stopped) return this.discard(chunk.length);
     this.receivedAt = this.group.second;
     this.chunkBytes = chunk.length;
+    this.readBytes += chunk.length;
     this.receivedMs = this.group.clock.now();
     this.processing = true;
     this.reader.feed(chunk);
