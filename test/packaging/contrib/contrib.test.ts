@@ -8,6 +8,7 @@ import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { parse } from "yaml";
 import { Etcd } from "#embed";
+import { standbyAddRequest } from "#proto";
 import { Cluster, Maintenance } from "../../../src/proto/gen/etcdserverpb/rpc_pb.js";
 import { freePort, newMember, ownBin, TestClient } from "../../support/index.js";
 
@@ -38,7 +39,13 @@ describe("alerts and dashboard", () => {
     await using secure = await newMember("embedded", ["--auto-tls"], dataDir).reservePorts();
     await secure.start([`--listen-client-urls=${secure.clientUrl},https://127.0.0.1:0`]);
     const scrapeSecure = async () => (await fetch(`${secure.clientUrl}/metrics`)).text();
-    await vi.waitUntil(async () => (await scrapeSecure()).includes("etcd_disk_inodes"), { timeout: 60_000 });
+    const waitFor = (name: string) =>
+      vi.waitUntil(async () => (await scrapeSecure()).includes(name), { timeout: 60_000 });
+    await Promise.all(["etcd_disk_inodes", "etcd_server_history"].map(waitFor));
+    await secure
+      .client()
+      .call(Cluster.method.memberAdd, standbyAddRequest([`http://127.0.0.1:${await freePort()}`]));
+    await waitFor("etcd_server_standby_lag_seconds");
     await using cluster = await Etcd.cluster(2, { memory: true });
     // Without an alarm there is no metric of alarms.
     await cluster
