@@ -87,7 +87,7 @@ async function run(members, keys) {
   const watchers = await Promise.all(members.all.map((member) => member.dial()));
   await fill(writer, keys);
   const results = {
-    transactions: await besideLeases(members, () => abandonLease(writer, watchers[0], keys)),
+    transactions: await besideLeases(members, () => abandonLease(writer, watchers[0])),
     delete: await besideLeases(members, () => deleteWatched(writer, watchers, keys)),
   };
   for (const client of [writer, ...watchers]) client.close();
@@ -172,12 +172,11 @@ function ignoreTimeout(error) {
   if (!/timed(%20| )out/.test(error.message)) throw error;
 }
 
-async function abandonLease(writer, watcher, keys) {
+async function abandonLease(writer, watcher) {
   // The values of a range are not empty: result NOT_EQUAL, target VALUE.
   const range = [bytesField(3, PREFIX), bytesField(64, keyOf(COMPARED_KEYS))];
   const compare = bytesField(1, Buffer.concat([numberField(1, 3), numberField(2, 3), ...range]));
-  const compares = Math.max(1, Math.min(TXN_OPS, Math.floor(COMPARED_KEYS / keys)));
-  const txn = Buffer.concat([...Array(compares).fill(compare), putOp(Buffer.from("slow"))]);
+  const txn = Buffer.concat([compare, putOp(Buffer.from("slow"))]);
   const began = performance.now();
   const { done } = await watch(watcher, bytesField(1, (await leaseKey(watcher)).key), 1);
   const result = { slowestMs: 0, abandonedMs: undefined };
