@@ -8,7 +8,7 @@ import { EMPTY_BYTES, type Logger, utf8, utf8Text } from "#base";
 import { ErrTimeout, leasepb, type MemberId, messageBytes, type Outcome, rpcpb } from "#proto";
 import type { PeerHttpClient, PeerRequest, PeerResponse } from "./http-client.js";
 import { parseMemberId } from "./identity.js";
-import { ASK_MS_MAX, PEER_STATUS_MS_MAX, PROBED_PEER_STATUS_MS_MAX } from "./limits.js";
+import { ASK_MS_MAX, MESSAGE_BYTES_MAX, PEER_STATUS_MS_MAX, PROBED_PEER_STATUS_MS_MAX } from "./limits.js";
 import {
   AUTO_JOIN_PATH,
   type BatchTtls,
@@ -151,7 +151,8 @@ export class Ask {
     const question = messageBytes(leasepb.LeaseInternalRequestSchema, {
       LeaseTimeToLiveRequest: { ID: id, keys: withKeys },
     });
-    return this.ask(urls, this.leaseRequest("/leases/internal"), question, (response) => {
+    const request = { ...this.leaseRequest("/leases/internal"), responseBytesMax: MESSAGE_BYTES_MAX };
+    return this.ask(urls, request, question, (response) => {
       const lease = fromBinary(leasepb.LeaseInternalResponseSchema, response.body).LeaseTimeToLiveResponse;
       if (lease === undefined) return undefined;
       return { id: lease.ID, ttl: Number(lease.TTL), grantedTtl: Number(lease.grantedTTL), keys: lease.keys };

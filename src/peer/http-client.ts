@@ -30,6 +30,7 @@ export interface PeerRequest {
   readonly headers?: Readonly<Record<string, number | string | string[] | undefined>>;
   /** The request fails if its connection is idle for this long. */
   readonly silenceMs: number;
+  readonly responseBytesMax?: number;
 }
 
 /** A peer's response. Status 0 means that there was none, and `text` gives the reason. */
@@ -119,7 +120,7 @@ export class PeerHttpClient {
     // Set the length even for a GET, because `/members/hashkv` has its parameters in the body.
     const headers = { ...request.headers, "Content-Length": body.length };
     const sent = this.begin(baseUrl, { ...request, headers });
-    const response = responseTo(sent);
+    const response = responseTo(sent, request.responseBytesMax);
     sent.end(body);
     return response;
   }
@@ -182,12 +183,12 @@ function fail(error: unknown): never {
 }
 
 /** Waits for the complete response to a request. It never rejects. */
-export function responseTo(request: ClientRequest): Promise<PeerResponse> {
+export function responseTo(request: ClientRequest, bytesMax = BODY_BYTES_MAX): Promise<PeerResponse> {
   return new Promise((resolve) => {
     const fail = (error: Error): void => resolve({ ...noResponse(reasonOf(error)), cause: causeOf(error) });
     request.on("error", fail);
     request.once("response", (response) => {
-      readBody(response, BODY_BYTES_MAX).then((body) => resolve(peerResponseOf(response, body)), fail);
+      readBody(response, bytesMax).then((body) => resolve(peerResponseOf(response, body)), fail);
     });
   });
 }

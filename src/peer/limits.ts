@@ -20,7 +20,7 @@ export const SNAPSHOT_MESSAGE_BYTES_MAX = 64 * MIB;
  */
 export const FRAME_ENTRIES_MAX = 1 << 20;
 
-/** The maximum size of a request or response body that is neither a Raft message nor a snapshot. */
+/** The maximum size of a request or response body that is not a Raft message, a snapshot or a lease's keys. */
 export const BODY_BYTES_MAX = 16 * MIB;
 /** The maximum size of the status line and headers of a stream's response. */
 export const RESPONSE_HEADER_BYTES_MAX = 16 * KIB;

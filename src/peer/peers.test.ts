@@ -338,6 +338,9 @@ test("queries to a peer return its responses, or the error", async () => {
   expect(await ask.renewLeases(urls, [-8n, 7n])).toEqual(ok([undefined, 300]));
   const lease = { id: 7n, ttl: 299, grantedTtl: 300, keys: [Buffer.from([1])] };
   expect(await ask.leaseTimeToLive(urls, 7n, true)).toEqual(ok(lease));
+  const large = { ...lease, keys: Array(17).fill(new Uint8Array(2 ** 20)) };
+  vi.spyOn(one.host, "leaseTimeToLive").mockResolvedValueOnce({ ok: true, value: large });
+  expect(await ask.leaseTimeToLive(urls, 7n, true)).toHaveProperty("value.keys.length", 17);
   const hash = { revision: 136, hash: 3393514540, compactRevision: 3, hashRevision: 100 };
   expect(await ask.hashKv(urls, CLUSTER_ID, 100)).toEqual(ok(hash));
   expect(await ask.hashKv(urls, 5n, 100)).toMatchObject({ ok: false, error: { name: "ClusterIDMismatch" } });
