@@ -22,7 +22,7 @@ import {
 import { KeyCursor } from "./keys/cursor.js";
 import { LEAF_KEYS_MAX } from "./keys/order.js";
 import { DELETE_COST, PUT_COST, RECORD_COST, type WriteLimits } from "./limits.js";
-import { exclusiveEndOf, passes, readStored } from "./range.js";
+import { exclusiveEndOf, hasRevisionFilters, passes, readStored } from "./range.js";
 import type { StoreState } from "./state.js";
 
 /** The store reuses one instance, so it is valid only until the next estimate. */
@@ -143,7 +143,8 @@ export class Estimator implements Estimate {
     if (op instanceof DeleteRangeRequest) this.cost += count * DELETE_COST;
     if (!hasRecords) return 0;
     const returned = get !== undefined && get.limit > 0 ? Math.min(get.limit, count) : count;
-    this.visit((RECORD_COST - 1) * (get?.sortTarget === SortTarget.Key ? returned : count));
+    const stopsAtLimit = get?.sortTarget === SortTarget.Key && !hasRevisionFilters(get);
+    this.visit((RECORD_COST - 1) * (stopsAtLimit ? returned : count));
     if (get?.sortTarget === SortTarget.Value) this.bytes += this.sample(op, at, count, undefined);
     return this.sample(op, at, returned, get);
   }
