@@ -29,6 +29,7 @@ class LongTimer {
 function clockOf(start: Start): Clock {
   return {
     now,
+    cpuMs,
     wallTime: () => Date.now(),
     setTimer: (delayMs: number, callback: () => void): Timer =>
       delayMs <= TIMER_MS_MAX ? start(callback, delayMs) : new LongTimer(delayMs, callback, start),
@@ -42,3 +43,9 @@ export const NODE_CLOCK = clockOf((callback, ms) => setTimeout(callback, ms));
 
 /** Like NODE_CLOCK, but its timers do not keep the process alive. */
 export const BACKGROUND_CLOCK = clockOf((callback, ms) => setTimeout(callback, ms).unref());
+
+function cpuMs(): number {
+  const own = process as { threadCpuUsage?: typeof process.cpuUsage };
+  const { system, user } = own.threadCpuUsage?.() ?? process.cpuUsage();
+  return (system + user) / 1000;
+}

@@ -10,6 +10,8 @@ export type Timer = unknown;
 export interface Clock {
   /** The clock to which this one passes its calls, if any. */
   readonly wrapped?: Clock;
+  /** The CPU time of this thread so far, or on an older Node of the process. It takes a system call. */
+  cpuMs?(): number;
   /** Monotonic time in milliseconds, with fractions. The origin is arbitrary. */
   now(): number;
   /** Milliseconds since 1970 by the wall clock. */

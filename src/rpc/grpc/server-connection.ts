@@ -305,6 +305,10 @@ export class ServerConnection extends Http2Connection {
     queue.ownMessages();
   }
 
+  get waitingCalls(): number {
+    return this.queue.length + this.queue.resumed.length + this.inbox.length;
+  }
+
   /** Asks the dispatcher for a turn, because more of the queued calls may be dispatched. */
   awaitTurn(): void {
     if (this.awaitsTurn) return;

@@ -17,8 +17,12 @@ class BusyClock extends ManualClock {
 }
 
 /** Serves calls of these durations from each heavy client, and returns how long the event loop was idle meanwhile. */
-function idleMsBeside(hasOtherClient: boolean, durations: readonly number[], heavyClients = 1): number {
-  const clock = new BusyClock();
+function idleMsBeside(
+  hasOtherClient: boolean,
+  durations: readonly number[],
+  heavyClients = 1,
+  clock = new BusyClock(),
+): number {
   const dispatcher = new Dispatcher(clock, () => {});
   const arrive = (client: string, calls: number[]): void => {
     const dispatchFrom = (): boolean => {
@@ -73,12 +77,37 @@ test("a light connection does not wait for 200 busy ones of its own client, even
     return hasMore;
   };
   let served = 0;
-  const light = connect(() => work(served++ === 3 ? 15 : 0.2, false));
+  // It sends two calls at once, and each takes a whole quantum.
+  const light = connect(() => work(served++ === 4 ? 15 : 0.3, served % 2 === 1));
+  Object.assign(light, { waitingCalls: 1 });
   dispatcher.serveOnArrival(light);
+  clock.next.shift()?.();
   for (let i = 0; i < 200; i++) dispatcher.add(connect(() => work(0.25, true)));
   for (let calls = 2; calls < 100; calls++) {
     dispatcher.serveOnArrival(light);
     for (let turn = 0; turn < 20; turn++) clock.next.shift()?.();
-    expect(served).toBe(calls);
+    expect(served).toBe(2 * calls);
   }
+});
+
+test("handlers that are long only because the process gets little CPU time cause no rest", () => {
+  const clock = new BusyClock();
+  Object.assign(clock, { cpuMs: () => clock.workedMs / 20 });
+  expect(idleMsBeside(true, Array(20).fill(20), 1, clock)).toBe(0);
+});
+
+test("a turn after a long iteration serves more calls", () => {
+  const servedAfter = (otherMs: number): number => {
+    const clock = new BusyClock();
+    let served = 0;
+    const dispatchFrom = (): boolean => {
+      clock.workedMs += 0.25;
+      return ++served > 0;
+    };
+    new Dispatcher(clock, () => {}).add({ account: { client: "host" }, dispatchFrom, awaitTurn() {} });
+    clock.workedMs += otherMs;
+    clock.next.shift()?.();
+    return served;
+  };
+  expect([0, 8, 1000].map(servedAfter)).toEqual([2, 10, 22]);
 });

@@ -2,8 +2,8 @@
 //
 // The calls that one socket read delivers are handled immediately, for up to `dispatchQuantumMs`, while no
 // connection waits and less than `dispatchTurnMs` was spent since the last turn. Light clients may exceed
-// that. All other connections wait here, and are served one quantum at a time, for up to `dispatchTurnMs` per
-// event-loop iteration.
+// that. All other connections wait here, and are served one quantum at a time, for `dispatchTurnMs` per
+// event-loop iteration, or somewhat more if that was long.
 //
 // Sockets are read between iterations. So a waiting call that its client resets is dropped before its handler
 // runs, and a light client waits for a few milliseconds instead of for all the work of the others.
@@ -17,6 +17,7 @@ import { BUDGETS } from "../budgets.js";
 /** A connection with calls that wait for their handlers. */
 interface Waiting {
   readonly account: Account;
+  readonly waitingCalls?: number;
   /** Handles calls for one quantum. @returns whether more could be handled now */
   dispatchFrom(beginMs: number): boolean;
   /** Calls `Dispatcher.add`, unless the connection is waiting already. */
@@ -28,16 +29,17 @@ const SLOW_QUANTA = 2;
 /** What a short quantum takes off that count. One call can have both, because it may wait between two turns. */
 const SHORT_QUANTUM_RELIEF = 0.25;
 /**
- * The part of its time that counts among its client's connections if a connection has nothing left waiting. A
- * single call takes many times as long as one in a batch, which must not make its connection look heavy.
+ * Among its client's connections, one with fewer calls waiting is charged that much less. A single call takes
+ * many times as long as one in a batch, which must not make its connection look heavy.
  */
-const SPARSE_PART = 1 / 16;
+const BACKLOG_CALLS = 64;
 
 export class Dispatcher {
   private readonly queue = new FairQueue<Waiting>();
   /** The quanta that the next turn serves even if its time is over. */
   private quantaOwed = 0;
   private scheduled = false;
+  private scheduledMs = 0;
   /** The time spent in this turn, or between two turns since the last one. */
   private spentMs = 0;
   /** The count of each connection. A new one starts with that of its client's last one. */
@@ -84,7 +86,7 @@ export class Dispatcher {
   turnFor(account: Account, ms: number): Promise<void> {
     return new Promise((resolve) => {
       const dispatchFrom = (): boolean => {
-        this.charge(account, ms, 1);
+        this.charge(account, ms);
         resolve();
         return false;
       };
@@ -95,11 +97,16 @@ export class Dispatcher {
 
   private serve(connection: Waiting): void {
     if (this.mustRest(connection)) return void this.resting?.push(connection);
-    const beginMs = this.clock.now();
+    const { clock } = this;
+    // On a busy machine, short handlers often seem long. So after one that did, only CPU time counts.
+    const cpuMs = this.longQuantaOf(connection.account) > 0 ? clock.cpuMs?.() : undefined;
+    const beginMs = clock.now();
     const hasMore = connection.dispatchFrom(beginMs);
-    const tookMs = this.clock.now() - beginMs;
+    let tookMs = clock.now() - beginMs;
+    if (cpuMs !== undefined && tookMs >= BUDGETS.dispatchLongMs)
+      tookMs = Math.min(tookMs, clock.cpuMs!() - cpuMs);
     // The account is read afterwards, because the handlers learn who the client is.
-    this.charge(connection.account, tookMs, hasMore ? 1 : SPARSE_PART);
+    this.charge(connection.account, tookMs, connection.waitingCalls);
     this.pace(connection.account, beginMs, tookMs);
     if (hasMore) this.add(connection);
   }
@@ -128,23 +135,28 @@ export class Dispatcher {
     this.resting = undefined;
   };
 
-  private charge(account: Account, ms: number, connectionPart: number): void {
+  private charge(account: Account, ms: number, waitingCalls = BACKLOG_CALLS): void {
     const cost = ms * COST_PER_CPU_MS;
+    const part = Math.min(1, (waitingCalls + 1) / BACKLOG_CALLS);
     this.spentMs += ms;
     // The connection waits until each of the others has been served as much, so their number multiplies a pause.
-    this.queue.charge(account, cost, connectionPart * Math.min(cost, CHARGE_MAX / (this.queue.length + 1)));
+    this.queue.charge(account, cost, part * Math.min(cost, CHARGE_MAX / (this.queue.length + 1)));
   }
 
   private schedule(): void {
     if (this.scheduled) return;
     this.scheduled = true;
+    this.scheduledMs = this.clock.now();
     this.clock.setNext(this.turn);
   }
 
   private readonly turn = (): void => {
+    // Where the rest of an iteration is long, turns of a fixed length would leave the calls almost no time.
+    const turnMs =
+      BUDGETS.dispatchTurnMs + Math.min((this.clock.now() - this.scheduledMs) / 4, BUDGETS.dispatchLongMs);
     this.spentMs = 0;
     try {
-      while (this.queue.length > 0 && (this.quantaOwed-- > 0 || this.spentMs < BUDGETS.dispatchTurnMs))
+      while (this.queue.length > 0 && (this.quantaOwed-- > 0 || this.spentMs < turnMs))
         this.serve(this.queue.shift());
     } finally {
       this.scheduled = false;
