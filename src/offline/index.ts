@@ -4,7 +4,7 @@
 export { defragmentDataDir } from "./defragment.js";
 export { hashKvOfFile } from "./hash-kv.js";
 export { type DatabaseContent, loadDatabase } from "./load-database.js";
-export type { OfflineOptions } from "./locked-data-dir.js";
+export { type OfflineOptions, onceUnlocked } from "./locked-data-dir.js";
 export { membershipIn, membersOf } from "./members-of.js";
 export { type MigrateOptions, migrateDataDir } from "./migrate.js";
 export { OfflineError } from "./offline-error.js";

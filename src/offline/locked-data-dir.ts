@@ -40,7 +40,7 @@ export async function withDataDir(
   if (!existsSync(lmdb) && !existsSync(bbolt)) {
     throw new OfflineError(`stat ${bbolt}: no such file or directory`);
   }
-  const locked = await openWithin(dataDir, lockTimeoutMs);
+  const locked = await onceUnlocked(lockTimeoutMs, () => openDataDir(new NodeDisk(), { dataDir }));
   try {
     await takeOverLmdb(new NodeDisk(), snap, logger);
     // `work` writes the new database to this temporary file, which is removed if it fails.
@@ -72,12 +72,12 @@ function restoreOwnership(directory: string): void {
   handOver(directory);
 }
 
-async function openWithin(dataDir: string, timeoutMs: number): ReturnType<typeof openDataDir> {
-  const disk = new NodeDisk();
+/** Retries `open` while its data directory is in use. A `timeoutMs` of 0 waits forever. */
+export async function onceUnlocked<T>(timeoutMs: number, open: () => Promise<T>): Promise<T> {
   const began = performance.now();
   for (;;) {
     try {
-      return await openDataDir(disk, { dataDir });
+      return await open();
     } catch (error) {
       const isLate = timeoutMs > 0 && performance.now() - began >= timeoutMs;
       if (!(error instanceof DataDirError) || !error.isInUse || isLate) throw error;

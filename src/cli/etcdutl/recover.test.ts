@@ -74,7 +74,7 @@ test("the survivor serves alone at a new revision, keeps its original, and takes
   const [first] = await Promise.all(all.map((i) => start(i, all, i === 0 ? { walDir } : {})));
   await first.kv.put("kept", "v");
   const run = (...flags: string[]) => recover("d0", "--wal-dir", walDir, ...flags);
-  expect(await run()).toMatch(/it is in use.*exit 1/s);
+  expect(await run("--timeout", "1ms")).toMatch(/it is in use.*exit 1/s);
   await stop(0);
   expect(await recover("d0")).toMatch(/any --wal-dir.*exit 1/s);
   await running.get(1)!.client().kv.put("lost", "v");

@@ -41,6 +41,7 @@ async function recover(context: Context): Promise<undefined> {
   const { listForRecovery, loadIdentities, openStore, recoverMember, withPeerClient } = await import(
     "#backup"
   );
+  const { onceUnlocked } = await import("#offline");
   const { NodeDisk } = await import("#storage");
   const [directory, walDir, from] = ["data-dir", "wal-dir", "from"].map((name) => flags.text(name));
   // `asOwnerOf` changes the working directory and the user, so paths are resolved and keys are read first.
@@ -65,7 +66,10 @@ async function recover(context: Context): Promise<undefined> {
     await asOwnerOf(directory, async (dataDir) => {
       const recovery = await withPeerClient(
         () => tls,
-        (ask) => recoverMember({ ...options, dataDir }, { ...ports, ask }),
+        (ask) =>
+          onceUnlocked(context.lockTimeoutMs, () =>
+            recoverMember({ ...options, dataDir }, { ...ports, ask }),
+          ),
       );
       streams.out(reportOf(recovery, directory));
       if (recovery.outcome === "rejected")

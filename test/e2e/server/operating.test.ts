@@ -300,7 +300,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     );
     await members.get(1)!.end("SIGKILL");
     await eventually("a write", () => run(settings, "etcdctl put greeting late"));
-    expect(await run(`! ${recover}`)).toContain("m2 has later entries");
+    expect(await run(`! ${recover}`)).toContain("Start this member as it is");
     expect(await run("! etcdutl recover --data-dir /var/lib/etcd")).toContain("m2 may be running");
     await eventually("the write is archived", async () => (await run(`! ${recover}`)).includes("(keys: 1,"));
     await Promise.all([2, 3].map((n) => members.get(n)!.end("SIGKILL")));
