@@ -8,7 +8,7 @@ import type { MemberId } from "#proto";
 import { type DataDirPaths, dataDirPaths, HISTORY_FILE, openDataDir, parentOf } from "#storage";
 import { HistoryFile } from "../history/history-file.js";
 import { type HistoryRecord, UPGRADED } from "../history/record.js";
-import { arrayOf, decode, encode, flag, id, objectOf, orElse, text } from "./json.js";
+import { arrayOf, decode, encode, flag, id, objectOf, orElse, text } from "../json.js";
 import { type Address, type Founder, founders, type Listed, listed, urls } from "./report.js";
 
 const NAME = "auto-join.json";

@@ -4,7 +4,7 @@
 
 import { conflictOf } from "../history/decide.js";
 import { type HistoryRecord, parseRecord } from "../history/record.js";
-import type { Reader } from "./json.js";
+import type { Reader } from "../json.js";
 
 export interface Lineage {
   readonly clusterId: bigint;

@@ -4,7 +4,7 @@
 
 import { type Member, quorumOf } from "#cluster";
 import type { MemberId } from "#proto";
-import { arrayOf, decode, encode, flag, id, objectOf, oneOf, orElse, type Reader, text } from "./json.js";
+import { arrayOf, decode, encode, flag, id, objectOf, oneOf, orElse, type Reader, text } from "../json.js";
 import { claim, type Lineage } from "./lineage.js";
 
 /** One entry of --initial-cluster. */

@@ -5,7 +5,7 @@
 import { utf8, utf8Text } from "#base";
 import { HISTORY_CAUSES, type History, isObject } from "#cluster";
 import type { Backend, MemberId } from "#proto";
-import { arrayOf, decode, encode, id, objectOf, oneOf, type Reader, text } from "../auto-join/json.js";
+import { arrayOf, decode, encode, id, objectOf, oneOf, type Reader, text } from "../json.js";
 
 /** The key of the history in the bucket `meta`. */
 export const HISTORY_KEY = "etcdTsHistory";

@@ -1,5 +1,5 @@
-// Encodes and validates the JSON of auto-join's reports and of its file. IDs are 64-bit numbers, so they are
-// written as hexadecimal strings.
+// Encodes and validates the JSON of auto-join's reports and file, and of the history record. IDs are 64-bit
+// numbers, so they are written as hexadecimal strings.
 
 import { hexId, isObject } from "#cluster";
 
