@@ -35,6 +35,8 @@ export interface RecoverPorts {
   readonly random: Random;
   readonly logger: Logger;
   readonly ask: AskPeers;
+  /** The simulation has small segments. */
+  readonly walSegmentBytes?: number;
   readonly backups?: Backups | undefined;
 }
 

@@ -18,12 +18,12 @@ export interface StoppedMember {
 
 /** The member must have a WAL. Its files are closed again when `use` has finished. */
 export async function withStoppedMember<T>(
-  options: FileOptions,
+  options: FileOptions & { readonly walSegmentBytes?: number },
   use: (member: StoppedMember) => Promise<T>,
 ): Promise<T> {
   const opened: OpenFiles = [];
   try {
-    const files = await openFiles(options, opened, {});
+    const files = await openFiles(options, opened, { segmentBytes: options.walSegmentBytes });
     const found = await openLog(files);
     if (isEmpty(found))
       throw new ConfigError(

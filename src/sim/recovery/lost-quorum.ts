@@ -23,7 +23,7 @@ const UNREST_MS = 12_000;
 /** Enough for a supervisor to restart a member, and for that one to win an election or to reach its peers. */
 const SETTLE_MS = 7000;
 /** A recovery changes the disk a little less often than this. */
-const DISK_OPERATIONS = 100;
+const DISK_OPERATIONS = 130;
 
 export async function lostQuorum(site: Site): Promise<void> {
   const { clients, listed, random, world } = site;

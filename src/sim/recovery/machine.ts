@@ -79,7 +79,7 @@ export class Machine extends JoiningHost {
 
   /** Runs a tool as the process of a machine that is off. `life` is undefined again once it has ended. */
   runTool(tool: (config: EtcdConfig, ports: RecoverPorts) => Promise<void>): void {
-    const { questionsOf, world } = this.parts;
+    const { plan, questionsOf, world } = this.parts;
     const fail = (error: unknown): void => this.onEnded(life, "fatal", error);
     const clockOf = (self: Life): VirtualClock =>
       new VirtualClock(world, self, 0, 1, () => this.wallOffsetMs);
@@ -92,6 +92,7 @@ export class Machine extends JoiningHost {
       random: this.chance,
       logger: this.loggerOf(life),
       ask: questionsOf(life),
+      walSegmentBytes: plan.walSegmentBytes,
     };
     tool(this.config, ports).then(() => life.isOver || this.turnOff(), fail);
   }
