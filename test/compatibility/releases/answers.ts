@@ -48,6 +48,8 @@ export async function expectAnswers(member: ProcessMember, expected: readonly An
 
 /** Without what differs between two members or two lives of one. */
 function contentOf(output: string): unknown {
+  // Leases are listed by expiry, and a start gives each its full TTL again.
+  if (/^found \d+ leases/.test(output)) return output.split("\n").sort();
   if (!/^[[{]/.test(output)) return output;
   const drop = (name: string, value: unknown) =>
     ["header", "Endpoint", "clientURLs"].includes(name) ? undefined : value;
