@@ -96,10 +96,10 @@ async function runAll(steps) {
  * @param {import("./run-step.mjs").Result | undefined} result
  */
 function describe({ name }, result) {
-  if (result === undefined) return `${name.padEnd(22)} NOT RUN`;
+  if (result === undefined) return `${name.padEnd(24)} NOT RUN`;
   const [wall, cpu] = [result.wallSeconds, result.cpuSeconds].map((seconds) => seconds.toFixed().padStart(5));
   const verdict = result.failure === undefined ? "passed" : `FAILED: it ${result.failure}`;
-  return `${name.padEnd(22)}${wall} s wall ${cpu} s CPU  ${verdict}`;
+  return `${name.padEnd(24)}${wall} s wall ${cpu} s CPU  ${verdict}`;
 }
 
 /**
@@ -134,6 +134,6 @@ try {
 if (selection.isListing) {
   for (const { name, when, command } of selection.steps)
     console.log(
-      `${name.padEnd(22)}${(typeof when === "number" ? `turn ${when}` : when).padEnd(11)}${command}`,
+      `${name.padEnd(24)}${(typeof when === "number" ? `turn ${when}` : when).padEnd(11)}${command}`,
     );
 } else await runAndReport(selection.steps, selection.title);

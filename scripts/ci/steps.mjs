@@ -45,7 +45,8 @@ function check(name, cores, command, { needs = [], when = "always", lock, onSyst
 
 const whole = (name, cores, options) => check(name, cores, commandOf(name, []), options);
 const short = (name, cores, options) => check(name, cores, commandOf(name, ["--short"]), options);
-const against = (version) => `export REFERENCE_ETCD_BIN="$(scripts/reference-etcd-${version})"`;
+const against = (version) =>
+  `REFERENCE_ETCD_BIN="$(scripts/reference-etcd-${version})"; export REFERENCE_ETCD_BIN`;
 const releasedClients = (...releases) =>
   commandOf(
     "released-clients",
@@ -104,6 +105,7 @@ export const STEPS = [
 
   check("simulation", SPARE, "node tools/sim.mjs --cores 1 --seeds 1-50"),
   check("recovery-simulation", SPARE, "node tools/sim.mjs --cores 1 --seeds 5000000000-5000000019"),
+  check("lost-quorum-simulation", SPARE, "node tools/sim.mjs --cores 1 --seeds 6000000000-6000000019"),
   short("recipes", SPARE),
   check("exploration", SPARE, "node tools/explore.mjs"),
 
