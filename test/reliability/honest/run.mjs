@@ -1,9 +1,10 @@
 // Sends heavy but honest traffic (scenarios.go) through etcd's Go client and the JSON gateway, over mTLS.
 // Whatever succeeds on the Go etcd must succeed on etcd-ts, without a memory limit and at 512 MiB.
+// To save time, the short form asks the Go etcd only after a failure.
 // It needs Go, OpenSSL, and root for the memory cgroups.
 //
 //   npm run suite honest -- [--short] [--seed N] [--members 3] [--only largePuts,massReconnect]
-//                           [--targets etcd,unlimited,limited] [--limit-mib 512] [--etcd FILE]
+//                           [--targets unlimited,limited,etcd] [--limit-mib 512] [--etcd FILE]
 
 import { execFile, execFileSync } from "node:child_process";
 import { randomInt } from "node:crypto";
@@ -15,7 +16,7 @@ import { newMember, newPlaces } from "../../support/harness.mjs";
 import { MemoryCgroup } from "../memory/cgroup.mjs";
 
 const ROOT = join(import.meta.dirname, "../../..");
-const TARGETS = ["etcd", "unlimited", "limited"];
+const TARGETS = ["unlimited", "limited", "etcd"];
 /** The scenarios of one row share a cluster. */
 const CLUSTERS = [
   {
@@ -58,7 +59,11 @@ const tls = {
 const failed = { etcd: [], unlimited: [], limited: [] };
 try {
   prepare();
-  for (const target of targets) for (const cluster of CLUSTERS) await runCluster(target, cluster);
+  for (const target of targets) {
+    const hasPassed = target !== targets[0] && failed.unlimited.length + failed.limited.length === 0;
+    if (target === "etcd" && options.short && hasPassed) continue;
+    for (const cluster of CLUSTERS) await runCluster(target, cluster);
+  }
 } finally {
   rmSync(directory, { recursive: true });
 }

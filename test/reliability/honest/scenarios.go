@@ -58,8 +58,8 @@ func jsonBursts() {
 	}
 	burst(true, about(500, 2000), 10)
 	burst(false, about(30, 500), 10)
-	burst(true, about(10, 60), 500_000)
-	burst(false, about(10, 60), 500_000)
+	burst(true, about(5, 60), 500_000)
+	burst(false, about(5, 60), 500_000)
 }
 
 // Watchers are suspended while large values are written. etcd buffers 128 responses, and merges only later ones.
