@@ -35,6 +35,7 @@ import type { WatcherIndex } from "./watcher-index.js";
 
 /** What one watcher gets from one slice. */
 interface Batch {
+  readonly isWhole: boolean;
   readonly events: readonly SharedEvent[];
   readonly responses: readonly Response[];
 }
@@ -82,6 +83,7 @@ export class CatchUp {
     /** The bytes that one slice reads from history. */
     private readonly sliceBytes: number,
     private readonly responseBytesMax: number,
+    private readonly fragmentBytes: number,
     private readonly revisionBytesMax: number,
     private readonly onTooLarge: (revision: number) => void = () => {},
   ) {}
@@ -369,13 +371,18 @@ export class CatchUp {
     this.batches.fill(undefined);
   }
 
-  private responsesOf({ variant, prevKv }: Watcher, events: readonly SharedEvent[]): readonly Response[] {
+  private responsesOf(
+    { variant, prevKv, fragment }: Watcher,
+    events: readonly SharedEvent[],
+  ): readonly Response[] {
+    // Fragments that are small enough split the batch as etcd does.
+    const isWhole = fragment && this.fragmentBytes <= this.responseBytesMax;
     const last = this.batches[variant];
-    if (last !== undefined && areSame(last.events, events)) return last.responses;
-    const responses = segmentsOf(events, this.responseBytesMax).map((segment) =>
+    if (last?.isWhole === isWhole && areSame(last.events, events)) return last.responses;
+    const responses = (isWhole ? [events] : segmentsOf(events, this.responseBytesMax)).map((segment) =>
       eventResponse(this.history.currentRevision, segment, prevKv),
     );
-    this.batches[variant] = { events, responses };
+    this.batches[variant] = { isWhole, events, responses };
     return responses;
   }
 

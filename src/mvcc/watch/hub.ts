@@ -104,6 +104,7 @@ export class WatchHub implements EventSink {
       new WatcherIndex(options.random),
       Math.min(CATCH_UP_BYTES, this.queueBytesMax / 2),
       this.queueBytesMax * CATCH_UP_RESPONSE_PART,
+      this.fragmentBytes,
       this.revisionBytesMax,
       options.onTooLarge,
     );

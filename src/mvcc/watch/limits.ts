@@ -30,7 +30,7 @@ export const RESPONSE_BYTES_MAX = 16_000;
  * The same for events from history, as a part of a queue's bytes. Clients in Java, Python and Rust reject a
  * message above 4 MiB, and the transport holds one message for a client that does not read.
  */
-export const CATCH_UP_RESPONSE_PART = 1 / 8;
+export const CATCH_UP_RESPONSE_PART = 3 / 8;
 /**
  * When this many bytes of events have been gathered, they are flushed without waiting for the end of the
  * event-loop iteration.
