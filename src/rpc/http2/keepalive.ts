@@ -32,21 +32,18 @@ export class Keepalive {
     this.pingedAt = -1;
   }
 
-  /** Called once a second. Returns false if the peer did not respond and the connection was closed. */
-  sweep(connection: Http2Connection, second: number, receivedAt: number): boolean {
+  /** Called once a second. */
+  sweep(connection: Http2Connection, second: number, receivedAt: number): void {
     if (this.pingedAt >= 0) {
       if (receivedAt > this.pingedAt) this.pingedAt = -1;
-      else if (second - this.pingedAt >= this.timeoutSweeps) {
+      else if (second - this.pingedAt >= this.timeoutSweeps)
         connection.cut("keepalive-timeout", "a keepalive PING was not answered");
-        return false;
-      }
-      return true;
+      return;
     }
-    if (second - receivedAt < this.intervalSweeps) return true;
-    if (!this.withoutStream && connection.openStreams === 0) return true;
+    if (second - receivedAt < this.intervalSweeps) return;
+    if (!this.withoutStream && connection.openStreams === 0) return;
     this.pingedAt = second;
     writePing(connection.out, false, PAYLOAD, 0);
     connection.touch();
-    return true;
   }
 }
