@@ -1,10 +1,8 @@
-// The simulation as a test: fixed seeds, which must keep passing, and a planted bug, which must be found. A failure prints the
-// command that replays it. `npm run sim` looks for something new with fresh seeds.
+// The simulation as a test: fixed seeds, which must keep passing. A failure prints the command that replays it.
+// `npm run sim` runs more seeds, and checks after each batch that it finds a planted bug.
 
 import { describe, expect, test } from "vitest";
 import { FIRST_AUTO_JOIN_SEED } from "./auto-join/plan.js";
-import { findBug } from "./bug-table.js";
-import { CANARY } from "./bugs/all.js";
 import { FIRST_LOST_QUORUM_SEED, FIRST_RECOVERY_SEED } from "./recovery/plan.js";
 import { describeFailure, replayCommand } from "./report.js";
 import { planOf, runPlan } from "./run.js";
@@ -12,7 +10,6 @@ import { planOf, runPlan } from "./run.js";
 const FIXED_SEEDS = 2;
 /** Seeds run twice. */
 const DETERMINISM_EVERY = 2;
-const CANARY_SEEDS_MAX = 40;
 const GROUP = 2;
 const GROUP_TIMEOUT_MS = 240_000;
 
@@ -54,21 +51,4 @@ test.each([180, 1065])("a cluster recovers from the wrong volumes: seed %i of th
 
 test.each([0, 1])("one cluster serves after a lost quorum: seed %i of that range", async (offset) => {
   await expectPromisesKept(FIRST_LOST_QUORUM_SEED + offset);
-});
-
-// It takes most of a minute, so only CI does it.
-describe("a planted bug", () => {
-  test.runIf(process.env["CI"])(
-    `is found: ${CANARY}`,
-    async () => {
-      const { found } = await findBug(CANARY, {
-        firstSeed: 1,
-        seedsMax: CANARY_SEEDS_MAX,
-        size: 1,
-        cores: undefined,
-      });
-      expect(found?.violations.length).toBeGreaterThan(0);
-    },
-    GROUP_TIMEOUT_MS,
-  );
 });
