@@ -5,7 +5,7 @@
 
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { get } from "node:https";
 import { tmpdir } from "node:os";
@@ -22,7 +22,10 @@ const PAGES = [
   "installing",
   "migrating-from-etcd",
   "security",
-  "backup-and-recovery",
+  "backups",
+  "recovery",
+  "s3",
+  "overload",
   "cluster-operations",
   "monitoring",
   "troubleshooting",
@@ -137,6 +140,20 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     return new RegExp(`^(\\w+), started, ${name},`, "m").exec(list)![1];
   }
 
+  /** @param printed finds the arguments for the other members in the output of the first restore */
+  async function restoreAll(
+    variables: string,
+    printed: RegExp,
+    adapt = (step: string) => step,
+  ): Promise<void> {
+    const [first, other] = [next("Restoring a backup"), next("Restoring a backup")].map(adapt);
+    for (const n of [1, 2, 3]) rmSync(join(root, `m${n}`), { recursive: true });
+    const [state] = printed.exec(await run(variables, "TOKEN=unused", first))!;
+    const second = other.replace("PRINTED", state.replace(root, ""));
+    await runOn(2, "TOKEN=unused", second);
+    await runOn(3, "TOKEN=unused", second.replace("m2", "m3").replace("10.0.0.2", "10.0.0.3"));
+  }
+
   test("the commands for a cluster, its backups and its membership work", async () => {
     const cluster = next("A three-member cluster");
     const settings = next("A three-member cluster");
@@ -145,8 +162,8 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     await run(settings, "etcdctl put greeting hello");
     expect(await run(settings, next("etcdctl doctor"))).toContain("othing");
 
-    expect(await run(settings, next("Backups"))).toContain("Snapshot saved at backup.db");
-    const [scheduled, listBackups, fetched] = next("Backups").split("\n");
+    expect(await run(settings, next("Saving a snapshot"))).toContain("Snapshot saved at backup.db");
+    const [scheduled, listBackups, fetched] = next("Scheduled backups").split("\n");
     const continuous = next("Continuous backup").replace(/ +#.*/, "");
     await start([1, 2, 3], cluster + flagsIn(scheduled) + flagsIn(continuous));
     const name = await eventually(
@@ -158,11 +175,12 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
 
     await run(settings, "etcdctl put greeting late");
     await Promise.all([...members.values()].map((member) => member.end()));
-    const restore = next("Restoring a backup");
-    for (const n of [1, 2, 3]) {
-      rmSync(join(root, `m${n}`), { recursive: true });
-      await runOn(n, restore);
-    }
+    await restoreAll("BACKUPS=backup.db", /(?<=--auto-bump with: ).*/, (step) =>
+      step
+        .replace(/--at \S+/, "")
+        .replace("PRINTED", "backup.db PRINTED")
+        .replaceAll("https:", "http:"),
+    );
     await start([1, 2, 3], cluster);
     expect(await run(settings, "etcdctl get greeting --print-value-only")).toContain("hello\n");
     const [again, ...drill] = next("Testing a restore").split("\n");
@@ -203,8 +221,9 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     await members.get(1)!.end();
     await run(next("Downgrading to the Go etcd"));
     await start([1], cluster + flagsIn(next("Compaction and defragmentation")));
-    expect(await run(FIRST, next("Database space exceeded"))).toMatch(/^compacted revision \d+\n$/);
-    expect(await run(FIRST, next("Database space exceeded"))).toMatch(/^Finished defragmenting/);
+    expect(await run(FIRST, next("Database space exceeded"))).toMatch(
+      /^compacted revision \d+\nFinished defragmenting/,
+    );
     expect(await run(FIRST, "etcdctl get greeting --print-value-only")).toBe("again\n");
   }, 600_000);
 
@@ -325,6 +344,53 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     expect(await run(stop)).toContain("m1 is now a cluster of one at revision 2000000");
     await start([1], cluster);
     expect(await run(settings, resume, "ls manifests")).toMatch(/is healthy.*\netcd.yaml/);
+  }, 600_000);
+
+  test("the commands for an upgrade and for a restore to a point in time work with mTLS", async () => {
+    await run(next("TLS and mTLS"));
+    const plain = next("A three-member cluster").replaceAll("http://", "https://");
+    const cluster = `${plain} --backup-dir /backup --backup-continuous \\\n${next("TLS and mTLS")}`;
+    const settings = next("TLS and mTLS");
+    const [prepare, upgrade] = [next("Rolling upgrade"), next("Rolling upgrade")];
+    const hasArchived = async (timeMs: number): Promise<boolean> => {
+      await run(settings, "etcdctl put tick tock");
+      const times = (await run("etcdctl backup list /backup --spans")).match(/[\d-]{10}T[\d:.]+Z/g) ?? [];
+      return times.some((time) => Date.parse(time) > timeMs);
+    };
+    await start([1, 2, 3], cluster);
+    await eventually("a span", () => hasArchived(0));
+    await run(settings, "etcdctl put greeting hello");
+    const writtenMs = Date.now();
+    expect(await eventually("no findings", () => run(settings, prepare))).toContain("Snapshot saved");
+    await eventually("the write is archived", () => hasArchived(writtenMs + 1000));
+    const beforeMistake = new Date();
+    await run(settings, "etcdctl del greeting");
+    await eventually("the mistake is archived", () => hasArchived(beforeMistake.getTime() + 1000));
+
+    // The test acts as systemd, which responds through a FIFO. The package is the same build.
+    const host = 'PACKAGE=new.deb; dpkg() { echo "dpkg $*"; }; systemctl() { mkfifo "$1"; cat "$1"; }';
+    const serve = async (verb: string, act: () => Promise<unknown>): Promise<void> => {
+      await eventually(`systemctl ${verb}`, async () => existsSync(join(root, verb)));
+      await act();
+      await run(`echo ${verb} > ${verb}`, `rm ${verb}`);
+    };
+    const [output] = await Promise.all([
+      run(settings, host, upgrade),
+      serve("stop", () => members.get(1)!.end()).then(() => serve("start", () => start([1], cluster))),
+    ]);
+    expect(output).toMatch(/\nstop\ndpkg -i new.deb\nstart\n(.* is healthy.*\n){3}/);
+    await members.get(3)!.end();
+    await expect(run(settings, "systemctl() { exit 0; }", upgrade)).rejects.toThrow("unhealthy cluster");
+
+    await Promise.all([...members.values()].map((member) => member.end()));
+    await restoreAll(
+      `BACKUPS=/backup TIME=${beforeMistake.toISOString()}`,
+      /(?<=snapshot restore ).*--mark-compacted/,
+    );
+    await start([1, 2, 3], cluster);
+    const hashes = (await run(settings, next("Restoring a backup"))).match(/(?<=:2379, )\d+/g)!;
+    expect(hashes).toEqual([hashes[0], hashes[0], hashes[0]]);
+    expect(await run(settings, "etcdctl get greeting --print-value-only")).toBe("hello\n");
   }, 600_000);
 
   test("every block of commands was run", () => {

@@ -82,7 +82,10 @@ test("a standby takes over with users and leases, and the way back loses nothing
   await expect.poll(() => lagAt(main.clientUrl)).toBeGreaterThan(0);
 
   await main.stop();
-  await run(RECOVER, "", { DATA_DIR: standby.dataDir });
+  const certificates = "etcdctl certificates authority; etcdctl certificates member s1 127.0.0.1";
+  await run(`mkdir "$DATA_DIR/tls"; cd "$DATA_DIR/tls"; ${certificates}; ${RECOVER}`, standby.url, {
+    DATA_DIR: standby.dataDir,
+  });
   const survivor = await standby.start();
   expect(await run(CHECK, standby.url)).toContain("is healthy");
   expect(await lagAt(standby.url)).toBeUndefined();

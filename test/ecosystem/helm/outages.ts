@@ -1,4 +1,4 @@
-// The procedures of docs/helm.md for a cluster in trouble: rollouts, upgrades while a member is down, lost
+// The procedures of docs/helm*.md for a cluster in trouble: rollouts, upgrades while a member is down, lost
 // quorum and the CORRUPT alarm.
 
 import assert from "node:assert/strict";

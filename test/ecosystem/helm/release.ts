@@ -8,7 +8,7 @@ import { basename, join } from "node:path";
 import { promisify } from "node:util";
 import { eventually } from "../../support/eventually.js";
 import type { Api } from "../kubernetes/api.js";
-import { scriptsOf } from "../kubernetes/guide.js";
+import { helmScriptsOf } from "../kubernetes/guide.js";
 import type { PodStatus } from "../kubernetes/kubelet/pod.js";
 import type { PodEvent } from "../kubernetes/kubelet/pod-worker.js";
 import type { Variables } from "../kubernetes/machine.js";
@@ -169,7 +169,7 @@ export class Release {
 
   /** The scripts under a heading of the guide. */
   steps(heading: string, count: number): string[] {
-    return scriptsOf(join(this.cluster.root, "docs/helm.md"), heading, count);
+    return helmScriptsOf(join(this.cluster.root, "docs"), heading, count);
   }
 
   get<T>(path: string): Promise<T> {

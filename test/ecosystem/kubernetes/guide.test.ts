@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { scriptsOf } from "./guide.js";
+import { helmScriptsOf, scriptsOf } from "./guide.js";
 import type { Variables } from "./machine.js";
 
 const DOCS = resolve(import.meta.dirname, "../../../docs");
@@ -43,10 +43,16 @@ test.each([
   ["kubernetes.md", "Restore", "flock", 0, 3],
   ["kubernetes.md", "Restore", "etcdutl snapshot restore", 1, 3],
   ["kubernetes.md", "Restore", "ls /var/lib/etcd/member", 2, 3],
-  ["helm.md", "A lost volume", "kubectl wait --timeout=0 --for=condition=Ready pod/etcd-0 pod/etcd-2", 0, 1],
+  [
+    "helm-recovery.md",
+    "A lost volume",
+    "kubectl wait --timeout=0 --for=condition=Ready pod/etcd-0 pod/etcd-2",
+    0,
+    1,
+  ],
   ["helm.md", "Growing the volumes", "helm upgrade etcd contrib/helm/etcd --reuse-values --dry-run", 0, 1],
-  ["helm.md", "Restore", "xargs -r kubectl patch pv", 0, 2],
-  ["helm.md", "Restore", "helm upgrade", 1, 2],
+  ["helm-recovery.md", "Restore", "xargs -r kubectl patch pv", 0, 2],
+  ["helm-recovery.md", "Restore", "helm upgrade", 1, 2],
 ])("in %s, a step of %s stops and fails when `%s` fails", (file, heading, failing, index, count) => {
   const { status, calls } = paste(scriptsOf(join(DOCS, file), heading, count)[index], failing);
   expect(calls.at(-1)).toContain(failing);
@@ -57,15 +63,15 @@ test.each([
   ["kubernetes.md", "Take over", "REPOSITORY= TAG=", 1, 3],
   ["kubernetes.md", "Go back", "NODE= ADDRESS=", 0, 1],
   ["helm.md", "A root password", "PASSWORD=", 0, 1],
-  ["helm.md", "While a member is down", "CHANGE= POD=", 0, 2],
-  ["helm.md", "While a member is down", "CHANGE=", 1, 2],
-  ["helm.md", "A lost volume", "POD=", 0, 1],
-  ["helm.md", "Lost quorum", "NAMESPACE=", 0, 4],
-  ["helm.md", "Lost quorum", "SURVIVOR=", 1, 4],
-  ["helm.md", "Lost quorum", "SURVIVOR= LOST= LOST=data-etcd-1", 2, 4],
-  ["helm.md", "The CORRUPT alarm", "POD= HEALTHY=", 1, 2],
+  ["helm-recovery.md", "While a member is down", "CHANGE= POD=", 0, 2],
+  ["helm-recovery.md", "While a member is down", "CHANGE=", 1, 2],
+  ["helm-recovery.md", "A lost volume", "POD=", 0, 1],
+  ["helm-recovery.md", "Lost quorum", "NAMESPACE=", 0, 4],
+  ["helm-recovery.md", "Lost quorum", "SURVIVOR=", 1, 4],
+  ["helm-recovery.md", "Lost quorum", "SURVIVOR= LOST= LOST=data-etcd-1", 2, 4],
+  ["helm-recovery.md", "The CORRUPT alarm", "POD= HEALTHY=", 1, 2],
   ["helm.md", "Growing the volumes", "SIZE=", 0, 1],
-  ["helm.md", "Restore", "BACKUP=", 1, 2],
+  ["helm-recovery.md", "Restore", "BACKUP=", 1, 2],
 ])("in %s, a step of %s runs nothing with any of %s", (file, heading, mistakes, index, count) => {
   const script = scriptsOf(join(DOCS, file), heading, count)[index];
   expect(paste(script, "nothing").status).toBe(0);
@@ -77,7 +83,7 @@ test.each([
 });
 
 test("a restore with Helm keeps the release, whose parent chart may own the backups, and resets its repairs", () => {
-  const { calls } = paste(scriptsOf(join(DOCS, "helm.md"), "Restore", 2).join(""), "nothing");
+  const { calls } = paste(helmScriptsOf(DOCS, "Restore", 2).join(""), "nothing");
   const reset = "survivor=,retiringPods=0,updateStrategy=RollingUpdate,backup.restore=";
   expect(calls.filter((call) => call.startsWith("helm"))).toEqual(
     ["x", ""].map((backup) => expect.stringMatching(`^helm upgrade .* --set ${reset}${backup}$`)),

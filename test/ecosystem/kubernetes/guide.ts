@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import type { Machine, Variables } from "./machine.js";
 
 /** @param variables those that the guide tells the reader to set */
@@ -30,6 +31,14 @@ export class Guide {
   run(node: Machine, script: string, variables: Variables = {}): Promise<string> {
     return node.run(script, { ...this.shells.get(node), ...variables });
   }
+}
+
+/** Returns the steps under a heading of any of the Helm chart's guides in the directory `docs`. */
+export function helmScriptsOf(docs: string, heading: string, count: number): string[] {
+  const pages = ["helm.md", "helm-recovery.md", "helm-adoption.md"].map((page) => join(docs, page));
+  const file = pages.find((page) => readFileSync(page, "utf8").includes(`## ${heading}\n`));
+  assert.ok(file, `a guide with the heading "${heading}"`);
+  return scriptsOf(file, heading, count);
 }
 
 /** Returns the steps under a heading of a guide, of which there must be `count`. */

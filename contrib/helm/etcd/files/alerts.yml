@@ -28,7 +28,7 @@ groups:
           summary: 'the cluster has lost quorum, because these members do not respond: {{ range $i, $one := query `(up{job="etcd"} == 0 or on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) up{job="etcd"} unless on (job, server_id) etcd_server_id{job="etcd"}))` }}{{ if $i }}, {{ end }}{{ $one.Labels.instance }}{{ end }}'
           risk: all writes and linearizable reads fail
           remedy: 'restart the members that are down. Only if they are permanently lost, recover from {{ with query `topk(1, last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | label "instance" }}{{ end }}, which has the highest Raft index ({{ with query `topk(1, last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | value | printf "%.0f" }}{{ end }}): make sure that the others stay stopped, stop it, run etcdutl recover --data-dir DIR on its machine, and start it as usual'
-          guide: docs/backup-and-recovery.md#lost-quorum
+          guide: docs/recovery.md#lost-quorum
       - alert: EtcdNoTargets
         expr: absent(up{job="etcd"})
         for: 5m
@@ -143,7 +143,7 @@ groups:
           risk: its clients' requests time out, and the quorum cannot count on it
           remedy: read its log, which also shows whether it is only catching up. Otherwise check its disk (dmesg, iostat -x 1) and its volume. If the disk does not recover, stop the member and replace it
           command: etcdctl endpoint health --cluster
-          guide: docs/cluster-operations.md#slow-fsync-and-hung-disks
+          guide: docs/overload.md#slow-fsync-and-hung-disks
       - alert: EtcdPeersMissing
         expr: |-
           etcd_network_active_peers{job="etcd"} == 0 and on (job, Remote) label_replace((etcd_server_id{job="etcd"} and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)), "Remote", "$1", "server_id", "(.*)")
@@ -240,7 +240,7 @@ groups:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}its disk is hung: a {{ $labels.write }} has been waiting for fsync for {{ $value | humanizeDuration }}"
           risk: the member persists nothing, so all writes stop if the quorum needs it
           remedy: check its disk (dmesg, iostat -x 1) and its volume. If the disk does not recover, stop the member and replace it
-          guide: docs/cluster-operations.md#slow-fsync-and-hung-disks
+          guide: docs/overload.md#slow-fsync-and-hung-disks
       - alert: EtcdInodesExhausted
         expr: etcd_disk_inodes_free{job="etcd"} < 16
         for: 1m
@@ -409,7 +409,7 @@ groups:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}its disk is slow: a WAL fsync takes {{ $value | humanizeDuration }}"
           risk: writes are slow whenever the quorum needs this member
           remedy: find what else uses that disk, or move the WAL to a dedicated disk with --wal-dir
-          guide: docs/cluster-operations.md#slow-fsync-and-hung-disks
+          guide: docs/overload.md#slow-fsync-and-hung-disks
       - alert: EtcdSlowDatabase
         expr: round(rate(etcd_disk_backend_commit_duration_seconds_sum{job="etcd"}[5m]) / rate(etcd_disk_backend_commit_duration_seconds_count{job="etcd"}[5m]), 0.01) > 0.5
         for: 10m
@@ -419,7 +419,7 @@ groups:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}its disk is slow: a database commit takes {{ $value | humanizeDuration }}"
           risk: the member may fall behind
           remedy: find what else uses that disk, or move the data directory to a dedicated disk
-          guide: docs/cluster-operations.md#slow-fsync-and-hung-disks
+          guide: docs/overload.md#slow-fsync-and-hung-disks
       - alert: EtcdSlowLink
         expr: |-
           min by (job) ((round(rate(etcd_network_peer_round_trip_time_seconds_sum{job="etcd"}[5m]) / rate(etcd_network_peer_round_trip_time_seconds_count{job="etcd"}[5m]), 0.01)
@@ -464,7 +464,7 @@ groups:
           risk: if the cluster is lost, its data cannot be restored
           remedy: save a snapshot now, then fix the error that the members log as 'failed to save a backup'
           command: etcdctl --endpoints={{ with query `up{job="etcd"} == 1` }}{{ . | first | label "instance" }}{{ end }} snapshot save backup.db
-          guide: docs/backup-and-recovery.md#backups
+          guide: docs/backups.md#scheduled-backups
       - alert: EtcdBackupOld
         expr: |-
           time() - (max by (job) (etcd_backup_last_success_timestamp_seconds{job="etcd"}) > 0)
@@ -478,7 +478,7 @@ groups:
           risk: if the cluster is lost, writes since that backup cannot be restored
           remedy: save a snapshot now, then fix the error that the members log as 'failed to save a backup'
           command: etcdctl --endpoints={{ with query `up{job="etcd"} == 1` }}{{ . | first | label "instance" }}{{ end }} snapshot save backup.db
-          guide: docs/backup-and-recovery.md#backups
+          guide: docs/backups.md#scheduled-backups
       - alert: EtcdArchiveBehind
         expr: max by (job) (etcd_backup_archive_lag_seconds{job="etcd"}) > 60
         for: 1m
@@ -488,7 +488,7 @@ groups:
           summary: the continuous backup is {{ $value | humanizeDuration }} behind
           risk: if the cluster is lost, these writes cannot be restored. Once the WAL no longer has them, the archive has a gap
           remedy: fix the error that the members log as 'failed to archive writes'
-          guide: docs/backup-and-recovery.md#continuous-backup
+          guide: docs/backups.md#continuous-backup
       - alert: EtcdBackupsUnmanaged
         expr: max by (job) (etcd_backup_unmanaged{job="etcd"}) > 0
         for: 1m
@@ -498,7 +498,7 @@ groups:
           summary: the backup location holds backups or archives of another or an unknown history ({{ $value }})
           risk: they are never deleted automatically. If the cluster has started empty by accident, they hold its data
           remedy: the members log their names as 'keeping backups that are not provably this cluster's'. Restore from them, or move or delete them once no cluster needs them
-          guide: docs/backup-and-recovery.md#retention
+          guide: docs/backups.md#retention
       - alert: EtcdVersionsDiffer
         expr: |-
           count by (job) (count by (job, server_version) (etcd_server_version{job="etcd"})) > 1
@@ -588,7 +588,7 @@ groups:
           risk: that client's own requests queue, and its writes fill the database
           remedy: find the client, and slow it down with etcdctl throttle unless the load is intended
           command: etcdctl top --clients
-          guide: docs/cluster-operations.md#greedy-clients
+          guide: docs/overload.md#greedy-clients
       - alert: EtcdLeaseLeak
         expr: |-
           label_replace(max by (job) (etcd_debugging_lease_without_keys{job="etcd"}) >= 10000, "state", "have no keys", "", "")
