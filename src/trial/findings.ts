@@ -42,7 +42,7 @@ const LEARNER_UPDATE = note(
   "a learner's peer URLs were updated. etcd 3.5 then lists it as a voter, which shows as a difference (docs/migrating-from-etcd.md)",
 );
 const LARGE_DELETE = note(
-  `one write changed more than ${LARGE_DELETE_KEYS} keys, which pauses every member of etcd-ts (docs/limits.md)`,
+  `one write changed more than ${LARGE_DELETE_KEYS} keys, which delays other writes and can exceed a memory limit (docs/limits.md)`,
 );
 const NO_SPACE = note("the NOSPACE alarm was raised. In etcd-ts it clears itself when there is space again");
 const UNCHECKED = note(

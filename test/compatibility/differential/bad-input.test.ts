@@ -236,7 +236,8 @@ class Side {
 }
 
 /**
- * Ours cuts history into responses by bytes too (docs/differences.md): neighbours that differ in nothing but
+ * Ours cuts history into responses by bytes too (docs/development/minor-differences.md):
+ * neighbours that differ in nothing but
  * their events become one.
  */
 function joinHistory(messages: readonly Message[]): Message[] {
