@@ -4,9 +4,10 @@ import type { RestorePoint } from "#backup";
 import { badArgs } from "#base";
 import type { CallOptions, Client } from "#client";
 import { NO_LEASE } from "#proto";
-import type { Change, Gap } from "./cluster-history.js";
+import type { Gap } from "./cluster-history.js";
+import { type Mistake, mistakeOf } from "./mistake.js";
 import { collect, type Found, type Past, type Point } from "./past.js";
-import { type Facts, type Keys, mapKeyOf, type Plan, planUndo } from "./plan.js";
+import { type Keys, type Plan, planUndo } from "./plan.js";
 
 /** How many leases are looked up at a time. */
 const LOOKUPS = 32;
@@ -24,14 +25,14 @@ export interface Prepared {
   readonly until: number;
   /** Whether `until` is the first change after the target, because the operator has named no end. */
   readonly isAssumed: boolean;
+  /** Whether the plan leaves deletions as conflicts that may be the rest of the mistake. */
+  readonly isInDoubt: boolean;
   /** The revision at which the current keys were read. */
   readonly revision: number;
   /** The gaps in the history that have affected the plan. */
   readonly gaps: readonly Gap[];
   readonly plan: Plan;
 }
-
-type Mistake = Pick<Facts, "until" | "deletedAt"> & { readonly gaps: Gap[] };
 
 export async function prepare(
   past: Past,
@@ -58,38 +59,8 @@ export async function prepare(
   const plan = planUndo({ ...mistake, atTarget, current, liveLeases, overwritesConflicts });
   const { until, gaps } = mistake;
   const isAssumed = given === undefined && until > target.revision;
-  return { asked: request.to, target, until, isAssumed, revision, gaps, plan };
-}
-
-/** Finds the end of the mistake, unless it is given, and the deletions after it. */
-async function mistakeOf(
-  changes: AsyncIterable<Change | Gap>,
-  { atTarget, current }: Pick<Facts, "atTarget" | "current">,
-  target: number,
-  given: number | undefined,
-): Promise<Mistake> {
-  const deletedAt = new Map<string, number>();
-  const gaps: Gap[] = [];
-  let until = given;
-  for await (const change of changes) {
-    if ("key" in change) {
-      const name = mapKeyOf(change.key);
-      until ??= change.revision;
-      if (!atTarget.has(name)) continue;
-      if (change.after === undefined) deletedAt.set(name, change.revision);
-      else deletedAt.delete(name);
-    } else {
-      gaps.push(change);
-      // The first change may be in the gap, so no write can be assumed to be the mistake.
-      until ??= target;
-    }
-  }
-  until ??= target;
-  if (gaps.length > 0 && target < until && until <= gaps[0].after) {
-    for (const name of atTarget.keys())
-      if (!current.has(name) && !deletedAt.has(name)) deletedAt.set(name, gaps[0].upTo);
-  }
-  return { until, deletedAt, gaps };
+  const isInDoubt = mistake.mayContinue && plan.conflicts.some(({ action }) => action === "create");
+  return { asked: request.to, target, until, isAssumed, isInDoubt, revision, gaps, plan };
 }
 
 async function liveLeasesOf(

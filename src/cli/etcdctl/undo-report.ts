@@ -35,6 +35,12 @@ export function planText(prepared: Prepared, location: string): string {
     ...plan.leaseGone.map(leaseGoneLine),
     summaryOf(plan),
   ];
+  const revived = plan.writes.filter(({ action, changedAt }) => action === "create" && changedAt > until);
+  if (revived.length > 0) {
+    lines.push(
+      `Check the keys that were deleted after revision ${until}: this plan creates ${revived.length} of them again. With --until-revision ${until}, they are conflicts.`,
+    );
+  }
   if (plan.conflicts.length > 0) {
     const [first, last] = [plan.conflicts[0].changedAt, plan.conflicts[plan.conflicts.length - 1].changedAt];
     const some = first === last ? "" : `, and --until-revision ${first} only the earliest`;

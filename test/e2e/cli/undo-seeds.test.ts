@@ -113,15 +113,22 @@ test.each(Array.from({ length: SEEDS }, (_, i) => i + 1))("seed %i", async (seed
   await client.kv.put("/elsewhere", "");
   const hasUntil = random.below(2) === 0;
   for (let i = 0; i < (hasUntil ? 6 : 1); i++) await world.write(world.some(5), 60);
+  const mistaken = [...atTarget].filter(([number, entry]) => world.keys.get(number) !== entry);
   if (hasUntil) args.push(`--until-revision=${await revisionNow()}`);
   /** The keys that were written after the mistake. */
   const later = new Set<number>();
+  /** Without --until, later deletions belong to the mistake once a key that it changed has been deleted. */
+  const hasDeleted = (): boolean => mistaken.some(([number]) => !world.keys.has(number));
+  let isDeletion = hasDeleted();
   const writeLater = async (deletePercent: number): Promise<void> => {
     const numbers = world.some(2);
     await world.write(numbers, deletePercent);
     for (const number of numbers) later.add(number);
   };
-  for (let i = 0; i < 4; i++) await writeLater(60);
+  for (let i = 0; i < 4; i++) {
+    await writeLater(60);
+    isDeletion ||= hasDeleted();
+  }
   const beforeUndo = new Map(world.keys);
 
   let isQuiet = true;
@@ -163,7 +170,8 @@ test.each(Array.from({ length: SEEDS }, (_, i) => i + 1))("seed %i", async (seed
   for (let number = 0; number < KEYS; number++) {
     const [old, now] = [atTarget.get(number), world.keys.get(number)];
     const isLeaseGone = old !== undefined && old.lease !== 0n && !world.leases.includes(old.lease);
-    const entry = isLeaseGone || later.has(number) || world.revoked.has(number) ? now : old;
+    const isConflict = later.has(number) && (now !== undefined || hasUntil || !isDeletion);
+    const entry = isLeaseGone || isConflict || world.revoked.has(number) ? now : old;
     if (entry !== undefined) expected.set(number, entry);
   }
   expect(await world.read()).toEqual(expected);

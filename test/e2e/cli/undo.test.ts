@@ -178,27 +178,34 @@ test("nothing is written without a confirmation, or with bad arguments", async (
   expect([await reply("Yes\r\n"), await keys()]).toEqual([0, []]);
 });
 
-test.each(["write", "deletion"])("a deletion after a wrong %s is a conflict", async (mistake) => {
+test("a deletion after a wrong write is a conflict", async () => {
   const { kv, ctl, keys } = await start();
   await kv.txn({ success: [op.put("/app/config", "good"), op.put("/app/token", "secret")] });
-  await (mistake === "write" ? kv.put("/app/config", "wrong") : kv.delete("/app/config"));
+  await kv.put("/app/config", "wrong");
   await kv.delete("/app/token");
   const { stdout } = await ctl("undo", "/app/", "--to-revision=2", "--yes");
   expect(stdout).toContain('conflict  "/app/token"  (deleted at revision 4)');
   expect(await keys()).toEqual(["/app/config=good"]);
 });
 
-test("a deletion that takes several revisions is undone only up to its given end", async () => {
+test("keys that were deleted one by one are restored", async () => {
+  const { kv, ctl, keys } = await start();
+  const names = ["/app/a", "/app/b", "/app/c"];
+  await kv.txn({ success: names.map((name) => op.put(name, "1")) });
+  for (const name of names) await kv.delete(name);
+  expect(await ctl("undo", "/app/", "--to-revision=2", "--yes")).toMatchObject({ code: 0 });
+  expect(await keys()).toEqual(names.map((name) => `${name}=1`));
+});
+
+test("a deletion that takes several revisions is undone, and the plan marks the later ones", async () => {
   const { kv, ctl, keys } = await start();
   await kv.txn({ success: [op.put("/app/owner", "active"), op.put("/app/part", "1")] });
   await kv.put("/app/owner", "terminating");
   await kv.delete("/app/part");
   await kv.delete("/app/owner");
   const { stdout } = await ctl("undo", "/app/", "--to-revision=2", "--yes");
-  expect(stdout).toContain('conflict  "/app/part"  (deleted at revision 4)');
-  expect(stdout).toContain("--until-revision 5 includes all of them");
-  expect(await keys()).toEqual([]);
-  await ctl("undo", "/app/", "--to-revision=2", "--until-revision=5", "--yes");
+  expect(stdout).toContain('create    "/app/part"  (deleted later, at revision 4)');
+  expect(stdout).toContain("this plan creates 2 of them again. With --until-revision 3, they are conflicts");
   expect(await keys()).toEqual(["/app/owner=active", "/app/part=1"]);
 });
 
@@ -385,6 +392,10 @@ describe("from backups", () => {
     const undo = (...args: string[]) => ctl("undo", "/app/", "--to-revision=2", ...args);
     const plan = await undo("--from", location, "--cluster-id=c1", "--dry-run");
     expect(plan.stdout).toContain('conflict  "/app/d"  (deleted by revision 6)');
+    const inDoubt = { code: 1, stderr: expect.stringContaining("whether they are part of the mistake") };
+    // The second run has nothing left to write.
+    for (const _ of [1, 2])
+      expect(await undo("--from", file, "--match=[bcd]$", "--yes")).toMatchObject(inDoubt);
     const { stdout } = await undo("--from", file, "--until-revision=3", "--yes");
     expect(stdout).toContain("The single changes of revisions 5 to 6 are unknown.\n");
     expect(stdout).toContain('conflict  "/app/c"  (deleted at revision 4)');

@@ -1,8 +1,8 @@
 // `etcdctl undo`, which brings a prefix back to an earlier state while the cluster serves. It shows a plan
 // (undo/plan.ts), asks for confirmation, and writes the plan in guarded transactions (undo/writer.ts).
 
-import { EtcdError } from "#client";
-import { prepare, type Request, UndoWriter } from "#undo";
+import { type Client, EtcdError } from "#client";
+import { type Prepared, prepare, type Request, UndoWriter } from "#undo";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import { pointFlags, pointOf, TIMES_HELP } from "../../flags/points.js";
@@ -18,7 +18,8 @@ With --from alone, the target is the newest state in the backups.
 
 Find the mistake with "etcdctl history", and go back to the revision before it. The mistake ends at --until, by
 default at the first revision after the target that changed these keys. A key that was written or deleted after
-the mistake is a conflict, and stays as it is. Keys whose lease is gone are left out.
+the mistake is a conflict, and stays as it is. Without --until, a mistake that deleted keys includes the
+deletions that follow, until they pause for a minute. Keys whose lease is gone are left out.
 
 ${TIMES_HELP}
 
@@ -26,7 +27,8 @@ $ etcdctl undo /app/ --to-revision 1200
 $ etcdctl undo /app/config --exact --to-revision 1200 --yes
 $ etcdctl undo /app/ --to "2026-12-26 14:05" --until "2026-12-26 14:20" --from /backup
 
-The exit code is 0 if the whole plan was written. Otherwise the same command can be run again.
+The exit code is 0 if the whole plan was written. Otherwise the same command can be run again. It is also 1 if
+further deletions may be part of the mistake: name its end with --until.
 `,
   flags: [
     ...pointFlags("to", "POINT to go back to"),
@@ -41,17 +43,26 @@ The exit code is 0 if the whole plan was written. Otherwise the same command can
 };
 
 async function undo(context: Context): Promise<undefined> {
-  const { flags, streams, host } = context;
+  const { flags, streams } = context;
   const selection = selectionOf("undo", context);
   const request = requestOf(context);
   const isJson = await context.wantsJson();
   const client = await quietClient(context);
   const prepared = await prepare(pastOf(context, client, selection), client, context.timeout, request);
   streams.out(isJson ? `${JSON.stringify(planJson(prepared))}\n` : planText(prepared, flags.text("from")));
-  const { writes } = prepared.plan;
-  if (flags.bool("dry-run") || writes.length === 0) return;
-  if (!flags.bool("yes")) await confirm(context);
+  if (flags.bool("dry-run")) return;
+  if (prepared.plan.writes.length > 0) await write(context, client, prepared, isJson);
+  if (prepared.isInDoubt)
+    throw new ExitError(
+      ExitCode.Error,
+      "the deleted keys in conflict were not restored, because the history does not show whether they are part of the mistake. If they are, run the undo again with its last revision as --until-revision",
+    );
+}
 
+async function write(context: Context, client: Client, prepared: Prepared, isJson: boolean): Promise<void> {
+  const { flags, streams, host } = context;
+  const { writes } = prepared.plan;
+  if (!flags.bool("yes")) await confirm(context);
   const writer = new UndoWriter(client, context.timeout, prepared.revision);
   const interrupted = host.interrupted();
   try {

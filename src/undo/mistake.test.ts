@@ -1,0 +1,32 @@
+// Tests which deletions belong to a mistake. "-a@5" deletes the key a at second 5, and "+a" writes it at an unknown time.
+
+import { expect, test } from "vitest";
+import { type KeyValue, NO_LEASE } from "#proto";
+import { mistakeOf } from "./mistake.js";
+import { mapKeyOf, planUndo } from "./plan.js";
+
+const kvOf = (name: string) => ({ key: Buffer.from(name) as Uint8Array, lease: NO_LEASE }) as KeyValue;
+
+test.each([
+  ["a loop", "-a@0 -b@50 -c@100", undefined, "", true],
+  ["a loop, and a later decision", "-a@0 -b@1 -c@62", undefined, "c", true],
+  ["two later decisions", "-a@0 -b@100 -c@101", undefined, "bc", true],
+  ["a namespace, and a later decision", "+a@0 -b@35 -a@40 -c@900", undefined, "c", true],
+  ["a wrong write whose key is deleted much later", "+a@0 -b@5 -a@900", undefined, "ba", true],
+  ["a wrong write", "+a@0 -b@1", undefined, "b", false],
+  ["unknown times", "-a -b -c", undefined, "bc", true],
+  ["a given end", "-a@0 -b@900 -c@901", 3, "c", false],
+])("%s", async (_, history, given, conflicts, mayContinue) => {
+  const changes = history.split(" ").map((word, i) => ({
+    revision: i + 2,
+    timeMs: word.includes("@") ? Number(word.slice(3)) * 1000 : undefined,
+    user: undefined,
+    key: kvOf(word[1]).key,
+    after: word[0] === "+" ? kvOf(word[1]) : undefined,
+  }));
+  const keys = { atTarget: new Map([..."abc"].map((name) => [name, kvOf(name)])), current: new Map() };
+  const mistake = await mistakeOf(changes, keys, 1, given);
+  const plan = planUndo({ ...mistake, ...keys, liveLeases: new Set(), overwritesConflicts: false });
+  expect(plan.conflicts.map(({ key }) => mapKeyOf(key)).join("")).toBe(conflicts);
+  expect(mistake.mayContinue).toBe(mayContinue);
+});

@@ -1,0 +1,66 @@
+// Decides from the history where a mistake ends. Unless the operator names its end, it is the first revision that
+// changed the selected keys. A deletion often takes many revisions, so if that revision began one, it continues
+// until the deletions pause. Only their times tell a loop or a controller from a later decision.
+
+import type { Change, Gap } from "./cluster-history.js";
+import { type Facts, mapKeyOf } from "./plan.js";
+
+/** Twice the time that Kubernetes gives a pod to stop, by default. */
+const PAUSE_MS = 60_000;
+
+export interface Mistake extends Pick<Facts, "until" | "deletedAt" | "deletionsUntil"> {
+  /** Whether deletions after `deletionsUntil` could also be part of it. */
+  readonly mayContinue: boolean;
+  readonly gaps: readonly Gap[];
+}
+
+/** @param given the end that the operator has named */
+export async function mistakeOf(
+  changes: AsyncIterable<Change | Gap> | Iterable<Change | Gap>,
+  { atTarget, current }: Pick<Facts, "atTarget" | "current">,
+  target: number,
+  given: number | undefined,
+): Promise<Mistake> {
+  const deletedAt = new Map<string, number>();
+  const gaps: Gap[] = [];
+  const firstKeys = new Set<string>();
+  /** When one of `firstKeys` was deleted. Kubernetes, for example, first marks an object as terminating. */
+  let firstDeletion: number | undefined;
+  let lastBeforePause: Change | undefined;
+  let until = given;
+  for await (const change of changes) {
+    if (!("key" in change)) {
+      gaps.push(change);
+      // The first change may be in the gap, so no write can be assumed to be the mistake.
+      until ??= target;
+      continue;
+    }
+    if (until === undefined) [until, lastBeforePause] = [change.revision, change];
+    const name = mapKeyOf(change.key);
+    if (!atTarget.has(name)) continue;
+    if (change.revision === until) firstKeys.add(name);
+    if (change.after !== undefined) {
+      deletedAt.delete(name);
+      continue;
+    }
+    deletedAt.set(name, change.revision);
+    if (firstKeys.has(name)) firstDeletion ??= change.revision;
+    if (isSoonAfter(lastBeforePause?.timeMs, change.timeMs)) lastBeforePause = change;
+  }
+  until ??= target;
+  if (gaps.length > 0 && target < until && until <= gaps[0].after) {
+    for (const name of atTarget.keys()) {
+      if (current.has(name) || deletedAt.has(name)) continue;
+      deletedAt.set(name, gaps[0].upTo);
+      if (firstKeys.has(name)) firstDeletion ??= gaps[0].upTo;
+    }
+  }
+  const pause = lastBeforePause?.revision ?? until;
+  const deletionsUntil = firstDeletion !== undefined && firstDeletion <= pause ? pause : until;
+  const mayContinue = given === undefined && (until === target || firstDeletion !== undefined);
+  return { until, deletedAt, deletionsUntil, mayContinue, gaps };
+}
+
+function isSoonAfter(earlierMs: number | undefined, laterMs: number | undefined): boolean {
+  return earlierMs !== undefined && laterMs !== undefined && laterMs - earlierMs <= PAUSE_MS;
+}
