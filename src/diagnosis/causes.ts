@@ -115,7 +115,7 @@ export const CAUSES = {
       remedy:
         survivor === ""
           ? "restart the members that are down. A member that accepts connections but does not respond may just be waiting for a quorum"
-          : `restart the members that are down. Only if they are permanently lost, recover from ${survivor}, which has the highest Raft index (${index}): make sure that the others stay stopped, stop it, run etcdutl recover --data-dir DIR on its machine, and start it as usual`,
+          : `restart the members that are down. Only if they are permanently lost, recover from ${survivor}, which has the highest Raft index (${index}): make sure that the others stay stopped, stop it, run etcdutl recover --data-dir DIR on its machine (with --from BACKUPS if there are any), and start it as usual`,
     }),
   ),
   EtcdNoTargets: cause("quorum", "critical", SECTION.monitoring, () => ({

@@ -35,7 +35,7 @@ const watchers = (count: number, streams: number) => ({
 });
 
 const history = (id: string, cause: string): Changes => ({
-  [`etcd_server_history{history_id="${id}",cause="${cause}"}`]: 1,
+  [`etcd_server_history{cluster_id="c1",history_id="${id}",cause="${cause}"}`]: 1,
 });
 const STANDBY = { 'etcd_server_standby{server_id="3"}': 1 };
 /** A sole voter with these changes, and its standby. */
@@ -285,7 +285,15 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     ),
     /2 histories: .* m3 has revision 500 of history a \(restore\)\ndelete nothing/,
   ],
-  ["EtcdSplitCluster", "", { ...all({}), strangers: [member(4, { etcd_server_is_leader: 1 })] }, /m1, m4/],
+  [
+    "EtcdSplitCluster",
+    "",
+    {
+      ...all(history("a", "bootstrap")),
+      strangers: [member(4, { ...history("b", "force-new-cluster"), etcd_server_is_leader: 1 })],
+    },
+    /m1, m4/,
+  ],
   ["EtcdMemberStalled", "m3", third({ etcd_server_is_leader: 1 }, TIMED_OUT), /hung disk/],
   [
     "EtcdStandbyBehind",

@@ -9,7 +9,12 @@ const HISTORY = "etcd_server_history";
 
 export const SPLIT_RULES = {
   EtcdSplitCluster({ responding, facts }) {
-    const all = [...responding, ...(facts.strangers ?? [])];
+    // An endpoint of an unrelated cluster is a mistake in the list, and no fault of either cluster.
+    const clusterIds = responding.map(clusterOf).filter((id) => id !== "");
+    const all = [
+      ...responding,
+      ...(facts.strangers ?? []).filter((one) => clusterIds.includes(clusterOf(one))),
+    ];
     // A deposed leader may still report that it leads, but no quorum confirms its reads.
     const leaders = all.filter(
       (one) => figureOf(one, "etcd_server_is_leader") === 1 && one.readFailure === "",
@@ -25,6 +30,10 @@ export const SPLIT_RULES = {
       : [{ params: { evidence: `${evidence}: ${all.map(dataOf).sort().join("; ")}` } }];
   },
 } satisfies Rules;
+
+function clusterOf(member: MemberFacts): string {
+  return labelOf(member, HISTORY, "cluster_id");
+}
 
 function historyOf(member: MemberFacts): string {
   return labelOf(member, HISTORY, "history_id");

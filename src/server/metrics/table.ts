@@ -58,7 +58,8 @@ function identityMetrics(server: Server, config: EtcdConfig): MetricRows {
     members.version === "" ? [] : one({ cluster_version: members.version.replace(/\.\d+$/, "") });
   const history = (): Sample[] => {
     const { current } = server.history;
-    return current === null ? [] : one({ history_id: current.id, cause: current.cause });
+    if (current === null) return [];
+    return one({ cluster_id: booted.clusterId.toString(16), history_id: current.id, cause: current.cause });
   };
   const activeAlarms = () =>
     alarms.list(AlarmType.NONE).flatMap(({ memberId, type }) => {

@@ -101,13 +101,9 @@ test("a member whose client URL leads to another member is not examined, unless 
 test("an endpoint of another cluster is reported, and a second address of a member is not", async () => {
   await using one = await newMember("embedded", [], undefined, (await newPlaces(["a"]))[0]).start();
   await using other = await newMember("embedded", [], undefined, (await newPlaces(["b"]))[0]).start();
-  const doctor = (second: string) =>
-    runOurs({ args: ["doctor", "--patience=0s", `--endpoints=${one.endpoint},${second}`] });
-  await expect
-    .poll(async () => (await doctor(other.endpoint)).stdout)
-    .toMatch(/2 leaders .* and 2 histories/);
+  const doctor = (second: string) => runOurs({ args: ["doctor", `--endpoints=${one.endpoint},${second}`] });
   expect(await doctor(other.endpoint)).toMatchObject({
-    code: 2,
+    code: 1,
     stdout: expect.stringContaining(`${other.endpoint}: all checks (it is not a member`),
   });
   expect(await doctor(one.endpoint.replace("127.0.0.1", "localhost"))).toMatchObject({ code: 0 });
