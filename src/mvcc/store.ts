@@ -189,6 +189,12 @@ export class Store implements History {
     return this.isWriting ? this.keysBeforeWrite : this.state.index.liveKeys;
   }
 
+  /** Whether a key exists. It must not be called while `isWriting`. */
+  has(key: Uint8Array): boolean {
+    const { index } = this.state;
+    return index.isLive(index.find(key));
+  }
+
   /** The approximate memory of the key index, which grows with the keys' lengths and their history. */
   get indexBytes(): number {
     return this.state.index.bytes;

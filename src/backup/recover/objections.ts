@@ -60,6 +60,15 @@ export function objectionsTo(facts: Facts): string[] {
   ].filter((objection) => objection !== false);
 }
 
+/** Returns what speaks against leaving a member as an earlier recovery has made it. */
+export function objectionsToKeeping({ backups }: Facts): string[] {
+  if (backups?.hasMoreOfParent !== true) return [];
+  return [
+    "This member was recovered without entries that the backups have. If it has not served since, put the original back, " +
+      "and run this command again. Otherwise copy the missing keys with `etcdctl export --from BACKUPS --history ID` and `etcdctl import`.",
+  ];
+}
+
 function hasQuorum({ self, peers }: Facts): boolean {
   if (peers.some((peer) => peer.state === "running" && peer.hasLeader)) return true;
   const voters = peers.filter(({ member }) => !member.isLearner);

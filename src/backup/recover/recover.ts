@@ -1,7 +1,7 @@
 // Implements `etcdutl recover`, which makes a stopped member a cluster of one. DESIGN.md explains the steps,
 // and why a crash leaves either the former member or the recovered one.
 
-import { type Clock, type Disk, errorText, type Logger, type Random } from "#base";
+import { type Clock, type Disk, EMPTY_BYTES, errorText, type Logger, type Random } from "#base";
 import type { History, Member } from "#cluster";
 import { defaultConfig } from "#config";
 import { OfflineError } from "#offline";
@@ -11,7 +11,7 @@ import { checkRevision } from "../restore.js";
 import { type AskPeers, askPeers } from "./ask-peers.js";
 import { type Backups, backupFactsOf, entriesAfter } from "./backups.js";
 import { Candidate } from "./candidate.js";
-import { type Facts, objectionsTo } from "./objections.js";
+import { type Facts, objectionsTo, objectionsToKeeping } from "./objections.js";
 import { keepOriginal, originalPath } from "./original.js";
 
 export interface RecoverOptions {
@@ -80,19 +80,20 @@ async function recover(
 ): Promise<Recovery> {
   const { files, log, record } = member;
   const facts = await gatherFacts(member, candidate, ports);
-  const objections = objectionsTo(facts);
   if (record.history !== null && isRecovered(facts)) {
     const original = originalPath(record.history);
     const isKept = (await files.disk.stat(`${options.dataDir}/${original}`)) !== undefined;
     const { revision } = facts;
+    const objections = objectionsToKeeping(facts);
     return {
-      outcome: "already recovered",
+      outcome: objections.length > 0 && options.isForced !== true ? "rejected" : "already recovered",
       facts,
       objections,
       revision,
       original: isKept ? original : undefined,
     };
   }
+  const objections = objectionsTo(facts);
   const revision = Math.max(facts.revision, facts.backups?.highestRevision ?? 0) + options.bumpRevision;
   checkRevision(revision - options.bumpRevision, options.bumpRevision);
   const planned = { facts, objections, revision, original: undefined };
@@ -129,7 +130,8 @@ async function gatherFacts(member: StoppedMember, candidate: Candidate, ports: R
     record,
     last: candidate.last,
     revision: store.currentRevision,
-    keys: store.keyCount,
+    // A raised revision is a record with an empty key, which no client can read.
+    keys: store.keyCount - Number(store.has(EMPTY_BYTES)),
     leases: leases.size,
     users: auth.users.names().length,
     entriesFromArchive,

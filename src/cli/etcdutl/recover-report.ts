@@ -2,16 +2,17 @@
 
 import { join } from "node:path";
 import type { Recovery } from "#backup";
-import { shellWord } from "#text";
+import { abandonCommand, type Directories, nameOf, nextSteps } from "./recover-steps.js";
 
 type Facts = Recovery["facts"];
 
-export function reportOf(recovery: Recovery, dataDir: string): string {
+export function reportOf(recovery: Recovery, directories: Directories): string {
   const { facts, objections } = recovery;
   const paragraphs = [
     [...copyLines(facts), ...facts.peers.map(peerLine), ...backupLines(facts)],
     objections.map((objection) => `Objection: ${objection}`),
-    outcomeLines(recovery, dataDir),
+    outcomeLines(recovery),
+    originalLines(recovery, directories),
   ];
   return paragraphs.flatMap((lines) => (lines.length === 0 ? [] : `${lines.join("\n")}\n`)).join("\n");
 }
@@ -51,29 +52,23 @@ function backupLines({ backups, entriesFromArchive }: Facts): string[] {
   ].filter((line) => line !== false);
 }
 
-function outcomeLines({ outcome, facts, revision, original }: Recovery, dataDir: string): string[] {
+function outcomeLines({ outcome, facts, revision }: Recovery): string[] {
   const name = nameOf(facts.self);
   if (outcome === "rejected") return [];
   if (outcome === "dry run")
     return [`Without --dry-run, ${name} would become a cluster of one at revision ${revision}.`];
-  const additions = facts.peers.map(
-    ({ member }) => `${shellWord(nameOf(member))} --peer-urls ${shellWord(member.peerUrls.join(","))}`,
-  );
   return [
     `${name} is ${outcome === "recovered" ? "now" : "already"} a cluster of one at revision ${revision}.`,
-    ...(original === undefined ? [] : [`The original data directory is kept in ${join(dataDir, original)}.`]),
     "",
-    "Next steps:",
-    "1. Keep the former members stopped, and move their data directories away.",
-    `2. Start ${name} with its usual flags, and check it: etcdctl endpoint health`,
-    "3. With --auto-join, start the others. Otherwise add one at a time, start it with the settings that the command",
-    "   prints, and run `etcdctl member promote ID`:",
-    ...(additions.length === 0 ? ["NAME --peer-urls URL"] : additions).map(
-      (words) => `     etcdctl member add ${words} --learner`,
-    ),
+    ...nextSteps(facts),
   ];
 }
 
-function nameOf({ id, name }: Facts["self"]): string {
-  return name || id.toString(16);
+function originalLines({ original }: Recovery, directories: Directories): string[] {
+  if (original === undefined) return [];
+  return [
+    `The original data directory is kept in ${join(directories.dataDir, original)}.`,
+    "Only to abandon the recovery and all writes since, stop the new cluster, and put the original back:",
+    abandonCommand(directories, original),
+  ];
 }

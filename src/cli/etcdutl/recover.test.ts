@@ -1,6 +1,7 @@
 // Tests `etcdutl recover` with members in this process, on real disks and sockets. The simulation interrupts it
 // (sim/recovery/lost-quorum.ts), and test/e2e/server/operating.test.ts follows the manual with TLS.
 
+import { execSync } from "node:child_process";
 import { copyFileSync, cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,6 +9,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { inventoryOf } from "#backup";
 import { Etcd, RemovedError } from "#embed";
 import { ZapShapedLogger } from "#observability";
+import { rpcpb, standbyAddRequest } from "#proto";
 import { freePort, until } from "#testing";
 import { runEtcdutl } from "./run.js";
 
@@ -64,6 +66,10 @@ async function recover(directory: string, ...flags: string[]) {
   return `${text}exit ${code}`;
 }
 
+function abandon(output: string): void {
+  execSync(/put the original back:\n((?: .*\n)+)/.exec(output)![1], { stdio: "pipe" });
+}
+
 async function keysOf(i: number) {
   const { kvs } = await running.get(i)!.client().kv.get("", { prefix: true });
   return kvs.map(({ key }) => Buffer.from(key).toString());
@@ -84,7 +90,9 @@ test("the survivor serves alone at a new revision, keeps its original, and takes
   const output = await run();
   expect(output).toContain(`m0 is now a cluster of one at revision ${2 + BUMP}.`);
   expect(output).toContain(`etcdctl member add m1 --peer-urls ${urls[1]} --learner`);
-  expect(await run()).toContain(`m0 is already a cluster of one at revision ${2 + BUMP}.`);
+  const repeated = await run();
+  expect(repeated).toContain("(keys: 1,");
+  expect(repeated).toContain(`m0 is already a cluster of one at revision ${2 + BUMP}.`);
 
   const survivor = await start(0, all, { walDir });
   expect((await survivor.kv.put("new", "v")).header.revision).toBe(3 + BUMP);
@@ -97,7 +105,9 @@ test("the survivor serves alone at a new revision, keeps its original, and takes
   expect(await keysOf(1)).toEqual(["kept", "new"]);
 
   await stop(0, 1);
-  await Promise.all([start(0, all, { dataDir: /is kept in (.*)\./.exec(output)![1] }), start(2, all)]);
+  abandon(output);
+  expect(() => abandon(output)).toThrow("mkdir");
+  await Promise.all([start(0, all, { walDir }), start(2, all)]);
   expect(await keysOf(0)).toEqual(["kept", "lost"]);
 });
 
@@ -118,6 +128,11 @@ test("a learner takes over with users, leases and archived writes; without --fro
   cpSync(path("d1"), path("forced"), { recursive: true });
 
   expect(await recover("d1", "--from", root)).toMatch(/no backups of this cluster.*exit 1/s);
+  expect(await recover("d1", "--from", "")).toContain("--from is empty");
+  expect(await recover("d1")).toContain("exit 0");
+  const tooLate = await recover("d1", "--from", backups.backupDir);
+  expect(tooLate).toMatch(/Objection: This member was recovered without.*exit 1/s);
+  abandon(tooLate);
   expect(await recover("d1", "--from", backups.backupDir)).toMatch(
     /leases: 1, users: 1.*has supplied.*exit 0/s,
   );
@@ -142,6 +157,20 @@ test("a learner takes over with users, leases and archived writes; without --fro
     await expect
       .poll(() => readdirSync(join(backupDir, ".histories")).join())
       .toMatch(/diverged-\w+-000001-new/);
+  }
+});
+
+test("the next steps keep a standby a standby, and do not start the old site after a takeover", async () => {
+  await (await start(0, [0])).call(rpcpb.Cluster.method.memberAdd, standbyAddRequest([urls[1]]));
+  await start(1, [0, 1], { initialClusterState: "existing" });
+  await stop(1);
+  await stop(0);
+  const ofVoter = await recover("d0");
+  expect(ofVoter).toContain(`member add m1 --peer-urls ${urls[1]} --standby`);
+  expect(ofVoter).not.toContain(`${urls[1]} --learner`);
+  for (const output of [await recover("d1"), await recover("d1")]) {
+    expect(output).toMatch(/data directories in place.*Add members at this site.*exit 0/s);
+    expect(output).not.toMatch(/auto-join|member add m0/);
   }
 });
 

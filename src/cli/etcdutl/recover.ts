@@ -44,9 +44,12 @@ async function recover(context: Context): Promise<undefined> {
   const { onceUnlocked } = await import("#offline");
   const { NodeDisk } = await import("#storage");
   const [directory, walDir, from] = ["data-dir", "wal-dir", "from"].map((name) => flags.text(name));
+  if (flags.has("from") && from === "")
+    throw badArgs("--from is empty: give the location of the backups, or omit the flag if there are none");
   // `asOwnerOf` changes the working directory and the user, so paths are resolved and keys are read first.
+  const directories = { dataDir: resolve(directory), walDir: walDir && resolve(walDir) };
   const options = {
-    walDir: walDir && resolve(walDir),
+    walDir: directories.walDir,
     bumpRevision: flags.number("bump-revision"),
     isDryRun: flags.bool("dry-run"),
     isForced: flags.bool("force"),
@@ -71,11 +74,11 @@ async function recover(context: Context): Promise<undefined> {
             recoverMember({ ...options, dataDir }, { ...ports, ask }),
           ),
       );
-      streams.out(reportOf(recovery, directory));
+      streams.out(reportOf(recovery, directories));
       if (recovery.outcome === "rejected")
         throw new ExitError(
           ExitCode.Error,
-          "the member was not recovered. Resolve the objections, or override them with --force",
+          "nothing was changed. Resolve the objections, or override them with --force",
         );
     });
   } catch (error) {
