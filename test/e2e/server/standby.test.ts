@@ -83,7 +83,8 @@ test("a standby takes over with users and leases, and the way back loses nothing
 
   await main.stop();
   const certificates = "etcdctl certificates authority; etcdctl certificates member s1 127.0.0.1";
-  await run(`mkdir "$DATA_DIR/tls"; cd "$DATA_DIR/tls"; ${certificates}; ${RECOVER}`, standby.url, {
+  const withoutBackups = RECOVER.replace(' --from "$BACKUPS"', "");
+  await run(`mkdir "$DATA_DIR/tls"; cd "$DATA_DIR/tls"; ${certificates}; ${withoutBackups}`, standby.url, {
     DATA_DIR: standby.dataDir,
   });
   const survivor = await standby.start();

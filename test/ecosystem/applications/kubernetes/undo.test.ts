@@ -114,9 +114,10 @@ test.runIf(existsSync(join(KUBE_BIN, "kube-apiserver")))(
       return lines.includes(" deleted ") && lines;
     });
     const revision = /(\d+) +- +changed /.exec(changes)![1];
+    const end = /(\d+) +- +deleted /.exec(changes)![1];
     await controllers.end();
     controllers = startControllers();
-    const output = await shell(`REVISION=${revision}\n${undo.trimEnd()} --yes`);
+    const output = await shell(`REVISION=${revision} END=${end}\n${undo.trimEnd()} --yes`);
     console.log(changes, output);
     expect(output).toContain("from the backups in");
     expect(await objects()).toEqual(before);
