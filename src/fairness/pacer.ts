@@ -4,16 +4,21 @@
 // Without short calls from another connection, nothing rests.
 
 import type { Clock } from "#base";
-import { type Account, OWN_ACCOUNT } from "./account.js";
+import type { Account } from "./account.js";
 import { LIGHT_CLIENT_MEMORY_MS, LONG_WORK_MS, REST_FACTOR, REST_MS_MAX } from "./limits.js";
 
 const pacers = new WeakMap<Clock, Pacer>();
 
+/** Stands for a connection. A pacer outlives its servers, and an account would keep its server in memory. */
+interface Caller {
+  /** When it last caused long work. Its own short calls are no reason to rest. */
+  longWorkMs: number;
+}
+
 export class Pacer {
-  /** When each connection last caused long work. Its own short calls are no reason to rest. */
-  private readonly longWorkMs = new WeakMap<Account, number>();
+  private readonly callers = new WeakMap<Account, Caller>();
   /** The last connection that made a short call, when it did, and when another one last did. */
-  private caller = OWN_ACCOUNT;
+  private caller: Caller | undefined = undefined;
   private calledMs = Number.NEGATIVE_INFINITY;
   private otherCalledMs = Number.NEGATIVE_INFINITY;
   /** The first one is running. */
@@ -30,10 +35,11 @@ export class Pacer {
   }
 
   onShortCall(account: Account, nowMs: number): void {
-    if (account !== this.caller) {
-      if (nowMs - (this.longWorkMs.get(account) ?? Number.NEGATIVE_INFINITY) < LIGHT_CLIENT_MEMORY_MS) return;
+    const caller = this.callerOf(account);
+    if (caller !== this.caller) {
+      if (nowMs - caller.longWorkMs < LIGHT_CLIENT_MEMORY_MS) return;
       this.otherCalledMs = this.calledMs;
-      this.caller = account;
+      this.caller = caller;
     }
     this.calledMs = nowMs;
   }
@@ -45,12 +51,21 @@ export class Pacer {
   restsAfter(account: Account, tookMs: number, resume: () => void): boolean {
     if (tookMs < LONG_WORK_MS) return false;
     const nowMs = this.clock.now();
-    this.longWorkMs.set(account, nowMs);
-    if (account === this.caller) [this.caller, this.calledMs] = [OWN_ACCOUNT, this.otherCalledMs];
+    const caller = this.callerOf(account);
+    caller.longWorkMs = nowMs;
+    if (caller === this.caller) [this.caller, this.calledMs] = [undefined, this.otherCalledMs];
     if (nowMs - tookMs - this.calledMs > REST_MS_MAX) return false;
     const ms = Math.min(REST_FACTOR * tookMs, REST_MS_MAX);
     if (this.rests.push({ ms, resume }) === 1) this.clock.setTimer(ms, this.endRest);
     return true;
+  }
+
+  private callerOf(account: Account): Caller {
+    const known = this.callers.get(account);
+    if (known !== undefined) return known;
+    const caller = { longWorkMs: Number.NEGATIVE_INFINITY };
+    this.callers.set(account, caller);
+    return caller;
   }
 
   private readonly endRest = (): void => {
