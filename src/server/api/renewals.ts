@@ -60,7 +60,8 @@ export class Renewals {
     if (!replica.isLeader) return { ok: false, error: ErrNotLeader };
     const isReady = replica.leadsForCertain && this.leases.isPrimary;
     const askedMs = this.clock.now();
-    const error = isReady ? undefined : await confirmed(replica, true, true);
+    // A long entry may take seconds, so only a new leader waits for its entries to be applied.
+    const error = isReady ? undefined : await confirmed(replica, !this.leases.isPrimary, true);
     if (error !== undefined) return { ok: false, error };
     if (!replica.isLeader) return { ok: false, error: ErrNotLeader };
     return { ok: true, value: ids.map((id) => this.renewConfirmed(id, askedMs)) };

@@ -168,6 +168,17 @@ function leaderWithLease() {
   return { alarms, clock, leases, replica, task, run };
 }
 
+test("a batch of renewals waits for the leader's confirmation, but not for a long entry", async () => {
+  const { clock, leases, replica, task } = leaderWithLease();
+  const read = vi.fn((waiter) => waiter.onReady(0));
+  const unconfirmed = { ...replica, leadsForCertain: false, read } as unknown as Replica;
+  expect(await new Renewals(leases, unconfirmed, task, clock).renewBatch([ID])).toEqual({
+    ok: true,
+    value: [2],
+  });
+  expect(read.mock.calls).toMatchObject([[{ wantsApplied: false }]]);
+});
+
 describe("a pause of the leader", () => {
   test("leaves a lease the remaining TTL that it had before", () => {
     const { replica, run } = leaderWithLease();
