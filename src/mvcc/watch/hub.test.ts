@@ -60,7 +60,10 @@ test("a live watcher that falls behind gets no response above 4 MiB", () => {
 
 test("unread streams hold a fixed amount together, and lose no event", () => {
   const { hub, watch, put, read } = setUp(10_000);
-  const streams = Array.from({ length: 50 }, () => Object.assign(watch(), { blockedSinceMs: 0 }));
+  // Watchers of different ranges share no responses.
+  const streams = Array.from({ length: 50 }, (_, i) =>
+    Object.assign(watch(0, { rangeEnd: utf8(`l${i}`) }), { blockedSinceMs: 0 }),
+  );
   const held = (): number => streams.reduce((sum, { queuedBytes }) => sum + queuedBytes, 0);
   const revisions = put(20, 1000);
   hub.tick(0);
@@ -82,6 +85,16 @@ test("a paused client outlasts a compaction of its queued events", () => {
   hub.compacted();
   hub.releaseUnread();
   expect(revisionsOf(read(stream))).toEqual(revisions);
+});
+
+test("many paused clients with the same events all outlast a compaction", () => {
+  const { store, hub, watch, put, read } = setUp(10_000);
+  const streams = Array.from({ length: 30 }, () => Object.assign(watch(), { blockedSinceMs: 0 }));
+  const revisions = put(5, 1000);
+  hub.tick(UNREAD_MS);
+  store.compact(hub.revision);
+  hub.compacted();
+  for (const stream of streams) expect(revisionsOf(read(stream))).toEqual(revisions);
 });
 
 test("a large revision is gathered and encoded in steps, and nobody sees a part of it", () => {

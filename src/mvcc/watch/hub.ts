@@ -31,11 +31,13 @@ import {
   GATHERED_BYTES_MAX,
   PROGRESS_INTERVAL_MS_MIN,
   QUEUE_BYTES_MAX,
+  QUEUE_ENTRY_BYTES,
   QUEUE_RESPONSES_MAX,
   RESPONSE_BYTES_MAX,
   UNREAD_MS,
   UNREAD_QUEUES,
 } from "./limits.js";
+import type { Response } from "./response.js";
 import type { BaseStream, Watcher } from "./watcher.js";
 import { WatcherIndex } from "./watcher-index.js";
 
@@ -216,15 +218,23 @@ export class WatchHub implements EventSink {
    * Frees the events that are queued for blocked streams. Their watchers catch up from history when their
    * clients read again.
    * @param sinceMs spares the streams that have been blocked only after this time
-   * @param keptBytes spares streams whose queues together take at most this much
+   * @param keptBytes spares streams whose queues together take at most this much. A shared response counts once.
    */
   releaseUnread(sinceMs = Number.POSITIVE_INFINITY, keptBytes = 0): void {
     let bytesLeft = keptBytes;
+    const kept = new Set<Response>();
     for (const stream of this.streams) {
       if (stream.isRewound || stream.blockedSinceMs === undefined || stream.blockedSinceMs > sinceMs)
         continue;
-      if (stream.queuedBytes <= bytesLeft) bytesLeft -= stream.queuedBytes;
-      else this.rewind(stream);
+      const own = stream.queuedWithout(kept);
+      let bytes = stream.queued * QUEUE_ENTRY_BYTES;
+      for (const { cost } of own) bytes += cost;
+      if (bytes > bytesLeft) {
+        this.rewind(stream);
+        continue;
+      }
+      bytesLeft -= bytes;
+      for (const response of own) kept.add(response);
     }
   }
 

@@ -20,6 +20,8 @@ export const UNREAD_MS = 1000;
  * a compaction, as etcd's buffers do.
  */
 export const UNREAD_QUEUES = 4;
+/** What an entry of a queue takes besides its response: two references, in rings that may be half empty. */
+export const QUEUE_ENTRY_BYTES = 32;
 
 /**
  * The maximum bytes of events in one response, unless a single revision is larger. Such a response usually

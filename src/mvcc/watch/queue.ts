@@ -67,6 +67,16 @@ export class ResponseQueue {
     return this.receivers.peek();
   }
 
+  /** Returns the responses that `others` lacks. */
+  without(others: ReadonlySet<Response>): Set<Response> {
+    const own = new Set<Response>();
+    for (let i = 0; i < this.length; i++) {
+      const response = this.responses.peek(i)!;
+      if (!others.has(response)) own.add(response);
+    }
+    return own;
+  }
+
   /** Removes the responses that `keeps` rejects. It sees them in order. */
   filter(keeps: (receiver: Receiver, response: Response, index: number) => boolean): void {
     this.bytes = 0;

@@ -240,6 +240,10 @@ export class BaseStream {
     return this.queue.bytes;
   }
 
+  queuedWithout(others: ReadonlySet<Response>): Set<Response> {
+    return this.queue.without(others);
+  }
+
   push(receiver: Receiver, response: Response): void {
     if (this.closed) return;
     response.receivers++;
