@@ -80,7 +80,7 @@ export const WHOLE_REPLY_BYTES = 8 * 1024 * 1024;
  * a few responses are built at a time, but every open stream holds a message.
  */
 export const STREAM_MESSAGES_PER_REPLY = 4;
-/** How long a compaction waits for the client of a response that is sent in chunks, under NOSPACE and otherwise. */
+/** How long a compaction waits for the client of a response that is sent in chunks, if it is urgent and otherwise. */
 export const RANGE_HOLDS_COMPACTION_MS = 10_000;
 export const RANGE_HOLDS_COMPACTION_MS_MAX = 600_000;
 /** The size of such a chunk. Every long response that is being sent holds at most one. */

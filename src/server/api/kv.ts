@@ -94,7 +94,7 @@ export class KvService {
     this.ranges = new Ranges(
       store,
       responder,
-      tasks.noSpace,
+      () => tasks.noSpace.hasAlarm || tasks.compact.isAwaited,
       environment.clock,
       wholeBytes,
       memory?.smallSortBytes,

@@ -89,6 +89,10 @@ export class Compact implements BackgroundTask {
     else this.waiting.push({ revision, callback });
   }
 
+  get isAwaited(): boolean {
+    return this.waiting.length > 0;
+  }
+
   private wake(): void {
     if (this.running || this.stopped) return;
     this.running = true;

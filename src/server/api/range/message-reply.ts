@@ -136,9 +136,9 @@ class MessageReply extends RangeReply implements Work {
  * chunks as the transport accepts them.
  *
  * A message cannot be cut short cleanly: Go's client reports "unexpected EOF" and does not retry. So
- * compaction waits for the response, and fails it only if the database is out of space, or the client takes
- * many minutes. A change of permissions does not fail it either: they were checked when it had
- * been measured, which is when etcd has built and checked its response.
+ * compaction waits for the response, and fails it only if the database is out of space, a caller waits for
+ * the compaction, or the client takes many minutes. A change of permissions does not fail it: they were checked
+ * when it had been measured, which is when etcd has built and checked its response.
  */
 export class ChunkedReply extends PacedReply {
   private bytesLeft: number;
@@ -170,9 +170,9 @@ export class ChunkedReply extends PacedReply {
   }
 
   private holdCompaction(leftMs: number): void {
-    const { clock, space } = this.ranges;
+    const { clock, isCompactionUrgent } = this.ranges;
     this.holdTimer = clock.setTimer(RANGE_HOLDS_COMPACTION_MS, () => {
-      if (space.hasAlarm || leftMs <= RANGE_HOLDS_COMPACTION_MS) this.reader.releaseCompaction();
+      if (isCompactionUrgent() || leftMs <= RANGE_HOLDS_COMPACTION_MS) this.reader.releaseCompaction();
       else this.holdCompaction(leftMs - RANGE_HOLDS_COMPACTION_MS);
     });
   }

@@ -265,6 +265,20 @@ test.each([false, true])(
   },
 );
 
+test("a slow response delays a physical compaction only briefly", async () => {
+  await fill(60, 3000);
+  const setTimer = vi.spyOn(NODE_CLOCK, "setTimer");
+  onTestFinished(() => setTimer.mockRestore());
+  const call = ask(new SlowCall());
+  await until(() => call.pieces.length >= 2, "the first piece");
+  await compactAll();
+  const finished = new Promise<void>((resolve) => life.server.tasks.compact.onceFinished(62, resolve));
+  const holds = () => setTimer.mock.calls.filter(([ms]) => ms === HOLD_MS);
+  holds()[0][1]();
+  expect(holds()).toHaveLength(1);
+  await finished;
+});
+
 test("many concurrent long ranges all complete, and cancelled ones stop", async () => {
   await fill(20, 100);
   const calls = Array.from({ length: 50 }, () => ask(new SlowCall()));

@@ -26,7 +26,7 @@ export class Ranges {
   constructor(
     readonly store: Store,
     readonly responder: Pick<Responder, "authorizer" | "begin">,
-    readonly space: { readonly hasAlarm: boolean },
+    readonly isCompactionUrgent: () => boolean,
     readonly clock: Clock,
     readonly wholeBytes: number,
     readonly smallSortBytes = Number.POSITIVE_INFINITY,
