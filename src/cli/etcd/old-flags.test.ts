@@ -61,7 +61,7 @@ function parseSettings(...settings: string[]): ParsedArguments {
 test.each([
   ["log-output: default", "log-output"],
   ["proxy: off", "proxy"],
-  ["experimental-corrupt-check-time: 5m", "experimental-corrupt-check-time"],
+  ["experimental-corrupt-check-time: often", "experimental-corrupt-check-time"],
   ["ETCD_ENABLE_V2=no", "enable-v2"],
   ["ETCD_PROXY=false", "proxy"],
   ["ETCD_LOG_OUTPUT=systemd/journal", "log-output"],

@@ -166,7 +166,7 @@ const REFUSED_FILES: readonly string[] = [
   "log-outputs: stdout\n",
   "listen-peer-urls: [http://127.0.0.1:1]\n",
   "listen-client-urls: nonsense\n",
-  "backend-batch-interval: 100ms\n",
+  "backend-batch-interval: 100 parsecs\n",
   "auto-compaction-retention: 1\n",
   "name: [a]\n",
   "name: yes\n",

@@ -102,7 +102,7 @@ function status(port: number, options: Options, body: Buffer | string = ""): Pro
 }
 
 /** Begins something and never ends it. @returns whether the server puts up with that */
-function begin(endpoint: string, beginning: string): Promise<string> {
+function begin(endpoint: string, beginning: string, patienceMs = PATIENCE_MS): Promise<string> {
   const [host, port] = endpoint.split(":");
   return new Promise((resolve) => {
     const socket = connect(Number(port), host, () => socket.write(beginning));
@@ -111,7 +111,7 @@ function begin(endpoint: string, beginning: string): Promise<string> {
       socket.destroy();
       resolve(text);
     };
-    const timer = setTimeout(() => end("still open"), PATIENCE_MS);
+    const timer = setTimeout(() => end("still open"), patienceMs);
     socket.on("error", () => {});
     socket.on("close", () => end("cut"));
     socket.resume();
@@ -290,7 +290,8 @@ const ADVISORIES: readonly Advisory<Place>[] = [
         `X-Etcd-Cluster-ID: ${headers.get("x-etcd-cluster-id")}`,
         "Content-Length: 2000000000000",
       ];
-      return [await begin(`127.0.0.1:${peerPort}`, `${head.join("\r\n")}\r\n\r\n\0\0\x01\0\0\0\0\0`)];
+      // A silent sender is disconnected after 10 s in any case.
+      return [await begin(`127.0.0.1:${peerPort}`, `${head.join("\r\n")}\r\n\r\n\0\0\x01\0\0\0\0\0`, 6000)];
     },
   },
   {
