@@ -23,7 +23,7 @@ const LOGS = ".cache/ci";
 /** Steps use their cores in bursts, so a plan for exactly the machine's cores would leave them idle. */
 const CAPACITY = 1.25 * availableParallelism();
 /** This limit only ends a step that hangs. */
-const STEP_MINUTES_MAX = 45;
+const STEP_MINUTES_MAX = 35;
 /** How much of a failed step's output is printed again at the end. */
 const REPEATED_LINES = 80;
 

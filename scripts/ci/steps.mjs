@@ -47,17 +47,15 @@ const whole = (name, cores, options) => check(name, cores, commandOf(name, []), 
 const short = (name, cores, options) => check(name, cores, commandOf(name, ["--short"]), options);
 const against = (version) =>
   `REFERENCE_ETCD_BIN="$(scripts/reference-etcd-${version})"; export REFERENCE_ETCD_BIN`;
-const releasedClients = (...releases) =>
-  commandOf(
-    "released-clients",
-    releases.map((release) => `--project=${release}`),
-  );
+const LAST_RELEASE = "12d1ac42";
+const releasedClients = (project) => commandOf("released-clients", [`--project=${project}`]);
 
 /** @type {readonly Step[]} */
 export const STEPS = [
   provide("dependencies", 0.5, "node scripts/setup.mjs; scripts/current-node node --version"),
   provide("debian-packages", 0.5, "scripts/test-packages"),
-  provide("etcd-3.5", 0.2, "scripts/reference-etcd"),
+  // In Docker's images, its `apt-get update` would delete the packages that another apt is downloading.
+  provide("etcd-3.5", 0.2, "scripts/reference-etcd", ["debian-packages"]),
   provide("conda-packages", 0.2, "scripts/helm; scripts/kubernetes; scripts/s3"),
   // This is the only build. It leaves in dist what the release contains.
   provide("build", 1.5, "node scripts/release.mjs linux-x64", ["dependencies", "debian-packages"]),
@@ -65,15 +63,15 @@ export const STEPS = [
 
   // The manual's examples, those of the releases, and etcd's own suites listen on fixed ports.
   check("npm-test", 2, "npm test", { lock: "ports" }),
-  whole("diagnosis", 0.7),
+  whole("diagnosis", 0.5),
   whole("mixed", 1),
   short("helm", 1),
-  check("last-released-client", 0.8, releasedClients("12d1ac42"), { lock: "ports" }),
+  check("last-released-client", 0.8, releasedClients(LAST_RELEASE), { lock: "ports" }),
   short("kubernetes", 1),
   check(
     "oldest-node",
     1.5,
-    `${MAIN} src/{auth,certificates,embed,observability,peer,rpc,storage} test/compatibility/{contract,http2}`,
+    `TARGETS=process ${MAIN} src/{auth,certificates,client,embed,observability,peer,rpc,storage} test/compatibility/{contract,http2}`,
     { onSystemNode: true },
   ),
   // etcd 3.7 applies fewer kinds of log entries than 3.5, and has `etcdutl hashkv`.
@@ -115,12 +113,11 @@ export const STEPS = [
   check("patroni", 0.5, `${APPLICATIONS} patroni/patroni`, { when: 2 }),
   whole("languages", 1.5, { when: 2 }),
   whole("takeover", 1, { when: 2 }),
-  check(
-    "older-released-clients",
-    1.2,
-    releasedClients("4bf73d9", "9cc1c08", "fafbd25b", "8d5462df", "97b6ed83"),
-    { when: 3, lock: "ports", onSystemNode: true },
-  ),
+  check("older-released-clients", 1.2, releasedClients(`!${LAST_RELEASE}`), {
+    when: 3,
+    lock: "ports",
+    onSystemNode: true,
+  }),
   whole("package", 1.2, { when: 3, onSystemNode: true }),
   short("reproducible", 1, { when: 3, onSystemNode: true }),
 
@@ -133,6 +130,16 @@ export const STEPS = [
     when: "release",
     needs: ["etcd-3.7"],
   }),
+  check(
+    "all-on-oldest-node",
+    ALONE,
+    [
+      "npm test",
+      `${APPLICATIONS} applications/s3`,
+      ...["memory", "crash", "faults"].map((name) => commandOf(name, ["--short"])),
+    ].join("; "),
+    { when: "release", onSystemNode: true },
+  ),
   check("all-helm", ALONE, commandOf("helm", []), { when: "release" }),
   check("all-kubernetes", ALONE, commandOf("kubernetes", []), { when: "release" }),
 ];

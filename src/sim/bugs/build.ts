@@ -42,7 +42,7 @@ export function buildWith(bug: PlantedBug): BuildWithBug {
 }
 
 function isCode(path: string): boolean {
-  return path.endsWith(".js") || statSync(path).isDirectory();
+  return path.endsWith(".js") || statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 }
 
 /** Applies the patch to the text. Throws unless the text contains `find` exactly once. */

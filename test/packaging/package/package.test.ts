@@ -8,7 +8,8 @@ import { basename, join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
-const LEFT_OUT = new Set(["node_modules", ".git"]);
+/** Other suites write into `.cache` while this one copies the checkout. */
+const LEFT_OUT = new Set(["node_modules", ".git", ".cache", "release"]);
 const TIMEOUT_MS = 300_000;
 
 const PROGRAM = `
