@@ -198,7 +198,8 @@ test("keys that were deleted one by one are restored", async () => {
 });
 
 test("a deletion that takes several revisions is undone, and the plan marks the later ones", async () => {
-  const { kv, ctl, keys } = await start();
+  // These writes come before the member's first tick, and must have times nevertheless.
+  const { kv, ctl, keys } = await start(["--heartbeat-interval=2000", "--election-timeout=10000"]);
   await kv.txn({ success: [op.put("/app/owner", "active"), op.put("/app/part", "1")] });
   await kv.put("/app/owner", "terminating");
   await kv.delete("/app/part");
