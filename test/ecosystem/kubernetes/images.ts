@@ -2,7 +2,7 @@
 // projects are replaced by their programs with the libraries that these load, so the test needs no registry.
 
 import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, readFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, realpathSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { Image } from "./kubelet/pod.js";
 
@@ -30,8 +30,7 @@ export function unpackImage(archive: string, directory: string): { image: Image;
 }
 
 export function imageOfProgram(program: string, rootfs: string): Image {
-  const copy = (source: string, target: string): void =>
-    cpSync(source, join(rootfs, target), { dereference: true });
+  const copy = (source: string, target: string): void => cpSync(realpathSync(source), join(rootfs, target));
   copy(program, join("usr/local/bin", basename(program)));
   // kube-apiserver needs the dynamic loader, but ldd lists that only for a program with libraries, such as sh.
   const { stdout } = spawnSync("ldd", [program, "/bin/sh"], { encoding: "utf8" });
