@@ -43,8 +43,10 @@ function resolveModules(release: string, directory: string): Plugin {
     enforce: "pre",
     resolveId(id, importer) {
       if (!id.startsWith("#")) return undefined;
+      // A test uses the clients of an embedded member with today's recipes, so both must be of one build.
+      const users = [clientTestsOf(release), "test/support/embedded-member.ts"];
       const isPublicUse =
-        id in PUBLIC_MODULES && importer?.startsWith(join(directory, clientTestsOf(release))) === true;
+        id in PUBLIC_MODULES && users.some((user) => importer?.startsWith(join(directory, user)));
       return isPublicUse ? join(ROOT, PUBLIC_MODULES[id]) : join(directory, "src", id.slice(1), "index.ts");
     },
   };

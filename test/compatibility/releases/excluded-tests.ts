@@ -67,4 +67,12 @@ export const EXCLUDED: readonly Exclusion[] = [
       "It expects a job with `retries: 0` to start again after a crash. That was a bug, which broke programs of " +
       "8d5462df. Today's version of the test sets `retries: 1`.",
   })),
+  {
+    releases: ["12d1ac42"],
+    file: "mutex-tasks.test.ts",
+    test: "one warning names the option reentrant where the holder has to be guessed",
+    reason:
+      "It reloads the client to see a warning that a process emits once, but vitest cannot reload a built " +
+      "package. Today's version of the test is the same.",
+  },
 ];
