@@ -154,7 +154,7 @@ export const SUITES = {
     needs: "root, a memory cgroup",
     takes: "2 minutes; 1 minute with --short",
     command: "node test/reliability/memory/run.mjs",
-    short: "--seconds 3",
+    short: "--seconds 6",
   },
   honest: {
     shows:

@@ -103,8 +103,12 @@ export class Floods {
     return this.contend(20, 1000, lockpb.Lock.method.lock, { name: Buffer.from("lock") });
   }
 
-  contend(connections, calls, method, request) {
-    return times(connections, () => {
+  /** Only the first caller ever wins. It goes ahead, because within the crowd it might give up before it has won. */
+  async contend(connections, calls, method, request) {
+    const holder = this.client();
+    await holder.call(method, { ...request, lease: (await holder.lease.grant(600)).id });
+    this.served++;
+    await times(connections, () => {
       const client = this.client();
       return times(calls, async () => {
         const { id: lease } = await client.lease.grant(600);
