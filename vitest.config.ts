@@ -17,7 +17,7 @@ const LONG = [
 ];
 
 /** Files of the suite `main` that take the most time, in general over five seconds of CPU time. `npm test` leaves
- *  them to CI, to stay below five minutes on two cores; `CI=1 npm test` runs them too. */
+ *  them to CI, to stay below five minutes on two cores; `CI=1 npm test` and `npx vitest` run them too. */
 const HEAVY = [
   "src/backup/backups.test.ts",
   "src/backup/replay/reader.test.ts",
@@ -151,7 +151,7 @@ export default defineConfig({
           exclude: [
             ...LONG.map((directory) => `${directory}/**`),
             ...REPLACING,
-            ...(process.env.CI ? [] : HEAVY),
+            ...(process.env.npm_lifecycle_event === "test" && !process.env.CI ? HEAVY : []),
           ],
         },
       },

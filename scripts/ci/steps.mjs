@@ -12,7 +12,7 @@ import { commandOf } from "../suites.mjs";
  * @property {string} [lock] steps with the same lock never run at the same time
  */
 
-export const TURNS = 3;
+export const TURNS = 4;
 /** For suites that judge whether a member keeps up, and so must have the machine to themselves. */
 const ALONE = Number.POSITIVE_INFINITY;
 /** For work that only computes. It runs at the lowest priority, in the time that other steps leave idle. */
@@ -63,11 +63,8 @@ export const STEPS = [
 
   // The manual's examples, those of the releases, and etcd's own suites listen on fixed ports.
   check("npm-test", 2, "npm test", { lock: "ports" }),
-  whole("diagnosis", 0.5),
-  whole("mixed", 1),
-  short("helm", 1),
+  whole("mixed", 1.5),
   check("last-released-client", 0.8, releasedClients(LAST_RELEASE), { lock: "ports" }),
-  short("kubernetes", 1),
   check(
     "oldest-node",
     1.5,
@@ -107,19 +104,20 @@ export const STEPS = [
   short("recipes", SPARE),
   check("exploration", SPARE, "node tools/explore.mjs"),
 
-  check("kubernetes-storage", 1.5, `${APPLICATIONS} kubernetes/storage`, {
-    when: 1,
-  }),
+  check("kubernetes-storage", 1.5, `${APPLICATIONS} kubernetes/storage`, { when: 1 }),
   check("patroni", 0.5, `${APPLICATIONS} patroni/patroni`, { when: 2 }),
   whole("languages", 1.5, { when: 2 }),
   whole("takeover", 1, { when: 2 }),
+  short("reproducible", 1, { when: 2, onSystemNode: true }),
   check("older-released-clients", 1.2, releasedClients(`!${LAST_RELEASE}`), {
     when: 3,
     lock: "ports",
     onSystemNode: true,
   }),
   whole("package", 1.2, { when: 3, onSystemNode: true }),
-  short("reproducible", 1, { when: 3, onSystemNode: true }),
+  whole("diagnosis", 1.2, { when: 4 }),
+  short("helm", 1, { when: 4 }),
+  short("kubernetes", 1, { when: 4 }),
 
   short("attack", ALONE),
   short("failover", ALONE),
