@@ -9,6 +9,7 @@ import {
   readdirSync,
   readFileSync,
   readlinkSync,
+  realpathSync,
   renameSync,
   rmSync,
   writeFileSync,
@@ -27,7 +28,7 @@ let folder: string;
 let path: string;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), "log-file-"));
+  folder = mkdtempSync(join(realpathSync(tmpdir()), "log-file-"));
   path = join(folder, "etcd.log");
 });
 

@@ -1,4 +1,4 @@
-import { closeSync, ftruncateSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
+import { closeSync, ftruncateSync, mkdtempSync, openSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -11,7 +11,7 @@ const LARGEST_PAGE = 65_536;
 test.runIf(process.platform === "linux" && process.getuid?.() === 0)(
   "mappings are aligned to the largest page size of any kernel",
   () => {
-    const folder = mkdtempSync(join(tmpdir(), "etcd-lock-pages-"));
+    const folder = mkdtempSync(join(realpathSync(tmpdir()), "etcd-lock-pages-"));
     const path = join(folder, "db");
     const file = openSync(path, "w+");
     const lock = new PageLock(path);
