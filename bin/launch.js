@@ -37,12 +37,15 @@ const uncompiled = new Map();
  */
 const IGNORED = ["SIGUSR1", "SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGXCPU", "SIGXFSZ", "SIGIO", "SIGPWR"];
 
-/** The V8 flags of `etcd`. They are set once, before any of its code is loaded or a thread exists. */
+/**
+ * The V8 flags of `etcd`. They are set once, before any of its code is loaded or a thread exists. A flag that
+ * Node was started with is left as it is.
+ */
 const MEMBER_FLAGS = {
   // Lets a member collect garbage before it reaches its memory limit (src/cli/etcd/memory.ts).
   "expose-gc": "",
   // V8 counts request buffers as heap growth. At its own pace, large writes cause a full collection every 12
-  // MB.
+  // MB. `node --heap-growing-percent=0 bin/etcd` restores that pace, which uses less memory and more CPU.
   "heap-growing-percent": "=300",
 };
 let isThread = false;

@@ -3,7 +3,11 @@
 // those constants are therefore in force again.
 //
 // No load fills all queues at once, so the shares add up to more than is available. embed/memory-guard.ts
-// watches the sum.
+// watches the sum. When the limit of a running member changes, only the guard and the two classes of request
+// memory follow it. The other shares keep their size until a restart.
+//
+// The shares bound what piles up under load. They do not bound a single write, which is applied as a whole, nor
+// keys, leases, watchers, observers of elections, idle connections or files on a tmpfs.
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -19,7 +23,10 @@ const REVISION_RESERVE_BYTES = 64 * MIB;
 const REQUEST_COPIES = 48;
 
 export interface MemoryPlan {
-  /** The lowest limit that leaves room for a flood of the largest requests. */
+  /**
+   * The lowest limit that leaves room for a flood of the largest requests. Below it, a few writers of such
+   * requests can get every member killed.
+   */
   readonly limitBytesMin: number;
   /** What the main thread's heap and buffers may grow to before their garbage is collected. */
   readonly collectAtBytes: number;
@@ -28,23 +35,44 @@ export interface MemoryPlan {
   readonly waitingRequestBytes: number;
   /** The number of pipelined HTTP/1.1 requests that wait on one client port. */
   readonly pipelinedRequests: number;
-  /** The stored values that one transaction or delete copies into its response, or writes again. */
+  /**
+   * The stored values that one transaction or delete copies into its response, or writes again. The member
+   * that receives the request checks this against the values that it has applied. The guard lowers the bound
+   * while little memory is free, and can still close the connection of a write that has taken effect.
+   */
   readonly writeCopyBytes: number;
-  /** The number of connections on each client port. */
+  /**
+   * The number of connections on each client port. It does not allow for their buffers. An idle connection to
+   * the JSON gateway takes about 75 KB.
+   */
   readonly connections: number;
-  /** The largest range response that is built in memory, instead of being sent while it is read. */
+  /**
+   * The largest range response that is built in memory, instead of being sent while it is read. The JSON
+   * gateway needs every response whole. If one does not fit, the guard fails it with status 503, or closes
+   * the connection once the body has begun.
+   */
   readonly wholeResponseBytes: number;
-  /** The order of the keys that any number of sorted ranges may each hold while their clients read. */
+  /**
+   * The order of the keys that any number of sorted ranges may each hold while their clients read. It takes
+   * 36 bytes per key. Larger sorted responses take turns (SORT_AWAITS_CLIENT_MS in server/limits.ts).
+   */
   readonly smallSortBytes: number;
   /** The events that are queued for one watch stream. */
   readonly watchQueueBytes: number;
-  /** The watched events of one revision, and again their previous values. Sending copies them several times. */
+  /**
+   * The watched events of one revision, and again their previous values. Sending copies them several times.
+   * The watchers of further events are cancelled as compacted. Near this bound, the guard may instead close
+   * their connection at each attempt.
+   */
   readonly watchRevisionBytes: number;
   /** The cache of recently read records. It is a power of two. */
   readonly recordCacheBytes: number;
   /** The log entries since the last Raft snapshot. */
   readonly snapshotLogBytes: number;
-  /** The older entries that are kept for slow followers, and for followers that receive a snapshot. */
+  /**
+   * The older entries that are kept for slow followers, and for followers that receive a snapshot. With
+   * fewer, a follower needs a snapshot sooner, and one that is slower than the writes gets one after another.
+   */
   readonly catchUpLogBytes: number;
   readonly laggingLogBytes: number;
   /** The entries that continuous backup keeps for its next segment. */
@@ -85,7 +113,10 @@ export function planMemory(limitBytes: number, requestBytesMax: number): MemoryP
   };
 }
 
-/** Returns the lowest limit at which a key index of this size leaves three quarters of the plan to load. */
+/**
+ * Returns the lowest limit at which a key index of this size leaves three quarters of the plan to load. It
+ * omits the copy that a lease keeps of each of its keys, and what a revocation needs.
+ */
 export function memoryNeeded(indexBytes: number): number {
   return Math.max(MEMORY_LIMIT_MIN, RUNTIME_BYTES + 4 * indexBytes);
 }

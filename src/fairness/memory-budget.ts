@@ -70,7 +70,7 @@ export class ConnectionMemory {
     return this.hasRoom && this.serving.admits(bytes);
   }
 
-  /** A client that has stopped sending or reading keeps its reservations, but nobody waits for them unless memory is tight. */
+  /** A client that has stopped sending or reading keeps its reservations, but no request waits for them unless memory is tight. */
   setStalled(isStalled: boolean): void {
     const bytes = isStalled ? this.serving.bytes : -this.stalledBytes;
     if (bytes === 0 || (isStalled && this.budget.isTight)) return;

@@ -7,7 +7,11 @@ export const TTL_SECONDS_MAX = 9_000_000_000;
 
 /** The interval between scans for expired leases. */
 export const EXPIRY_PASS_MS = 500;
-/** A leader that has not run for longer than this, which is two of its ticks, has paused. */
+/**
+ * A leader that has not run for longer than this, which is two of its ticks, has paused. Only one tick of a
+ * pause counts against a TTL. A client may still give up on a lease whose renewals get no response for a
+ * whole TTL, as ours and the Go client do.
+ */
 export const PAUSE_MS_MIN = 200;
 /** The maximum number of expired leases that one scan collects. */
 export const EXPIRED_PER_PASS_MAX = 500;

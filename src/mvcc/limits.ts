@@ -1,5 +1,9 @@
 // The limits on a single transaction or delete, and the weights of its work. etcd has no such limits, so they are
 // far above what applications send, and grow with etcd's own flags. estimate.ts enforces them.
+//
+// They guard against mistakes, and do not isolate tenants, because nothing can stop a write once it is in the log.
+// A write is checked on arrival, and a read-only transaction just before it runs. Values that are only compared or
+// sorted are limited by their number, not by their size.
 
 /** How many visits a key counts as when its record is read or sorted too. */
 export const RECORD_COST = 10;

@@ -104,7 +104,10 @@ export const BACKEND_REST_BYTES = 4 * 1024 * 1024;
  */
 export const BACKEND_BACKLOG_MAX = 200_000;
 export const BACKEND_BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
-/** The most that a member holds in memory for a disk that is behind (disk-backlog.ts). */
+/**
+ * The most that a member holds in memory for a disk that is behind (disk-backlog.ts). A leader delays new
+ * writes at half of this, and also when its uncommitted entries take that much.
+ */
 export const DISK_BACKLOG_BYTES_MAX = 128 * 1024 * 1024;
 /** How often a leader checks whether its database has caught up, while heavy clients wait for that. */
 export const CONGESTION_POLL_MS = 2;

@@ -516,7 +516,7 @@ test("a client that reads nothing and half-closes its connection leaves no socke
   client.destroy();
 });
 
-test("with windows that stay closed, calls wait for as long as it takes, and hold up nobody (CVE-2019-9517)", async () => {
+test("with windows that stay closed, calls wait for as long as it takes, and delay no other client (CVE-2019-9517)", async () => {
   const client = await open([4, 0]);
   await flood(client, 500, (i) => call(1 + 2 * i, "x", "/test.Service/Large"));
   await expect.poll(() => server.group.queuedBytes).toBeGreaterThan(BUDGETS.parkCallsBytes);

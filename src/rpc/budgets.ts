@@ -86,7 +86,10 @@ export const BUDGETS = {
   bridgedStreamBytes: 96 * KIB,
   /** The requests of one HTTP/1.1 connection that are served at a time. */
   pipelinedRequests: 8,
-  /** Those that wait behind them on one server, at a few KiB each. One read of a socket can add 2000 or more. */
+  /**
+   * Those that wait behind them on one server, at a few KiB each. One read of a socket can add 2000 or more.
+   * The connection that exceeds this number is closed.
+   */
   waitingPipelinedRequestsTotal: 100_000,
   /** A Lock or a Campaign takes this much for its handler, watch and cleanup, and this many copies of its request. */
   competingCallBytes: 23 * KIB,

@@ -104,6 +104,7 @@ export const SNAPSHOTS_AT_ONCE = 4;
 /**
  * A snapshot that takes longer than SNAPSHOT_TURN_MS no longer counts toward that limit, because its clients
  * may just be slow. Each one holds 2 MiB, though, so with SNAPSHOTS_OPEN_MAX open the next one still waits.
+ * As in etcd, a download stays open for as long as its client does not read.
  */
 export const SNAPSHOT_TURN_MS = 3000;
 export const SNAPSHOTS_OPEN_MAX = 32;

@@ -35,9 +35,9 @@ const COMPARED_KEYS = 500_000;
 const WAIT_MS_MAX = 120_000;
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
-export async function measureLongRequests(pair, report, { keys }, folder) {
+export async function measureLongRequests(pair, report, { keys }, directory) {
   report.begin(`Long requests: ${keys} keys on three members`);
-  const pauses = join(folder, "pauses");
+  const pauses = join(directory, "pauses");
   await restartWithProbe(pair.ours, pauses);
   const [ours, other] = await pair.each((members) => run(members, keys));
   for (const part of Object.values(ours)) Object.assign(part, longestPause(pauses, part));

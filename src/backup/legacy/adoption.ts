@@ -1,5 +1,5 @@
 // Up to 0.5.0, backups had no history ID, and a member expired all those with its cluster ID. Data from that time
-// keeps this duty, or the same flags would need twice the space after an upgrade. Data that began with a bootstrap,
+// keeps this rule, or the same flags would need twice the space after an upgrade. Data that began with a bootstrap,
 // a restore or a recovery under a later release adopts nothing.
 //
 // A file is not adopted if it is shown to be of other data: a full backup by its content (sample.ts), and a

@@ -12,7 +12,11 @@ const CHECK_MS = 1000;
 /** Memory that was returned costs page faults when it is used again, so that is done only this close to the limit. */
 const TRIMMED_FROM_SHARE = 0.7;
 
-/** Returns the memory limit of the process's cgroup or its ancestors, which may be set or changed at any time. */
+/**
+ * Returns the memory limit of the process's cgroup or its ancestors, which may be set or changed at any time.
+ * A lower `memory.high` counts too, and so does a soft limit of cgroup v1 if Node reports it, which Node 20
+ * does only beside a hard one.
+ */
 export function findMemoryLimit(logger: Logger): EmbedOptions["memoryLimit"] {
   if (process.platform !== "linux") return undefined;
   let tools: { collect: Collect | undefined; trim: (() => void) | undefined } | undefined;

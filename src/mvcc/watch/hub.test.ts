@@ -97,7 +97,7 @@ test("many paused clients with the same events all outlast a compaction", () => 
   for (const stream of streams) expect(revisionsOf(read(stream))).toEqual(revisions);
 });
 
-test("a large revision is gathered and encoded in steps, and nobody sees a part of it", () => {
+test("a large revision is gathered and encoded in steps, and no watcher sees a part of it", () => {
   const { store, hub, watch, read } = setUp();
   const length = 3 * FAN_OUT_STEP_EVENTS;
   const live = watch();

@@ -36,7 +36,7 @@ export class CallQueue {
   callsInFlight = 0;
   private bytesInFlight = 0;
   private urgentInFlight = 0;
-  /** The memory of the calls in flight for which the budget had no room. */
+  /** The memory of the calls in flight that did not fit into the budget. */
   private unreservedBytes = 0;
   /** How many of the calls that waited at the last sweep are still waiting. */
   private waitingSinceSweep = 0;

@@ -28,7 +28,10 @@ import type { Responder } from "./responder.js";
 
 /** How many renewals of one stream may wait for the leader, or for a log entry, at the same time. */
 const AT_ONCE = 8;
-/** The same while the leader takes no batches. Each round trip includes several event-loop iterations. */
+/**
+ * The same while the leader takes no batches. Each round trip includes several event-loop iterations. The Go
+ * etcd, and etcd-ts up to 0.5.0, take none.
+ */
 const AT_ONCE_WITHOUT_BATCHES = 64;
 
 export class KeepAliveStream implements CallObserver {

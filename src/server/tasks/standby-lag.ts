@@ -32,7 +32,7 @@ export class StandbyLag implements BackgroundTask {
     const standbys = hasStandby ? node.status().members.filter(isStandby) : [];
     this.lags = new Map(
       standbys.map(({ id, match }) => {
-        // A standby that is down counts as behind even if nobody writes.
+        // A standby that is down counts as behind even if there are no writes.
         const durable = links.activeSince(id) === undefined ? 0 : match;
         return [id, nextLag(this.lags.get(id), durable, node.commitIndex, nowMs)];
       }),

@@ -1,5 +1,5 @@
 // Two of three members are lost, and the operator runs the code of `etcdutl recover` on the third, which may lag.
-// The command may be killed or lose power at any disk operation. Nobody has fenced the former members: they
+// The command may be killed or lose power at any disk operation. The former members are not fenced: they
 // restart at any moment, on their own disks, on old copies or on empty ones. It checks that
 //
 //   atomic recovery      after an interruption, the member starts either as it was or fully recovered,

@@ -120,7 +120,7 @@ export const settingsFlood = untilCut((client) =>
   client.send(...Array.from({ length: 100 }, () => settings())),
 );
 
-/** Asks for large answers and reads nothing of them. A paused program does that too, so it may last. */
+/** Requests large responses and does not read them. A paused client does that too, so it may last. */
 export const unreadAnswers: Attack = async (member) => {
   const clients = await openWide(member);
   for (const client of clients) {

@@ -59,7 +59,7 @@ A retiring member is on no list, but stays ready until it has been removed.
 {{- $first := dig "spec" "ordinals" "start" 0 .set | int }}
 {{- $ready := list }}
 {{- /*
-The StatefulSet's status spares the permission to read pods in two states, so that whoever can start a rollout can take
+The StatefulSet's status spares the permission to read pods in two states, so that a user who can start a rollout can take
 it back. Either every pod is ready and updated, which a terminating one is not. Or a rollout waits for one pod, which is
 then the last that it has reached.
 */}}
