@@ -22,8 +22,9 @@ export const RECOVERED_DATABASE = "recovered.db";
 export async function installRecovered(files: MemberFiles, log: MemberLog): Promise<MemberLog> {
   const { backend, dataDir, disk, historyFile, removalMark, snapshotter } = files;
   const path = `${dataDir.snapDirectory}/${RECOVERED_DATABASE}`;
-  if ((await disk.stat(path)) === undefined) return log;
+  // A killed command may have created or renamed the file without an fsync. A power loss must not undo either.
   await disk.syncDirectory(dataDir.snapDirectory);
+  if ((await disk.stat(path)) === undefined) return log;
   const recovered = await BboltBackend.open({ disk, path, inProcess: true });
   const { snapshot, history } = await describe(recovered).finally(() => recovered.close());
   if (hasPassed(log, snapshot))
