@@ -34,6 +34,8 @@ export class Clients {
   onDropped: (machine: Machine, write: Write) => void = () => {};
   /** The keys of all writes that were sent. */
   readonly sent: string[] = [];
+  /** Those that were not acknowledged in the term in which they were sent. Two leaders may have logged them. */
+  readonly late = new Set<string>();
   private readonly seen = new WeakMap<Life, { readonly last: Write; readonly revision: number }>();
 
   constructor(
@@ -55,13 +57,15 @@ export class Clients {
     // The dot keeps a key from being the prefix of another one.
     const key = `${this.prefix}-${this.sent.length}.`;
     this.sent.push(key);
-    const sentAt = world.now;
+    this.late.add(key);
+    const [sentAt, term] = [world.now, life.server?.replica.node.term];
     // A member without a quorum acknowledges nothing, but still serves its state.
     if (!this.seen.has(life) || life.server?.replica.hasLeader === false) this.read(machine, life, () => {});
     this.call(life, { ...PUT, key }, () =>
       this.read(machine, life, () => {
         world.say(() => `m${life.place} acknowledges ${key}`);
         world.trace.mix(this.sent.length, life.place);
+        if (life.server?.replica.node.term === term) this.late.delete(key);
         if (this.atRisk.has(machine)) return;
         ledger.acknowledged(`m${life.place}`, key);
         this.acknowledgedAt.set(machine, sentAt);

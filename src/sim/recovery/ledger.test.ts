@@ -7,6 +7,7 @@ import { Ledger } from "./ledger.js";
 function violationsOf(...steps: string[]): string[] {
   const checkers: string[] = [];
   const ledger = new Ledger({ violate: (checker) => checkers.push(checker) });
+  ledger.mayRepeat = new Set("r");
   for (const step of steps) {
     if (step === "fork") ledger.mayFork = true;
     else if (ledger.served("m0", undefined, [...step])?.key === step.at(-1))
@@ -25,6 +26,8 @@ test.each([
   ["a state that skips a write is a mixed history", ["abc", "ac"], ["mixed histories"]],
   ["an empty cluster beside the real one is reported", ["ab", "x"], ["two clusters"]],
   ["an old copy beside the real cluster is reported", ["abc", "ax"], ["two clusters"]],
+  ["a write that two leaders have logged may have two predecessors", ["abr", "fork", "arx"], []],
+  ["such a write may not have three", ["abr", "fork", "arx", "ry"], ["mixed histories"]],
   ["a restore may drop writes", ["abc", "fork", "ax", "axy"], []],
   ["the cluster from before a restore may not continue", ["abc", "fork", "ax", "abcd"], ["two clusters"]],
 ])("%s", (_, steps, expected) => {

@@ -22,6 +22,9 @@ export class Ledger {
   newest: Write | undefined;
   /** The next acknowledged write that does not follow `newest` begins a new path. */
   mayFork = false;
+  /** The keys that may have a second predecessor, because the log of a deposed leader was recovered. */
+  mayRepeat: ReadonlySet<string> = new Set();
+  private readonly repeated = new Map<string, Write>();
   private readonly writes = new Map<string, Write>();
 
   constructor(private readonly recorder: Pick<Recorder, "violate">) {}
@@ -34,7 +37,10 @@ export class Ledger {
   served(member: string, parent: Write | undefined, keys: readonly string[]): Write | undefined {
     let last = parent;
     for (const key of keys) {
-      const write = this.writes.get(key) ?? {
+      const first = this.writes.get(key);
+      const isRepeated = first !== undefined && first.parent !== last && this.mayRepeat.has(key);
+      const known = isRepeated ? this.repeated : this.writes;
+      const write = known.get(key) ?? {
         key,
         parent: last,
         root: last?.root ?? key,
@@ -45,7 +51,7 @@ export class Ledger {
         this.recorder.violate("mixed histories", text);
         return last;
       }
-      this.writes.set(key, write);
+      known.set(key, write);
       last = write;
     }
     return last;

@@ -36,6 +36,7 @@ export async function lostQuorum(site: Site): Promise<void> {
   site.isolate(survivor, lagMs);
   await site.wait(lagMs);
   for (const machine of listed) machine.turnOff();
+  site.ledger.mayRepeat = new Set(clients.late);
   const endMs = world.now + UNREST_MS;
   const disks = pick(random, [["own"], ["empty"], ["own", "old", "empty"]] as const);
   for (const [i, machine] of former.entries()) {
