@@ -328,6 +328,18 @@ describe("with a full window", () => {
     expect(waitedMs).toBe(restMs);
   });
 
+  test("the queued writes of another client enter during a rest", () => {
+    const { gate, events, work } = blocked(WINDOW_MAX);
+    const clock = new ManualClock();
+    const other = { client: "other" };
+    Pacer.of(clock).onShortCall(other, clock.now());
+    gate.enqueue(work("heavy", WINDOW_MAX));
+    gate.enqueue({ ...work("other", costOf(10)), account: other });
+    gate.pace(work("", WINDOW_MAX), 10, clock);
+    gate.succeed(WINDOW_MAX, 0, 10);
+    expect(events).toEqual(["start other"]);
+  });
+
   test("the backlog enters when it has not moved for the stall time", () => {
     const { gate, events, work } = blocked(ALONE_WINDOW_MIN);
     gate.tick(5000);

@@ -67,6 +67,11 @@ export class Gate {
     if (this.backlog.length > 0) this.release(this.limit);
   }
 
+  /** Whether the next work must wait, although there is room for it. */
+  protected get isNextHeld(): boolean {
+    return false;
+  }
+
   /**
    * Starts waiting work while less than `limit` is in flight.
    * @returns whether any has started
@@ -77,7 +82,7 @@ export class Gate {
     this.isReleasing = true;
     let started = 0;
     try {
-      while (this.inFlight < limit && started < WINDOW_MAX) {
+      while (this.inFlight < limit && started < WINDOW_MAX && !this.isNextHeld) {
         const work = this.backlog.next();
         if (work === undefined) break;
         started += work.cost;

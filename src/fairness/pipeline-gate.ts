@@ -29,7 +29,8 @@ export class PipelineGate extends Gate {
   /** The last time that work succeeded, or that the backlog was empty. */
   private succeededMs = 0;
   private isPaused = false;
-  private rests = 0;
+  /** The clients that rest, in the order in which their rests end. */
+  private readonly resting: (string | undefined)[] = [];
 
   /**
    * @param stallMs if the backlog does not move for this long, a part of it enters: see `tick`
@@ -58,17 +59,22 @@ export class PipelineGate extends Gate {
     this.leave(cost);
   }
 
-  /** To be called before `succeed`. During the rest after long work, only light clients enter. */
+  /** To be called before `succeed`. During the rest after long work, the backlog stops at its client. */
   pace({ account, bytes, cost }: Work, workedMs: number, clock: Clock): void {
     // A cheap request that took long has met a pause of the process.
     if (cost - bytes < LONG_WORK_MS * COST_PER_CPU_MS || this.backlog.length === 0) return;
-    if (Pacer.of(clock).restsAfter(account, workedMs, () => clock.setNext(this.endRest))) this.rests++;
+    if (Pacer.of(clock).restsAfter(account, workedMs, () => clock.setNext(this.endRest)))
+      this.resting.push(account.client);
   }
 
   private readonly endRest = (): void => {
-    this.rests--;
-    this.setPaused(this.isPaused);
+    this.resting.shift();
+    this.release(this.limit);
   };
+
+  protected override get isNextHeld(): boolean {
+    return this.resting.length > 0 && this.resting.includes(this.backlog.peek()?.account.client);
+  }
 
   /**
    * While paused, only light clients enter. For a bottleneck behind the pipeline, which its latency does not
@@ -117,7 +123,7 @@ export class PipelineGate extends Gate {
 
   private followWindow(): void {
     const { limit, size } = this.window;
-    this.limit = this.isPaused || this.rests > 0 ? 0 : limit;
+    this.limit = this.isPaused ? 0 : limit;
     this.reserve = Math.max(size, WINDOW_RESERVE_MIN);
   }
 }
