@@ -24,7 +24,7 @@ export class WriteBatch {
   count = 0;
   bytes = 0;
   /** Appended revisions, in ascending order. */
-  readonly appended = new ChangeList(REVISION_KEY);
+  readonly appended = new ChangeList(REVISION_KEY, true);
   /** Deleted revisions, which may have been appended by any batch. */
   readonly deleted = new ChangeList(REVISION_KEY);
   /** Records of the small buckets by `latin1Text`. */

@@ -13,6 +13,8 @@ export const DELETED = -1;
  */
 export const MOVED = -2;
 const FIRST_SIZE = 8;
+/** From this many changes on, copying a list to another thread would pause the event loop for milliseconds. */
+const SHARED_SIZE = 65_536;
 
 /** The fields of a `ChangeList` that are sent to another thread. */
 export type ChangeFields = Pick<ChangeList, "parts" | "partOf" | "starts" | "keyLengths" | "valueLengths">;
@@ -26,17 +28,21 @@ export class ChangeList {
    * For each change, the index of its buffer. `starts` has the key's offset there, and the value directly
    * follows the key.
    */
-  partOf = new Uint32Array(FIRST_SIZE);
-  starts = new Uint32Array(FIRST_SIZE);
-  keyLengths = new Uint32Array(FIRST_SIZE);
+  partOf: Uint32Array = new Uint32Array(FIRST_SIZE);
+  starts: Uint32Array = new Uint32Array(FIRST_SIZE);
+  keyLengths: Uint32Array = new Uint32Array(FIRST_SIZE);
   /** For each change, the length of the value, or DELETED or MOVED. */
-  valueLengths = new Int32Array(FIRST_SIZE);
+  valueLengths: Int32Array = new Int32Array(FIRST_SIZE);
 
   /** The length of the prefix that is known to be sorted and free of duplicate keys. */
   private sorted = 0;
   private lastPart: Uint8Array | undefined;
 
-  constructor(readonly significant: number) {}
+  /** @param isSent whether another thread will read the list, which must not change meanwhile */
+  constructor(
+    readonly significant: number,
+    private readonly isSent = false,
+  ) {}
 
   add(source: Uint8Array, start: number, keyLength: number, valueLength: number): void {
     const n = this.count;
@@ -51,17 +57,27 @@ export class ChangeList {
   }
 
   addAll({ parts, partOf, starts, keyLengths, valueLengths }: ChangeFields, count = starts.length): void {
-    for (let i = 0; i < count; i++) this.add(parts[partOf[i]], starts[i], keyLengths[i], valueLengths[i]);
+    const at = this.count;
+    if (at + count > this.starts.length) this.resize(Math.max(at + count, 2 * at));
+    const [ownPartOf, firstPart] = [this.partOf, this.parts.length];
+    for (let i = 0; i < count; i++) ownPartOf[at + i] = firstPart + partOf[i];
+    this.starts.set(starts.subarray(0, count), at);
+    this.keyLengths.set(keyLengths.subarray(0, count), at);
+    this.valueLengths.set(valueLengths.subarray(0, count), at);
+    this.parts = this.parts.concat(parts);
+    this.lastPart = this.parts.at(-1);
+    this.count = at + count;
   }
 
   fields(): ChangeFields {
     const { count, parts } = this;
+    const cut = this.starts.buffer instanceof SharedArrayBuffer ? "subarray" : "slice";
     return {
       parts,
-      partOf: this.partOf.slice(0, count),
-      starts: this.starts.slice(0, count),
-      keyLengths: this.keyLengths.slice(0, count),
-      valueLengths: this.valueLengths.slice(0, count),
+      partOf: this.partOf[cut](0, count),
+      starts: this.starts[cut](0, count),
+      keyLengths: this.keyLengths[cut](0, count),
+      valueLengths: this.valueLengths[cut](0, count),
     };
   }
 
@@ -146,10 +162,12 @@ export class ChangeList {
   }
 
   private resize(size: number): void {
-    this.partOf = copied(this.partOf, new Uint32Array(size));
-    this.starts = copied(this.starts, new Uint32Array(size));
-    this.keyLengths = copied(this.keyLengths, new Uint32Array(size));
-    this.valueLengths = copied(this.valueLengths, new Int32Array(size));
+    const Memory = this.isSent && size >= SHARED_SIZE ? SharedArrayBuffer : ArrayBuffer;
+    const memory = (): ArrayBufferLike => new Memory(size * Uint32Array.BYTES_PER_ELEMENT);
+    this.partOf = copied(this.partOf, new Uint32Array(memory()));
+    this.starts = copied(this.starts, new Uint32Array(memory()));
+    this.keyLengths = copied(this.keyLengths, new Uint32Array(memory()));
+    this.valueLengths = copied(this.valueLengths, new Int32Array(memory()));
   }
 }
 
