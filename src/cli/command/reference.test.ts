@@ -5,40 +5,37 @@ import { PROXIES } from "../etcd/proxies/run.js";
 import { ROOT as ETCDCTL } from "../etcdctl/commands/index.js";
 import { ROOT as ETCDUTL } from "../etcdutl/tree.js";
 import type { Command } from "./command.js";
-import { flagsText } from "./help.js";
 
 const INTRODUCTION = `# Command reference
 
 <!-- Generated from the command trees: npx vitest run src/cli/command/reference.test.ts -u -->
 
-This page lists every command of [\`etcdctl\`](#etcdctl), [\`etcdutl\`](#etcdutl) and [the proxies](#etcd) with its flags.
-A flag that is listed under a command with subcommands applies to all of them. \`--help\` adds longer descriptions and
-examples. [Configuration](configuration.md) lists the flags of a member.
+This is an index of the commands and their flags. \`COMMAND --help\` explains each flag and gives its default, and
+\`etcdctl options\` does that for the global ones. The flags of a command also apply to its subcommands.
+[Configuration](configuration.md) lists the flags of a member.
 `;
 
-/** Returns the sections of a command and of all commands below it. */
-async function sections<C>(unloaded: Command<C>, parents: readonly string[] = []): Promise<string[]> {
+/** Returns the entries of a command and of all commands below it. */
+async function entries<C>(unloaded: Command<C>, parents: readonly string[] = []): Promise<string> {
   const command = { ...unloaded, ...(await unloaded.load?.()) };
   const path = [...parents, command.name];
   const children = (command.children ?? [])
     .filter(({ name, hidden }) => hidden !== true && name !== "help")
     .sort((a, b) => (a.name < b.name ? -1 : 1));
-  const below = await Promise.all(children.map((child) => sections(child, path)));
-  return [section(command, path), ...below.flat()];
+  const below = await Promise.all(children.map((child) => entries(child, path)));
+  return entry(command, path) + below.join("");
 }
 
-function section<C>(command: Command<C>, path: readonly string[]): string {
-  const name = path.join(" ");
+function entry<C>(command: Command<C>, [tool, ...names]: readonly string[]): string {
   const own = (command.flags ?? []).filter((flag) => flag.hidden !== true && flag.name !== "help");
   // The global flags of etcdctl are hidden only from the help of each command, so they are all listed.
-  const flags = [...own, ...(command.sharedFlags ?? [])];
-  const usage = command.args === undefined ? "" : `${name} ${command.args}\n`;
-  const details = usage + flagsText(flags);
-  const heading = `${"#".repeat(Math.min(path.length + 1, 4))} ${name}`;
-  return `${heading}\n\n${command.short}\n${details === "" ? "" : `\n\`\`\`text\n${details}\`\`\`\n`}`;
+  const flags = [...own, ...(command.sharedFlags ?? [])].map(({ name }) => `\`--${name}\``).sort();
+  const text = `${command.short.replace(/\.$/, "")}${flags.length > 0 ? ` (${flags.join(", ")})` : ""}.`;
+  if (names.length === 0) return `\n## ${tool}\n\n${text}\n\n`;
+  return `${"  ".repeat(names.length - 1)}- **${names.join(" ")}**: ${text}\n`;
 }
 
 test("docs/commands.md lists the current commands and flags", async () => {
-  const tools = await Promise.all([sections(ETCDCTL), sections(ETCDUTL), sections(PROXIES)]);
-  await expect([INTRODUCTION, ...tools.flat()].join("\n")).toMatchFileSnapshot("../../../docs/commands.md");
+  const tools = await Promise.all([entries(ETCDCTL), entries(ETCDUTL), entries(PROXIES)]);
+  await expect(INTRODUCTION + tools.join("")).toMatchFileSnapshot("../../../docs/commands.md");
 });
