@@ -393,6 +393,41 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     expect(await run(settings, "etcdctl get greeting --print-value-only")).toBe("hello\n");
   }, 600_000);
 
+  test("the commands for a takeover at the standby and for a full database work with mTLS", async () => {
+    const guide = resolve(import.meta.dirname, "../../../docs/standby.md");
+    const [add, standby] = scriptsOf(guide, "Adding a standby", 2);
+    const [recover, check] = scriptsOf(guide, "Taking over", 2);
+    await run(next("TLS and mTLS"), "etcdctl certificates member s1 10.0.0.2");
+    const flags = `--quota-backend-bytes 2000000 \\\n${next("TLS and mTLS")}`;
+    const settings = next("TLS and mTLS");
+    const at = (n: number): string => `${settings}\nETCDCTL_ENDPOINTS=https://10.0.0.${n}:2379`;
+    const main = next("A three-member cluster")
+      .replaceAll("http://", "https://")
+      .replace(/,m2=\S+/, "");
+    const site =
+      "NAME=s1 DATA_DIR=standby BACKUPS=/backup PEER_URL=https://10.0.0.2:2380 CLIENT_URL=https://10.0.0.2:2379";
+    await start([1], `${main} --max-learners=2 --backup-dir /backup --backup-continuous ${flags}`);
+    await run(at(1), "etcdctl put greeting hello");
+    const variables = (await run(at(1), site, add)).match(/^ETCD_.*$/gm)!.join(" ");
+    const command = `env ${site} ${variables} sh -c 'exec ${standby.trim()} ${flags.replaceAll("m1.", "s1.")}'`;
+    await start([2], command);
+    await eventually("a span", async () =>
+      (await run("etcdctl backup list /backup --spans")).includes("-new-"),
+    );
+    await members.get(1)!.end("SIGKILL");
+    await members.get(2)!.end();
+    expect(await run(site, recover)).toContain("s1 is now a cluster of one");
+    await start([2], command);
+    expect(await run(at(2), check, "etcdctl get greeting")).toMatch(/is healthy.*\ngreeting\nhello\n$/);
+
+    // A value is below a fifth of the quota, so the alarm does not clear by itself.
+    const put = "head -c 300000 /dev/zero | etcdctl put large";
+    await expect(run(at(2), `for i in $(seq 50); do ${put}; done`)).rejects.toThrow("space exceeded");
+    expect(await run(at(2), "etcdctl alarm list")).toContain("NOSPACE");
+    await run(at(2), next("Database space exceeded"));
+    expect(await run(at(2), put, "etcdctl alarm list")).toBe("OK\n");
+  }, 600_000);
+
   test("every block of commands was run", () => {
     expect(BLOCKS.filter((block) => !taken.has(block))).toEqual([]);
   });
