@@ -98,6 +98,7 @@ export const STEPS = [
   short("queue", 0.5),
   short("soak", 1.5),
 
+  { ...provide("lint-go", SPARE, "scripts/lint-go", ["etcd-3.7"]), when: "always" },
   check("simulation", SPARE, "node tools/sim.mjs --cores 1 --seeds 1-50"),
   check("recovery-simulation", SPARE, "node tools/sim.mjs --cores 1 --seeds 5000000000-5000000019"),
   check("lost-quorum-simulation", SPARE, "node tools/sim.mjs --cores 1 --seeds 6000000000-6000000019"),

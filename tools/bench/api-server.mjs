@@ -1,27 +1,17 @@
-// Builds and drives the program in api-server/, which sends a Kubernetes API server's calls through etcd's own
+// Drives the program in api-server/, which sends a Kubernetes API server's calls through etcd's own
 // Go client. Each step reports its duration and the members' CPU time.
 
-import { execFileSync, spawn } from "node:child_process";
-import { join } from "node:path";
+import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
 import { cpuSeconds, memory } from "./endpoints.mjs";
 import { MEBIBYTE } from "./report.mjs";
 
 /** The size of a pod. */
 export const POD_BYTES = 15_000;
 
-/** @param {string} directory where the executable goes @returns {string} its path */
-export function buildApiServer(directory) {
-  const program = join(directory, "api-server");
-  const source = fileURLToPath(new URL("api-server", import.meta.url));
-  execFileSync("go", ["build", "-buildvcs=false", "-o", program, "."], { cwd: source, stdio: "inherit" });
-  return program;
-}
-
 export class ApiServer {
   /**
-   * @param {string} program what `buildApiServer` has returned
+   * @param {string} program the executable
    * @param {import("./members.mjs").Members} members running, with TLS
    * @param {number} pods
    */

@@ -138,29 +138,18 @@ export class Endpoint {
   }
 
   /**
-   * Restarts the member with an additional port for gRPC over TLS.
+   * Adds a TLS port to the flags of a member that is not running, and TLS between peers. HTTP gets a separate
+   * port, as etcd recommends, because its gRPC is three times slower on a shared one.
    * @param {{cert: string, key: string}} files in PEM
    */
-  async serveTls(files) {
-    await this.stop();
-    await this.addTls(files, new Ports());
-    await this.start();
-  }
-
-  /**
-   * Adds a TLS port to the flags of a member that is not running. HTTP gets a separate port, as etcd
-   * recommends, because its gRPC is three times slower on a shared one.
-   * @param {{cert: string, key: string}} files in PEM
-   */
-  async addTls({ cert, key }, ports, isForPeers = false) {
+  async addTls({ cert, key }, ports) {
     this.tlsPort = await ports.take();
     const urls = `http://${this.host}:${this.port},https://${this.host}:${this.tlsPort}`;
     const httpUrl = `https://${this.host}:${await ports.take()}`;
     this.flags.push(`--listen-client-urls=${urls}`, `--listen-client-http-urls=${httpUrl}`);
     this.flags.push(`--advertise-client-urls=http://${this.host}:${this.port}`);
     this.flags.push(`--cert-file=${cert}`, `--key-file=${key}`);
-    if (isForPeers)
-      this.flags.push(`--peer-cert-file=${cert}`, `--peer-key-file=${key}`, `--peer-trusted-ca-file=${cert}`);
+    this.flags.push(`--peer-cert-file=${cert}`, `--peer-key-file=${key}`, `--peer-trusted-ca-file=${cert}`);
   }
 
   /** Chooses the ports and the data directory of a new member, and starts it. */

@@ -10,6 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { MemoryCgroup } from "../../test/reliability/memory/cgroup.mjs";
 import { BurstingClient } from "./bursts.mjs";
+import { makeCertificate } from "./certificate.mjs";
 import { bodyFile } from "./load.mjs";
 import { Members } from "./members.mjs";
 import {
@@ -28,7 +29,6 @@ import {
 } from "./messages.mjs";
 import { median } from "./report.mjs";
 import { atMost, NONE } from "./targets.mjs";
-import { makeCertificate } from "./tls.mjs";
 
 const run = promisify(execFile);
 

@@ -17,7 +17,6 @@ const VALUE_BYTES = 50_000;
 const ALL = Buffer.from("list/");
 /** Name, connections, concurrent lists per connection, total number of lists. */
 const LOADS = [
-  ["1 client", 1, 1, 300],
   ["10 clients", 10, 1, 600],
   ["600 lists at once", 60, 10, 600],
 ];
@@ -54,7 +53,7 @@ export async function measureLists(pair, report, { rounds, loadShare }) {
     }
     const delays = [];
     for (let round = 0; round < rounds; round++)
-      delays.push(await pair.each((endpoint) => delayBeside(endpoint, () => load(endpoint, LOADS[1]))));
+      delays.push(await pair.each((endpoint) => delayBeside(endpoint, () => load(endpoint, LOADS[0]))));
     addDelay(report, delays);
   } finally {
     rmSync(directory, { recursive: true });

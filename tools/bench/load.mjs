@@ -25,19 +25,11 @@ const H2LOAD_TIMEOUT_MS = 120_000;
 /** The shortest response: 5 bytes of gRPC framing, and a header with two IDs, a revision and a term. */
 const RESPONSE_BYTES_MIN = 24;
 /** Only this cipher suite is offered, so that all servers use the same one. */
-export const TLS_CIPHER = "TLS_AES_128_GCM_SHA256";
+const TLS_CIPHER = "TLS_AES_128_GCM_SHA256";
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
-export async function measureLoad(pair, report, sizes) {
+export async function measureLoad(pair, report, { rounds, valueBytes, loadShare }) {
   report.begin("Load");
-  await measureLoads(pair, report, sizes, LOADS, RATE_TARGETS);
-}
-
-/**
- * Measures each of `loads`, which have the format of LOADS.
- * @param {Record<string, import("./targets.mjs").Target>} rateTargets by load
- */
-export async function measureLoads(pair, report, { rounds, valueBytes, loadShare }, loads, rateTargets) {
   const directory = mkdtempSync(join(tmpdir(), "bench-load-"));
   try {
     const key = Buffer.from("side0001");
@@ -48,7 +40,7 @@ export async function measureLoads(pair, report, { rounds, valueBytes, loadShare
     const log = join(directory, "log");
     for (const method of [PUT, RANGE])
       await pair.each((endpoint) => h2load(endpoint, method, 10, 10, WARM_UP_REQUESTS, bodies[method], log));
-    for (const [name, method, connections, streams, full] of loads) {
+    for (const [name, method, connections, streams, full] of LOADS) {
       const requests = Math.ceil(full * loadShare);
       const results = [];
       for (let round = 0; round < rounds; round++) {
@@ -58,17 +50,17 @@ export async function measureLoads(pair, report, { rounds, valueBytes, loadShare
           ),
         );
       }
-      addRows(report, name, results, rateTargets[name]);
+      addRows(report, name, results);
     }
   } finally {
     rmSync(directory, { recursive: true });
   }
 }
 
-function addRows(report, name, results, rateTarget) {
+function addRows(report, name, results) {
   const row = (label, unit, better, field, target) =>
     report.addMedian({ name: `${name} in flight: ${label}`, unit, better, target }, results, field);
-  row("rate", "req/s", "higher", "rate", rateTarget);
+  row("rate", "req/s", "higher", "rate", RATE_TARGETS[name]);
   row("p99", "ms", "lower", "p99", NO_WORSE);
   row("CPU time", "us/req", "lower", "cpu", CPU_TARGETS[name]);
 }

@@ -18,6 +18,7 @@ import { measureCluster } from "./cluster.mjs";
 import { measureCold } from "./cold.mjs";
 import { calmDisk } from "./disk.mjs";
 import { Endpoint, Pair, Ports } from "./endpoints.mjs";
+import { measureEveryday } from "./everyday.mjs";
 import { FLOODS } from "./floods.mjs";
 import { measureKubernetes } from "./kubernetes.mjs";
 import { measureLarge } from "./large.mjs";
@@ -32,16 +33,18 @@ import { measureRestarts } from "./restarts.mjs";
 import { measureScale } from "./scale.mjs";
 import { measureStandby } from "./standby.mjs";
 import { measureStreams } from "./streams.mjs";
-import { measureTls } from "./tls.mjs";
 import { measureValues } from "./values.mjs";
 import { measureWatch } from "./watch.mjs";
 
 const USAGE = `usage: npm run bench -- [options]
 
-  --only LIST           sections to run, of load,tls,lists,scale,restarts,watch,streams,clients,queue,cluster,
+  --only LIST           sections to run, of everyday,load,lists,scale,restarts,watch,streams,clients,queue,cluster,
                         catch-up,long-requests,cold,archive,standby,values,kubernetes,restore,undo,large,bad-day;
                         clients includes queue
                         (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
+  --round-trips LIST    between the members of the everyday section, in ms (default 2,30)
+  --workloads REGEXP    the everyday workloads whose names match (default: all)
+  --span-ms N           how long each of their rounds is measured, after half as long a warm-up (default 2000)
   --scenarios LIST      of the bad-day section (default: all); "floods" stands for all floods
   --flood-seconds N     how long each of those floods lasts (default 15)
   --quick               small sizes: to see that it works, not to learn figures
@@ -51,7 +54,7 @@ const USAGE = `usage: npm run bench -- [options]
   --revisions N         revisions added before the compaction (default half of the keys)
   --objects N           objects of 15 KB in the large section (default 1000000)
   --pods N              pods of 15 KB in the kubernetes section (default 50000)
-  --earlier FILE        bin/etcd of an earlier release, which the kubernetes section also measures
+  --earlier FILE        bin/etcd of an earlier release, which the everyday and kubernetes sections also measure
   --name NAME           name of the result (default: bench and the time)
   --json FILE           where the result goes (default bench-results/NAME.json)
   --markdown FILE       also write the main figures, and those that fail a target, into the table at the end of FILE
@@ -90,8 +93,8 @@ const QUICK = {
   stalledPuts: 10_000,
 };
 const SECTIONS = {
+  everyday: measureEveryday,
   load: measureLoad,
-  tls: measureTls,
   lists: measureLists,
   scale: measureScale,
   restarts: measureRestarts,
@@ -131,6 +134,9 @@ function options() {
       objects: string,
       pods: string,
       earlier: string,
+      "round-trips": { type: "string", default: "2,30" },
+      workloads: { type: "string", default: "" },
+      "span-ms": string,
       scenarios: string,
       "flood-seconds": string,
       name: string,
@@ -166,6 +172,9 @@ function options() {
     sizes: {
       ...(values.quick ? QUICK : FULL),
       rounds: count(values.rounds, values.quick ? 2 : 5),
+      roundTripsMs: values["round-trips"].split(",").map((ms) => (ms === "0" ? 0 : count(ms))),
+      workloads: values.workloads,
+      spanMs: count(values["span-ms"], values.quick ? 100 : 2000),
       keys,
       scenarios,
       floodRounds: count(values.rounds, 1),

@@ -42,7 +42,7 @@ export class Members {
     for (const place of await ports.places(names, this.certificate && true)) {
       const endpoint = new Endpoint(place.name, this.command);
       endpoint.settle(directoryOf(endpoint), place);
-      if (this.certificate !== undefined) await endpoint.addTls(this.certificate, ports, true);
+      if (this.certificate !== undefined) await endpoint.addTls(this.certificate, ports);
       await this.adjust?.(endpoint);
       this.all.push(endpoint);
     }

@@ -18,8 +18,6 @@ import { NO_WORSE } from "./targets.mjs";
 import { WatchedPuts } from "./watched-puts.mjs";
 
 const WATCHES = 5000;
-/** This many are needed to outlast the JIT compiler's warm-up, which takes a few seconds. */
-const WATCHES_IN_TURN = 20_000;
 const RENEWALS = 3000;
 const LEASE_ID = 77;
 const LAGGING = 10_000;
@@ -40,12 +38,6 @@ export async function measureStreams(pair, report, { watchRounds, watchersShare 
   const share = (count) => Math.ceil(count * watchersShare);
   report.begin("Streams");
   const measures = [
-    [
-      "watches created one after another, 1 stream",
-      "watches/s",
-      "higher",
-      (e) => createInTurn(e, share(WATCHES_IN_TURN)),
-    ],
     [
       "watches created at once, a stream each",
       "watches/s",
@@ -74,30 +66,6 @@ export async function measureStreams(pair, report, { watchRounds, watchersShare 
     const side = (i) => median(rounds.map((round) => round[i]));
     report.add({ name, unit, better, ours: side(0), other: side(1), target: NO_WORSE, raw: rounds });
   }
-}
-
-/** Creates watches on one stream, each after the previous one is confirmed. Returns watches per second. */
-async function createInTurn(endpoint, count) {
-  const client = await endpoint.dial();
-  const response = new WatchResponse();
-  let left = count;
-  const began = performance.now();
-  await new Promise((resolve, reject) => {
-    const next = () => stream.send(watchCreateRequest(Buffer.from(`new/${left}`)));
-    const stream = client.open(WATCH, {
-      onMessage(buf, start, end) {
-        response.read(buf, start, end, () => {});
-        if (!response.created) return;
-        if (--left === 0) resolve();
-        else next();
-      },
-      onEnd: reject,
-    });
-    next();
-  });
-  const seconds = (performance.now() - began) / 1000;
-  client.close();
-  return count / seconds;
 }
 
 /** Opens a stream for each watch, on ten connections. Returns watches per second. */

@@ -9,7 +9,7 @@
 
 /** At least this many times as good as the other. @param {number} factor @returns {Target} */
 export const atLeast = (factor) => ({
-  text: `>= ${factor.toFixed(1)}x`,
+  text: `>= ${factor}x`,
   relative: true,
   met: ({ ratio }) => ratio >= factor,
 });
@@ -54,8 +54,24 @@ export const CLUSTER_TARGETS = {
 /** Lists of several megabytes, per second. */
 export const LIST_TARGET = atLeast(1.2);
 
-/** Requests per second over TLS. */
-export const TLS_TARGETS = { "put 100": atLeast(1.5), "range 100": atLeast(1.5) };
+/**
+ * Rates of the everyday workloads, by the round trip between members in ms.
+ * @type {Record<number, {mean?: Target, each?: Target, rows?: Record<string, Target>}>}
+ */
+export const EVERYDAY_TARGETS = {
+  2: { mean: atLeast(1.6), each: NO_WORSE },
+  30: {
+    rows: {
+      "get, 1 in flight": atLeast(1.5),
+      "get, 16 in flight": atLeast(2.4),
+      "get, 200 in flight": atLeast(2.4),
+      "put, 1 in flight": atLeast(1.45),
+      "put, 16 in flight": atLeast(1.45),
+      "get and guarded update, 16 in flight": atLeast(1.7),
+      "lock, 10 contenders": atLeast(1.25),
+    },
+  },
+};
 
 /** CPU time per request. */
 export const CPU_TARGETS = {

@@ -8,10 +8,11 @@
 
 import { execFile, execFileSync } from "node:child_process";
 import { randomInt } from "node:crypto";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs, promisify } from "node:util";
+import { buildGoProgram } from "../../../tools/bench/go-program.mjs";
 import { newMember, newPlaces } from "../../support/harness.mjs";
 import { MemoryCgroup } from "../memory/cgroup.mjs";
 
@@ -85,13 +86,9 @@ function chosen(option, all) {
   return names;
 }
 
-/** Builds the client in the module of the Go etcd, whose packages are compiled already, and makes a certificate. */
+/** Builds the client, and makes a certificate. */
 function prepare() {
-  const sources = readdirSync(import.meta.dirname)
-    .filter((name) => name.endsWith(".go"))
-    .map((name) => join(import.meta.dirname, name));
-  const cwd = join(ROOT, "test/compatibility/reference-3.7");
-  execFileSync("go", ["build", "-trimpath", "-o", program, ...sources], { cwd, stdio: "inherit" });
+  buildGoProgram(import.meta.dirname, program);
   const request = "req -x509 -newkey rsa:2048 -nodes -subj /CN=honest -addext subjectAltName=IP:127.0.0.1";
   execFileSync("openssl", [...request.split(" "), "-out", tls.cert, "-keyout", tls.key], { stdio: "pipe" });
 }

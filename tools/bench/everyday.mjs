@@ -1,0 +1,117 @@
+// The benchmark's everyday section runs ordinary workloads on clusters as they are deployed: three members with
+// mTLS and a distance between them, and more than one client. The Go program in everyday/ starts the clusters
+// and measures, and this file reports its results.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { buildGoProgram } from "./go-program.mjs";
+import { median } from "./report.mjs";
+import { EVERYDAY_TARGETS, NONE } from "./targets.mjs";
+
+/** Each of three members has a client port, a peer port, and a relay in front of that. */
+const PORTS_PER_CLUSTER = 9;
+
+/**
+ * @typedef {{rate: number, cpuMs: number, failed: number}} Sample
+ * @typedef {{name: string, rounds: Sample[][]}} Result each round has a sample of each cluster
+ */
+
+/** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
+export async function measureEveryday(pair, report, sizes, directory, ports) {
+  if (!pair.other.owned) throw new Error("the everyday section starts all members itself: leave out --other");
+  for (const endpoint of pair.both) await endpoint.stop("SIGKILL");
+  const program = buildGoProgram(join(import.meta.dirname, "everyday"), join(directory, "everyday"));
+  const { earlier, rounds, roundTripsMs, spanMs, workloads } = sizes;
+  const commands = pair.both.map(({ command }) => command);
+  if (earlier !== undefined) commands.push([process.execPath, earlier]);
+  const isWhole = workloads === "";
+  for (const ms of roundTripsMs) {
+    // A selection gets its own name, so that it does not replace the whole section in a document.
+    report.begin(`Everyday at ${ms} ms${isWhole ? "" : ", selected"}: ${rounds} × ${spanMs / 1000} s`);
+    const args = [
+      `-dir=${directory}`,
+      `-rtt=${ms}ms`,
+      `-rounds=${rounds}`,
+      `-span=${spanMs}ms`,
+      `-only=${workloads}`,
+    ];
+    for (const command of commands) args.push(await planOf(command, ports));
+    const targets = EVERYDAY_TARGETS[ms] ?? {};
+    const results = [];
+    for await (const result of resultsOf(program, args)) {
+      addWorkload(report, result, targets.rows?.[result.name] ?? targets.each);
+      results.push(result);
+    }
+    addSummary(report, results, isWhole ? targets.mean : undefined);
+  }
+}
+
+/** @param {string[]} command @returns {Promise<string>} a `plan` of everyday/cluster.go */
+async function planOf(command, ports) {
+  const taken = new Set();
+  while (taken.size < PORTS_PER_CLUSTER) taken.add(await ports.take());
+  return JSON.stringify({ command, ports: [...taken], isProfiled: command.includes("--cpu-prof") });
+}
+
+/** @param {string} program @param {string[]} args @returns {AsyncGenerator<Result>} */
+async function* resultsOf(program, args) {
+  const child = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
+  const exited = once(child, "exit");
+  // The benchmark may be interrupted. The kernel then kills the members with their parent.
+  const kill = () => child.kill("SIGKILL");
+  process.prependOnceListener("exit", kill);
+  for await (const line of createInterface({ input: child.stdout })) yield JSON.parse(line);
+  const [code, signal] = await exited;
+  process.removeListener("exit", kill);
+  if (code !== 0) throw new Error(`the everyday workloads exited with ${signal ?? code}`);
+}
+
+/** @param {Result} result @param {keyof Sample} field @returns {number[]} one for each cluster */
+function mediansOf({ rounds }, field) {
+  return rounds[0].map((_, side) => median(rounds.map((round) => round[side][field])));
+}
+
+/** @param {Result} result */
+function addWorkload(report, result, target) {
+  const [ours, other, earlier] = mediansOf(result, "rate");
+  const costs = mediansOf(result, "cpuMs").map((ms) => ms.toFixed(2));
+  const before = earlier === undefined ? "" : `; ${(ours / earlier).toFixed(2)}x the earlier release`;
+  const note = `CPU ms: ${costs.join(", ")}${before}`;
+  report.add({
+    name: result.name,
+    unit: "op/s",
+    ours,
+    other,
+    target,
+    note,
+    raw: result.rounds,
+    isShown: true,
+  });
+}
+
+/** @param {Result[]} results */
+function addSummary(report, results, target) {
+  const rows = results.map((result) => {
+    const [ours, other] = mediansOf(result, "rate");
+    return { name: result.name, ours, other };
+  });
+  const mean = (side) => Math.exp(rows.reduce((sum, row) => sum + Math.log(row[side]), 0) / rows.length);
+  const shown = { unit: "op/s", isShown: true };
+  const name = `geometric mean of ${rows.length}`;
+  report.add({ ...shown, name, ours: mean("ours"), other: mean("other"), target });
+  const [worst] = rows.toSorted((a, b) => a.ours / a.other - b.ours / b.other);
+  report.add({ ...shown, ...worst, name: `worst: ${worst.name}` });
+  const rounds = results.flatMap((result) => result.rounds);
+  const [ours, other] = [0, 1].map((side) => rounds.reduce((sum, round) => sum + round[side].failed, 0));
+  report.add({
+    name: "failed",
+    unit: "calls",
+    better: "lower",
+    ours,
+    other,
+    target: NONE,
+    isShown: other > 0,
+  });
+}

@@ -1,0 +1,111 @@
+// Measures what applications do every day, through etcd's own Go client. ../everyday.mjs runs this program.
+//
+// Each argument is the plan of a cluster, in JSON. The clusters take turns at each workload, whose samples are then printed as one line
+// of JSON. It needs Linux and openssl.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"regexp"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+var (
+	directory = flag.String("dir", "", "where certificates, data and logs go")
+	rtt       = flag.Duration("rtt", 2*time.Millisecond, "round trip between members")
+	rounds    = flag.Int("rounds", 1, "how often the clusters take turns at each workload")
+	span      = flag.Duration("span", 2*time.Second, "how long a workload is measured, after half as long a warm-up")
+	only      = flag.String("only", "", "run the workloads that match")
+
+	background          = context.Background()
+	successes, failures atomic.Int64
+)
+
+// A sample is one round of a workload on one cluster. The CPU time is that of all members for one call, including the warm-up's calls.
+type sample struct {
+	Rate   float64 `json:"rate"`
+	CPUMs  float64 `json:"cpuMs"`
+	Failed int64   `json:"failed"`
+}
+
+func main() {
+	flag.Parse()
+	log.SetFlags(0)
+	chosen := matching(must(regexp.Compile(*only)))
+	issueCertificates()
+	clusters := make([]*cluster, flag.NArg())
+	inParallel(len(clusters), func(number int) {
+		var p plan
+		must(0, json.Unmarshal([]byte(flag.Arg(number)), &p))
+		clusters[number] = startCluster(number, p)
+		fill(clusters[number])
+	})
+	for _, w := range chosen {
+		samples := make([][]sample, *rounds)
+		for round := range samples {
+			for _, c := range clusters {
+				samples[round] = append(samples[round], measure(w, c))
+			}
+		}
+		must(0, json.NewEncoder(os.Stdout).Encode(map[string]any{"name": w.name, "rounds": samples}))
+	}
+	for _, c := range clusters {
+		c.stop()
+	}
+}
+
+func matching(pattern *regexp.Regexp) []workload {
+	chosen := slices.DeleteFunc(slices.Clone(workloads), func(w workload) bool { return !pattern.MatchString(w.name) })
+	if len(chosen) == 0 {
+		for _, w := range workloads {
+			log.Print(w.name)
+		}
+		log.Fatalf("none of these workloads matches %q", pattern)
+	}
+	return chosen
+}
+
+func measure(w workload, c *cluster) sample {
+	before := c.cpuSeconds()
+	rate := w.run(c)
+	return sample{rate, 1000 * (c.cpuSeconds() - before) / float64(max(1, successes.Swap(0))), failures.Swap(0)}
+}
+
+func inParallel(count int, work func(number int)) {
+	var workers sync.WaitGroup
+	for number := range count {
+		workers.Go(func() { work(number) })
+	}
+	workers.Wait()
+}
+
+// repeat keeps that many calls in flight, and returns the successful ones per second. Each call gets its worker's number and one of its own.
+func repeat(inFlight int, call func(within context.Context, worker, n int) error) (perSecond float64) {
+	var next atomic.Int64
+	for _, length := range []time.Duration{*span / 2, *span} {
+		var done atomic.Int64
+		began := time.Now()
+		inParallel(inFlight, func(worker int) {
+			for time.Since(began) < length {
+				within, cancel := context.WithTimeout(background, 20*time.Second)
+				if err := call(within, worker, int(next.Add(1))); err == nil {
+					done.Add(1)
+					successes.Add(1)
+				} else if failures.Add(1) == 1 {
+					fmt.Fprintln(os.Stderr, "a call failed:", err)
+				}
+				cancel()
+			}
+		})
+		perSecond = float64(done.Load()) / time.Since(began).Seconds()
+	}
+	return perSecond
+}
