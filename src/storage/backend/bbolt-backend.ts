@@ -128,15 +128,15 @@ export class BboltBackend implements StorageBackend {
   }
 
   readRevision(main: number, sub: number): Uint8Array | undefined {
+    const cached = this.cache?.get(main, sub);
+    if (cached !== undefined) return cached;
     const { scratch } = this;
     writeRevisionKey(scratch, main, sub, false);
     const pending = this.pending.readRevision(scratch);
     if (pending !== undefined) return pending ?? undefined;
-    const cached = this.cache?.get(main, sub);
-    if (cached !== undefined) return cached;
     const found = this.tree.reader.get(REVISION_BUCKET, scratch);
     if (found === undefined) return undefined;
-    this.cache = RecordCache.after(this.cache, this.options.cacheBytes);
+    this.cache ??= new RecordCache(this.options.cacheBytes);
     this.cache.add(main, sub, found);
     return found;
   }

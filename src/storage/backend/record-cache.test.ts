@@ -75,17 +75,12 @@ test("keeps a large record from its second read on", () => {
   expect(equalBytes(cache.get(7, 0)!, bytes)).toBe(true);
 });
 
-test("a small cache is replaced by a large one when it fills up", () => {
-  let cache = RecordCache.after(undefined);
-  const first = cache;
-  for (let main = 1; main <= 2000; main++) {
-    cache = RecordCache.after(cache);
-    cache.add(main, 0, record(main, 0, 300));
-    expect(equalBytes(cache.get(main, 0)!, record(main, 0, 300))).toBe(true);
-  }
-  expect(cache).not.toBe(first);
-  expect(RecordCache.after(cache)).toBe(cache);
-  expect(cache.get(1999, 0)).toBeDefined();
+test("keeps its first records while it grows", () => {
+  const cache = new RecordCache();
+  const mains = Array.from({ length: 1000 }, (_, i) => i + 1);
+  for (const main of mains) cache.add(main, 0, Buffer.alloc(3000, `${main},`));
+  for (const main of mains)
+    expect(equalBytes(cache.get(main, 0)!, Buffer.alloc(3000, `${main},`))).toBe(true);
 });
 
 test.each([
@@ -93,14 +88,13 @@ test.each([
   [1 << 20, 64],
 ])("with a maximum of %s bytes, it grows until it holds %d records of 16 KiB", (bytesMax, kept) => {
   const bytes = new Uint8Array(16 * 1024);
-  let cache: RecordCache | undefined;
+  const cache = new RecordCache(bytesMax);
   for (let main = 1; main <= 4000; main++) {
-    cache = RecordCache.after(cache, bytesMax);
     cache.add(main, 0, bytes);
     cache.add(main, 0, bytes);
   }
   const mains = Array.from({ length: 4000 }, (_, i) => i + 1);
-  const count = mains.filter((main) => cache?.get(main, 0) !== undefined).length;
+  const count = mains.filter((main) => cache.get(main, 0) !== undefined).length;
   // Some are lost to collisions in the table.
   expect(count).toBeGreaterThan(kept / 2);
   expect(count).toBeLessThanOrEqual(kept);

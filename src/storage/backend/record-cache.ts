@@ -7,11 +7,10 @@
 // bytes have been overwritten. (Benchmark: the `get --prefix` rows of `npm run bench`.)
 
 /**
- * Most members read little, so the ring starts small, and is replaced by a larger one whenever it has filled
- * up. It grows in steps because a large allocation makes V8 run a full garbage collection during the request.
+ * The ring is allocated in segments as it fills, because most members read little, and because a large
+ * allocation makes V8 run a full garbage collection during the request.
  */
-const SMALL_RING_BYTES = 1 << 18;
-const GROWTH = 4;
+const SEGMENT_BYTES = 1 << 20;
 const RING_BYTES = 1 << 25;
 /** The table has one slot per this many bytes of the ring. */
 const RECORD_BYTES = 256;
@@ -24,7 +23,9 @@ const RECORD_BYTES_MAX = 128 * 1024;
 const KEPT_AT_ONCE_BYTES_MAX = 4096;
 
 export class RecordCache {
-  private readonly ring: Uint8Array;
+  private readonly ringBytes: number;
+  private readonly segmentBytes: number;
+  private readonly segments: ArrayBuffer[] = [];
   /**
    * The position of the next record: the bytes ever written plus one ring size, so that no position is 0. The
    * offset in the ring is this modulo its size.
@@ -36,8 +37,11 @@ export class RecordCache {
   private readonly positions: Float64Array;
   private readonly lengths: Uint32Array;
 
-  constructor(private readonly ringBytes = RING_BYTES) {
-    this.ring = new Uint8Array(ringBytes);
+  /** @param bytesMax a power of two that lowers the size of the ring */
+  constructor(bytesMax = RING_BYTES) {
+    const ringBytes = Math.max(RECORD_BYTES_MAX, Math.min(bytesMax, RING_BYTES));
+    this.ringBytes = ringBytes;
+    this.segmentBytes = Math.min(ringBytes, SEGMENT_BYTES);
     this.next = ringBytes;
     this.slots = ringBytes / RECORD_BYTES;
     this.mains = new Float64Array(this.slots);
@@ -46,26 +50,13 @@ export class RecordCache {
     this.lengths = new Uint32Array(this.slots);
   }
 
-  /**
-   * Returns the cache to add the next record to: `cache`, or a new one if there is none or it is outgrown.
-   * @param bytesMax a power of two that lowers the size of the largest ring
-   */
-  static after(cache: RecordCache | undefined, bytesMax = RING_BYTES): RecordCache {
-    if (cache === undefined) return new RecordCache(SMALL_RING_BYTES);
-    const ringBytes = Math.min(bytesMax, RING_BYTES);
-    const isOutgrown = cache.ringBytes < ringBytes && cache.next >= 2 * cache.ringBytes;
-    return isOutgrown ? new RecordCache(Math.min(cache.ringBytes * GROWTH, ringBytes)) : cache;
-  }
-
   /** Returns the record as a view that the next `add` may overwrite, or undefined. */
   get(main: number, sub: number): Uint8Array | undefined {
     const slot = this.slotOf(main, sub);
     const position = this.positions[slot];
     const isKept =
       this.mains[slot] === main && this.subs[slot] === sub && this.next - position <= this.ringBytes;
-    return isKept && position > 0
-      ? new Uint8Array(this.ring.buffer, position % this.ringBytes, this.lengths[slot])
-      : undefined;
+    return isKept && position > 0 ? this.viewAt(position, this.lengths[slot]) : undefined;
   }
 
   /** Caches a copy of a record that was read, if that is likely to pay off. */
@@ -77,18 +68,26 @@ export class RecordCache {
     this.subs[slot] = sub;
     this.positions[slot] = 0;
     if (record.length > KEPT_AT_ONCE_BYTES_MAX && !wasRead) return;
-    // A record never wraps around the end of the ring.
-    const rest = this.ringBytes - (this.next % this.ringBytes);
+    // A record never spans two segments.
+    const rest = this.segmentBytes - (this.next % this.segmentBytes);
     if (record.length > rest) this.next += rest;
     this.positions[slot] = this.next;
     this.lengths[slot] = record.length;
-    this.ring.set(record, this.next % this.ringBytes);
+    this.viewAt(this.next, record.length).set(record);
     this.next += record.length;
   }
 
   delete(main: number, sub: number): void {
     const slot = this.slotOf(main, sub);
     if (this.mains[slot] === main && this.subs[slot] === sub) this.positions[slot] = 0;
+  }
+
+  private viewAt(position: number, length: number): Uint8Array {
+    const { segmentBytes, segments } = this;
+    const offset = position & (this.ringBytes - 1);
+    const index = Math.floor(offset / segmentBytes);
+    segments[index] ??= new ArrayBuffer(segmentBytes);
+    return new Uint8Array(segments[index], offset % segmentBytes, length);
   }
 
   private slotOf(main: number, sub: number): number {
