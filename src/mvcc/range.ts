@@ -83,6 +83,8 @@ export class RangeReader implements Pin, RangeSource {
   private paused = false;
   private epoch = 0;
   private isMeasuring = false;
+  /** The leaves of the index that the range covered when it was opened. */
+  private leaves = 0;
 
   /** @param holdsCompaction whether compaction waits for a read that is paused */
   constructor(
@@ -128,6 +130,14 @@ export class RangeReader implements Pin, RangeSource {
 
   get sortBytes(): number {
     return this.sort?.bytes ?? 0;
+  }
+
+  /** A low estimate of how many times as long the response will become, if the rest is like its beginning. */
+  get growth(): number {
+    if (this.phase !== Phase.Scan) return 1;
+    const { leaves, cursor } = this;
+    // The current leaf counts as read, and the last one as empty.
+    return Math.min((leaves - 1) / Math.max(1, leaves - cursor.leavesLeft), this.walkLimit / this.passed);
   }
 
   /** The keys that the last step passed over, because they do not exist at the revision. */
@@ -202,6 +212,7 @@ export class RangeReader implements Pin, RangeSource {
     this.cursor.index = this.state.index;
     this.cursor.isBrief = byKey && !req.keysOnly && !this.filtered;
     this.cursor.seek(req.key, exclusiveEndOf(req.key, req.rangeEnd), this.pinnedRevision, descending);
+    this.leaves = this.cursor.leavesLeft + 1;
     if (req.countOnly) {
       this.phase = Phase.Count;
       return;

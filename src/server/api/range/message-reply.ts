@@ -1,6 +1,6 @@
 // Builds and sends the response to a Range request. A response of up to WHOLE_REPLY_BYTES is built in
-// memory. A longer one takes two passes, because a gRPC message begins with its length: MessageReply measures
-// it, and ChunkedReply then sends it in chunks.
+// memory. One that is or looks longer takes two passes, because a gRPC message begins with its length:
+// MessageReply measures it, and ChunkedReply then sends it in chunks.
 
 import { assert, type Timer, WireWriter } from "#base";
 import { OWN_ACCOUNT, QUANTUM, type Work } from "#fairness";
@@ -85,7 +85,9 @@ class MessageReply extends RangeReply implements Work {
   protected write(isLast: boolean): boolean {
     const { headerBytes, out } = this;
     const { wholeBytes } = this.ranges;
-    if (this.measured === 0 && out.length <= wholeBytes) {
+    // What is built beyond this point is wasted if the response then turns out to be too long.
+    const growth = out.length + RANGE_SLICE_BYTES > MEDIUM_BYTES ? Math.max(1, this.reader!.growth) : 1;
+    if (this.measured === 0 && out.length * growth <= wholeBytes) {
       if (isLast) this.reply();
       else if (out.length >= RANGE_SLICE_BYTES) this.reserve(wholeBytes);
       return true;
