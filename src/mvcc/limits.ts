@@ -9,8 +9,8 @@
 export const RECORD_COST = 10;
 /** In work that runs in steps, reading this many stored bytes counts as one more key or record. */
 export const STEP_BYTES_PER_KEY = 1024;
-/** A put takes about as long as visiting this many keys. It counts toward no limit. */
-export const PUT_COST = 50;
+/** A put in a transaction costs as many visits as a request of its own. It counts toward no limit. */
+export const PUT_COST = 16;
 /** The same for each key that a delete of a range removes. */
 export const DELETE_COST = 20;
 /** A request for single keys is charged for records of this size, of which the store remembers this many. */
