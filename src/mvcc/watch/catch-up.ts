@@ -216,9 +216,7 @@ export class CatchUp {
     }
     this.recordsLeft--;
     this.bytesLeft -= kv.length;
-    const groups = this.groups;
-    groups.length = 0;
-    this.index.collect(keyOfRecord(kv), groups);
+    const groups = this.groupsOf(kv);
     if (groups.length === 0) return true;
     this.groupsFound += groups.length;
     this.stepRecordsLeft -= Math.floor(groups.length / MATCHES_PER_RECORD);
@@ -231,6 +229,15 @@ export class CatchUp {
     }
     this.events.push(new SharedEvent(main, tombstone, Buffer.from(kv)));
     return true;
+  }
+
+  /** Returns the groups that watch a record's key. The list is valid until the next call. */
+  private groupsOf(kv: Uint8Array): readonly WatcherGroup[] {
+    const { groups } = this;
+    // Setting the length to 0 would call into V8's runtime, and free the array's memory each time.
+    while (groups.length > 0) groups.pop();
+    this.index.collect(keyOfRecord(kv), groups);
+    return groups;
   }
 
   /** Leaves `main` to the next slice if this one has earlier events, which must precede a cancellation. */
@@ -260,7 +267,7 @@ export class CatchUp {
 
   /** Assigns the events to their watchers. Lowers `through` if that would be too much work for one slice. */
   private *route(records: number): Generator<void> {
-    const { events, groups } = this;
+    const { events } = this;
     let visits = 0;
     let prevBytes = 0;
     let began = { i: 0, visits, prevBytes };
@@ -281,9 +288,8 @@ export class CatchUp {
         began = { i, visits, prevBytes };
         yield;
       }
-      groups.length = 0;
-      this.index.collect(keyOfRecord(event.kv), groups);
-      for (const group of groups) {
+      for (const group of this.groupsOf(event.kv)) {
+        const touched = this.touched.length;
         visits += group.watchers.length;
         // Canceling a watcher changes its group.
         const isFull = this.revisionBytes > this.revisionBytesMax && group.prevWatchers > 0;
@@ -292,7 +298,7 @@ export class CatchUp {
           if (isFull && watcher.prevKv) this.endAsTooLarge(watcher, event.revision);
           else prevBytes += this.gather(event, watcher);
         }
-        this.begun.fill(undefined);
+        if (this.touched.length > touched) this.begun.fill(undefined);
       }
     }
     events.length = 0;

@@ -5,7 +5,7 @@
 
 import { assert, BytePages, EMPTY_BYTES, WireWriter } from "#base";
 import type { SharedEvent } from "./events.js";
-import { ENCODE_STEP_BYTES, SCRATCH_BYTES_MAX } from "./limits.js";
+import { ENCODE_STEP_BYTES } from "./limits.js";
 
 const NO_EVENTS: readonly SharedEvent[] = Object.freeze([]);
 
@@ -19,7 +19,8 @@ export class Response {
   receivers = 0;
   private encoded: Uint8Array = EMPTY_BYTES;
   private encodedEvents = 0;
-  private encodedBytes = 0;
+  /** The body of a large response, which is encoded in place. */
+  private large: WireWriter | undefined = undefined;
 
   constructor(
     /** header.revision */
@@ -51,14 +52,16 @@ export class Response {
   encodeStep(): boolean {
     const { events, size } = this;
     if (this.encodedEvents === events.length) return false;
-    if (this.encodedEvents === 0) this.encoded = allocate(size);
-    while (this.encodedEvents < events.length && bodyWriter.length < ENCODE_STEP_BYTES)
-      events[this.encodedEvents++].write(bodyWriter, this.withPrev);
-    this.encoded.set(bodyWriter.view(), this.encodedBytes);
-    this.encodedBytes += bodyWriter.length;
-    bodyWriter.resetWithin(SCRATCH_BYTES_MAX);
+    // A writer wants room for the longest varint before it writes one.
+    if (size > ENCODE_STEP_BYTES) this.large ??= new WireWriter(size + 10);
+    else bodyWriter.reset();
+    const out = this.large ?? bodyWriter;
+    const end = out.length + ENCODE_STEP_BYTES;
+    while (this.encodedEvents < events.length && out.length < end)
+      events[this.encodedEvents++].write(out, this.withPrev);
     if (this.encodedEvents < events.length) return true;
-    assert(this.encodedBytes === size, "the events of a response fill its body");
+    assert(out.length === size, "the events of a response fill its body");
+    this.encoded = out === bodyWriter ? copyToPages(out.view()) : out.view();
     return false;
   }
 
@@ -71,11 +74,10 @@ export class Response {
 const bodies = new BytePages();
 const bodyWriter = new WireWriter(64 * 1024);
 
-function allocate(size: number): Uint8Array {
-  // The pages would keep a large body alive until the next one.
-  if (size > ENCODE_STEP_BYTES) return Buffer.allocUnsafeSlow(size);
-  const start = bodies.reserve(size);
-  return bodies.cut(start, start + size);
+function copyToPages(body: Uint8Array): Uint8Array {
+  const start = bodies.reserve(body.length);
+  bodies.buf.set(body, start);
+  return bodies.cut(start, start + body.length);
 }
 
 export function eventResponse(
