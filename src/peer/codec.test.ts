@@ -175,7 +175,10 @@ function readInPieces(reader: MessageReader, stream: Uint8Array, cuts: readonly 
   let at = 0;
   for (let i = 0; at < stream.length; i++) {
     const size = cuts.length === 0 ? stream.length : cuts[i % cuts.length];
-    messages.push(...read(reader, new Uint8Array(stream.subarray(at, at + size))));
+    const piece = new Uint8Array(stream.subarray(at, at + size));
+    messages.push(...read(reader, piece));
+    // A socket reuses its read buffer.
+    piece.fill(0xff);
     at += size;
   }
   return messages;

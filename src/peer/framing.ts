@@ -1,9 +1,12 @@
 // Reassembles the frames of a peer stream from network chunks, which can end anywhere. The streams consist of
 // fields of known length, most of them with a 64-bit big-endian length prefix. `FrameInput` returns a field
-// in place if it lies within one chunk, and copies it only if it spans several. Memory is allocated for the
-// bytes that have arrived, never for an announced length, which could be forged.
+// in place if it lies within one chunk, and copies it only if it spans several. Memory is allocated in
+// proportion to the bytes that have arrived, because an announced length could be forged.
 
-import { EMPTY_BYTES, Ring, readUint32, WireError, type WireWriter, writeUint64BE } from "#base";
+import { copyBytes, EMPTY_BYTES, Ring, readUint32, WireError, type WireWriter, writeUint64BE } from "#base";
+
+/** A field gets its buffer once this part of it has arrived. */
+const ARRIVED_PART_MIN = 1 / 64;
 
 export class FrameInput {
   /** After a successful `take`, the buffer that holds the bytes. They begin at `start`. */
@@ -13,6 +16,10 @@ export class FrameInput {
   private at = 0;
   private readonly later = new Ring<Uint8Array>();
   private laterBytes = 0;
+  /** The size of the field that `consume` waits for, or 0. */
+  private awaited = 0;
+  /** The buffer of that field while `pushCopy` fills it. `chunk` is its filled part. */
+  private field: Uint8Array | undefined = undefined;
 
   /**
    * Adds received bytes. The caller must not modify them afterwards, because `take` returns views of them.
@@ -27,6 +34,24 @@ export class FrameInput {
     this.laterBytes += chunk.length;
   }
 
+  /**
+   * Adds bytes that are valid only during the call. TLS delivers a large entry in dozens of chunks, which go
+   * directly to their place. An input uses either this method or `push`.
+   */
+  pushCopy(bytes: Uint8Array): void {
+    const { awaited, length } = this;
+    const arrived = length + bytes.length;
+    if (arrived < awaited && arrived >= awaited * ARRIVED_PART_MIN) this.field ??= this.join(length, awaited);
+    const { field } = this;
+    if (field === undefined) return this.push(copyBytes(bytes));
+    const count = Math.min(bytes.length, field.length - length);
+    field.set(bytes.subarray(0, count), length);
+    this.chunk = field.subarray(0, length + count);
+    this.at = 0;
+    if (arrived >= field.length) this.field = undefined;
+    if (count < bytes.length) this.push(copyBytes(bytes.subarray(count)));
+  }
+
   /** The number of bytes that have been received but not consumed. */
   get length(): number {
     return this.chunk.length - this.at + this.laterBytes;
@@ -35,13 +60,17 @@ export class FrameInput {
   /** Consumes the next `count` bytes. Returns false, and consumes nothing, if they have not all arrived. */
   consume(count: number): boolean {
     const { chunk, at } = this;
+    this.awaited = 0;
     if (count <= chunk.length - at) {
       this.bytes = chunk;
       this.start = at;
       this.at = at + count;
       return true;
     }
-    if (count > this.length) return false;
+    if (count > this.length) {
+      this.awaited = count;
+      return false;
+    }
     this.bytes = this.join(count);
     this.start = 0;
     return true;
@@ -66,8 +95,9 @@ export class FrameInput {
     }
   }
 
-  private join(count: number): Uint8Array {
-    const joined = new Uint8Array(count);
+  /** Consumes `count` bytes into the start of a new buffer. */
+  private join(count: number, capacity = count): Uint8Array {
+    const joined = new Uint8Array(capacity);
     let filled = 0;
     for (;;) {
       const size = Math.min(count - filled, this.chunk.length - this.at);

@@ -19,14 +19,12 @@ export abstract class MessageReader {
   protected readonly input = new FrameInput();
   private readonly messages = this.read();
 
+  /** Copies the bytes, because the read buffer is reused and Raft retains entries for a long time. */
   push(chunk: Uint8Array): void {
-    this.input.push(chunk);
+    this.input.pushCopy(chunk);
   }
 
-  /**
-   * Returns the next complete message, whose entries are views of the pushed bytes. Throws WireError for
-   * malformed input.
-   */
+  /** Returns the next complete message. Throws WireError for malformed input. */
   next(): RaftMessage | undefined {
     return this.messages.next().value;
   }

@@ -3,7 +3,7 @@
 // peer is a member.
 
 import type { Socket } from "node:net";
-import { type Backoff, backoffMs, copyBytes, errorCode, type Timer, utf8Text } from "#base";
+import { type Backoff, backoffMs, errorCode, type Timer, utf8Text } from "#base";
 import type { MemberId, RaftMessage } from "#proto";
 import { FELL_SILENT, reasonOf } from "./http-client.js";
 import { DIAL_MS_MAX, REDIAL_MS_MAX, REDIAL_MS_MIN } from "./limits.js";
@@ -94,8 +94,7 @@ export class StreamReader {
     }
     this.heardMs = this.parts.clock.now();
     if (!hadStatus && response.status !== 0) this.onStatus(response.status);
-    // Copy the bytes, because the read buffer is reused and Raft retains entries for a long time.
-    if (count > 0 && this.socket === socket) this.onBody(copyBytes(bytes.subarray(0, count)));
+    if (count > 0 && this.socket === socket) this.onBody(bytes.subarray(0, count));
     if (response.hasEnded && this.socket === socket) this.onEnd(undefined);
     if (this.kind === APPENDS && this.parts.host.defersAppends?.() && socket?.isPaused() === false)
       this.pause(socket);
