@@ -25,7 +25,7 @@ export { RpcServer, type RpcServerOptions } from "./grpc/server.js";
 export type { CallObserver, CallTimer, Handler, Method, ServerCall } from "./grpc/server-call.js";
 export { callerAccount, type ServerConnection } from "./grpc/server-connection.js";
 export { remoteName } from "./http2/connection.js";
-export { type ConnectionGroup, TransportCounters } from "./http2/connection-group.js";
+export { ConnectionGroup, TransportCounters } from "./http2/connection-group.js";
 export { HeaderField } from "./http2/header-field.js";
 export { resetSocket } from "./http2/reset-socket.js";
 export { BoundPort, type ListenAddress, listenOn } from "./net/bound-port.js";
@@ -40,7 +40,7 @@ export { type ServerTls, TlsFileError, TlsRules, type TlsSettings } from "./tls/
 export { explainTlsError, type TlsFault } from "./tls/tls-errors.js";
 export { suiteOptions } from "./tls/tls-suites.js";
 export { authoritiesIn, serverNameFault, trustOptions } from "./tls/trust.js";
-export { commonNameIn, isValidFor, namesOf } from "./x509/certificate-names.js";
+export { commonNameIn, commonNameOf, isValidFor, namesOf } from "./x509/certificate-names.js";
 export { Usage } from "./x509/certificate-path.js";
 export { CLIENT_MARK } from "./x509/client-mark.js";
 export { plainSerial, revokedSerials } from "./x509/revocation-list.js";

@@ -6,15 +6,16 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { TLSSocket } from "node:tls";
 import type { DescMessage, DescMethod } from "@bufbuild/protobuf";
-import { EMPTY_BYTES, WireReader } from "#base";
+import { EMPTY_BYTES, NODE_CLOCK, SILENT, WireReader } from "#base";
 import { pathOf } from "#client";
 import { StatusCode } from "#proto";
 import {
   type CallMetadata,
   type ClientConnection,
+  ConnectionGroup,
   callerAccount,
+  commonNameOf,
   connectInProcess,
   dial,
   MESSAGE_BYTES_MAX,
@@ -75,6 +76,7 @@ class Link implements Relay {
 }
 
 export class JsonGateway {
+  private readonly group = new ConnectionGroup(NODE_CLOCK, SILENT);
   private readonly links = new WeakMap<Socket, Link>();
   /** Pipelined requests arrive while their link is still being made, and must share it. */
   private readonly connecting = new WeakMap<Socket, Promise<Link>>();
@@ -96,7 +98,7 @@ export class JsonGateway {
   async serve(request: IncomingMessage, response: ServerResponse, path: string): Promise<void> {
     try {
       const method = GATEWAY_ROUTES.get(path);
-      const commonName = this.certificatesNameUsers() ? commonNameOf(request.socket) : "";
+      const commonName = this.certificatesNameUsers() ? (commonNameOf(request.socket) ?? "") : "";
       if (commonName !== "") {
         if (method !== undefined) this.onDenied?.(method.name, remoteName(request.socket), commonName);
         return void response.writeHead(400, PLAIN_TEXT).end(`${IGNORED_NAME}\n`);
@@ -196,7 +198,7 @@ export class JsonGateway {
   private accountOf(socket: Socket): ServerConnection["account"] {
     const known = this.links.get(socket)?.served.account ?? this.accounts.get(socket);
     if (known !== undefined) return known;
-    const account = callerAccount(commonNameOf(socket), remoteName(socket));
+    const account = callerAccount(commonNameOf(socket) ?? "", remoteName(socket));
     this.accounts.set(socket, account);
     return account;
   }
@@ -217,10 +219,11 @@ export class JsonGateway {
 
   private async connect(socket: Socket): Promise<Link> {
     const { remoteAddress, remotePort } = socket;
-    const origin = { via: "gateway", commonName: commonNameOf(socket) };
+    const origin = { via: "gateway", commonName: commonNameOf(socket) ?? "" };
     const near = connectInProcess(this.rpc, { remoteAddress, remotePort, origin });
     const connection = await dial({
       address: { path: "gateway" },
+      group: this.group,
       openSocket: () => near,
       maxReceiveBytes: MESSAGE_BYTES_MAX,
     });
@@ -263,11 +266,6 @@ function drained(response: ServerResponse): Promise<void> {
     };
     response.on("drain", settle).on("close", settle);
   });
-}
-
-function commonNameOf(socket: Socket): string {
-  const tls = socket as Partial<TLSSocket>;
-  return tls.authorized === true ? String(tls.getPeerCertificate?.().subject?.CN ?? "") : "";
 }
 
 /** Headers with this prefix become gRPC metadata, named by the rest of the header name. */

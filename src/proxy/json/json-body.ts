@@ -42,10 +42,15 @@ export async function* jsonObjects(
   let length = 0;
   const reservation = new Reservation(served.memory);
   let paidBytes = 0;
-  const bodyBytes = Math.min(Number(body.headers["content-length"] ?? served.maxReceiveBytes), bytesMax);
+  const declaredBytes = Number(body.headers["content-length"] ?? 0);
+  const bodyBytes = Math.min(declaredBytes || served.maxReceiveBytes, bytesMax);
   const end = new ObjectEnd(Math.max(PARTS_MAX, Math.floor(bytesMax / 20)));
+  // Most bodies arrive with their headers, and setting up a stream's iterator takes longer than parsing them.
+  const hasArrived = declaredBytes > 0 && body.readableLength === declaredBytes;
   try {
-    for await (const chunk of body.iterator({ destroyOnReturn: false })) {
+    for await (const chunk of hasArrived
+      ? [body.read(declaredBytes)]
+      : body.iterator({ destroyOnReturn: false })) {
       served.group.onRead((chunk as Buffer).length);
       for (let rest = chunk as Buffer; rest.length > 0; ) {
         const at = end.find(rest);

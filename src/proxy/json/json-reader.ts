@@ -17,13 +17,16 @@ const STRING_OR_LONG = /"[^"\\]*(?:\\.[^"\\]*)*"|(?<![\d.])-?\d{16,}(?![\d.eE])/
 /** Throws RpcStatusError if the JSON is not a valid message of this type. */
 export function readJsonMessage(schema: DescMessage, json: Uint8Array): Uint8Array {
   try {
-    const text = UTF8.decode(json).replace(STRING_OR_LONG, (found) =>
-      found.startsWith('"') ? found : `"${found}"`,
-    );
+    const text = quoteLongIntegers(UTF8.decode(json));
     // Some clients send null for every unset field, even for the members of a oneof, so drop nulls.
-    const fields = JSON.parse(text, (_name, value) => value ?? undefined);
+    const fields = JSON.parse(text, text.includes("null") ? (_name, value) => value ?? undefined : undefined);
     return toBinary(schema, fromJson(schema, fields, { ignoreUnknownFields: true }));
   } catch (error) {
     throw failure(StatusCode.InvalidArgument, errorText(error));
   }
+}
+
+function quoteLongIntegers(text: string): string {
+  if (!/\d{16}/.test(text)) return text;
+  return text.replace(STRING_OR_LONG, (found) => (found.startsWith('"') ? found : `"${found}"`));
 }

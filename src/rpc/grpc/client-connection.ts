@@ -66,6 +66,8 @@ export class ClientConnection extends Http2Connection {
   private nextWaiting = this.waiting.values();
   /** If true, the connection keeps the process alive only while calls are open. */
   private isBackground = false;
+  /** The headers of the last call that had neither metadata nor a deadline. */
+  private plainHead: { readonly path: string; readonly block: Buffer } | undefined = undefined;
 
   constructor(
     socket: Socket,
@@ -198,6 +200,8 @@ export class ClientConnection extends Http2Connection {
   }
 
   private encodeHead(path: string, metadata: CallMetadata, timeoutMs: number): Buffer {
+    const isPlain = metadata.length === 0 && timeoutMs === Number.POSITIVE_INFINITY;
+    if (isPlain && this.plainHead?.path === path) return this.plainHead.block;
     const { authority, scheme } = this.options;
     const fields: HeaderPair[] = [
       [":method", "POST"],
@@ -212,7 +216,10 @@ export class ClientConnection extends Http2Connection {
       fields.push([name, typeof value === "string" ? value : Buffer.from(value).toString("base64")]);
     }
     if (timeoutMs !== Number.POSITIVE_INFINITY) fields.push(["grpc-timeout", formatTimeout(timeoutMs)]);
-    return literalBlock(fields);
+    const block = literalBlock(fields);
+    // The block is a view, which would keep one of Node's buffer pools in memory.
+    if (isPlain) this.plainHead = { path, block: Buffer.alloc(block.length, block) };
+    return block;
   }
 
   override onHeaders(streamId: number, block: HeaderBlock, endStream: boolean): void {

@@ -199,9 +199,8 @@ export function tiedPair(client: Duplex): [near: Duplex, far: Duplex] {
   const [near, far] = duplexPair();
   const socket = client as Partial<TLSSocket>;
   const { remoteAddress, remotePort, encrypted, authorized } = socket;
-  // A TLS socket that has been closed in the meantime returns `null` as its certificate.
-  const getPeerCertificate = () => socket.getPeerCertificate?.() ?? {};
-  Object.assign(far, { remoteAddress, remotePort, encrypted, authorized, getPeerCertificate });
+  const getPeerX509Certificate = () => socket.getPeerX509Certificate?.();
+  Object.assign(far, { remoteAddress, remotePort, encrypted, authorized, getPeerX509Certificate });
   near.on("close", () => far.destroy());
   far.on("close", () => {
     if (!far.writableFinished) near.destroy();

@@ -1,6 +1,6 @@
 // The state that all connections of one server share: the clock, the deadline timer, the counters, the totals
-// of buffered bytes, and the flush at the end of each event-loop iteration. On the client side, every
-// connection has a group of its own.
+// of buffered bytes, and the flush at the end of each event-loop iteration. On the client side, a
+// connection usually has a group of its own.
 //
 // The group also runs the sweep, a timer that fires once a second and checks every connection for timeouts
 // and stalls.

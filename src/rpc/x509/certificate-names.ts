@@ -36,6 +36,15 @@ export function commonNameOf(socket: Socket): string | undefined {
 
 /** Returns the common name of the certificate's subject. If there are several, the last counts, as in Go. */
 export function commonNameIn(certificate: X509Certificate): string {
+  // The legacy object costs a tenth of a TLS handshake. A subject without escapes has one attribute per line.
+  const { subject } = certificate;
+  if (subject !== undefined && /^[\w\n .:@=*/-]*$/.test(subject))
+    return (
+      subject
+        .split("\n")
+        .findLast((line) => line.startsWith("CN="))
+        ?.slice(3) ?? ""
+    );
   const name = certificate.toLegacyObject().subject.CN as string | string[] | undefined;
   return (Array.isArray(name) ? name.at(-1) : name) ?? "";
 }
