@@ -13,6 +13,8 @@ test.each<Case>([
   ["a cluster of two is restarted", 2, [0, 1], 2, "rolling"],
   ["the last of three is being replaced", 2, [0, 1], 3, "rolling"],
   ["the first of five is being replaced", 4, [1, 2, 3, 4], 5, "rolling"],
+  ["five members become three", 5, [0, 1, 2, 3, 4], 3, "rolling"],
+  ["four members become three", 4, [0, 1, 2, 3], 3, "rolling"],
   ["five members become four", 5, [0, 1, 2, 3, 4], 4, "rolling"],
   ["five members become the three that still run", 5, [0, 1, 2], 3, "rolling"],
   ["the pods of retired members are stopped", 3, [0, 1, 2], 3, "rolling"],
@@ -29,8 +31,6 @@ test.each<Case>([
 });
 
 test.each<readonly [...Case, string]>([
-  ["five members become three", 5, [0, 1, 2, 3, 4], 3, "rolling", "retiringPods=2"],
-  ["four members become three", 4, [0, 1, 2, 3], 3, "rolling", "retiringPods=1"],
   ["three members become one", 3, [0, 1, 2], 1, "rolling", "lose quorum for good"],
   ["three members become one without a restart", 3, [0, 1, 2], 1, "on-delete", "lose quorum for good"],
   ["five become three while one of those is down", 5, [0, 1, 3, 4], 3, "rolling", "lose quorum for good"],

@@ -55,12 +55,6 @@ export function objectionTo(
     );
   // A sole voter cannot be restarted without an outage. Two voters can wait for the pod whose member was removed.
   if (kind === "on-delete" || voters === 1) return undefined;
-  // Two members have no quorum during a restart anyway. If the surplus members are down, the shrink is the repair.
-  if (pods > 2 && pods === quorum && ready.length > staying.length)
-    return (
-      `${pods} of the ${voters} members are only just a quorum, so it would be lost during each of their restarts. ` +
-      `First upgrade with retiringPods=${voters - pods}, and wait until those have left (docs/helm.md#resize)`
-    );
   const down = Array.from({ length: Math.min(pods, voters) }, (_, pod) => pod).filter(
     (pod) => !ready.includes(pod),
   );

@@ -25,7 +25,7 @@ export async function rejections(cluster: Cluster): Promise<void> {
   console.log("ok        a restore gets its own Job for the password");
   await narrowRole(cluster);
   console.log(
-    "ok        a role without pods and Jobs takes a rollout back, and five members do not become three at once",
+    "ok        a role without pods and Jobs takes a rollout back, and a shrink that pauses the cluster warns",
   );
 }
 
@@ -46,9 +46,9 @@ async function narrowRole(cluster: Cluster): Promise<void> {
     release.run(`kubectl patch pod etcd-{0..4} --subresource status --type merge -p '${patch}'`),
   );
   await untilReady(5);
-  await release.rejects(`${UPGRADE} --set replicas=3`, /only just a quorum.*retiringPods=2/);
-  for (const consent of ["retiringPods=2", "rolloutCheck=false"])
-    await release.run(`${UPGRADE} --set replicas=3,${consent} --dry-run=server`);
+  const shrink = `${UPGRADE} --dry-run=server --set replicas=3`;
+  assert.match(await release.run(shrink), /only just a quorum.*\n.*retiringPods=2/);
+  assert.doesNotMatch(await release.run(`${shrink},retiringPods=2`), /only just a quorum/);
 
   // Version 0.1.0 of the chart did not set this annotation.
   await release.run("kubectl annotate statefulset etcd etcd-ts/pod-checksum-");

@@ -49,9 +49,8 @@ export async function lifecycle(cluster: Cluster): Promise<void> {
 
   const [resize] = release.steps("Resize", 3);
   await release.stage("3 to 5", 5, () => release.run(resize, { REPLICAS: "5" }));
-  await release.stage("5 to 3 in one step, which needs consent", 3, async () => {
-    await release.rejects(resize, /only just a quorum/, { REPLICAS: "3" });
-    await release.run(`${UPGRADE} --set replicas=3,rolloutCheck=false`);
+  await release.stage("5 to 3 in one step", 3, async () => {
+    assert.match(await release.run(`${UPGRADE} --set replicas=3`), /only just a quorum/);
     await release.rejects(resize, /stopping 3 of 5 members/, { REPLICAS: "2" });
     await release.run(resize, { REPLICAS: "3" });
     assert.equal((await release.members()).length, 3, "the commands have returned before the members left");

@@ -132,8 +132,6 @@ then the last that it has reached.
     {{- /* There is no quorum to lose, and the upgrade may be the repair. */}}
   {{- else if lt $running $quorum }}
     {{- fail (printf "only %d of the members that stay are ready, and the quorum is %d. Repair the others before you shrink the cluster" $running $quorum) }}
-  {{- else if and $isRolling $isSettled (gt $size $pods) (gt $pods 2) (eq $pods $quorum) (ne (toString $values.rolloutCheck) "false") }}
-    {{- fail (printf "%d of the %d members are only just a quorum, so it would be lost during each of their restarts. First upgrade with retiringPods=%d, then with retiringPods=0 (docs/helm.md#resize), or accept the outages with rolloutCheck=false" $pods $members (sub $members $replicas)) }}
   {{- else if and $isRolling $down (le (add $running $restartedFirst) $quorum) }}
     {{- fail (printf "%s is not ready, so restarting another member would lose quorum. Repair it first. If this upgrade is the repair, follow docs/helm.md#while-a-member-is-down" (first $down)) }}
   {{- end }}
