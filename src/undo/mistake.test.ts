@@ -12,9 +12,11 @@ test.each([
   ["a loop, and a later decision", "-a@0 -b@1 -c@62", undefined, "c", true],
   ["two later decisions", "-a@0 -b@100 -c@101", undefined, "bc", true],
   ["a namespace, and a later decision", "+a@0 -b@35 -a@40 -c@900", undefined, "c", true],
-  ["a wrong write whose key is deleted much later", "+a@0 -b@5 -a@900", undefined, "ba", true],
+  ["a wrong write whose key is deleted much later", "+a@0 -b@899 -a@900", undefined, "ba", true],
+  ["a slow finalizer, and a later decision", "+a@0 -b@5 -a@900 -c@999", undefined, "c", true],
   ["a wrong write", "+a@0 -b@1", undefined, "b", false],
-  ["unknown times", "-a -b -c", undefined, "bc", true],
+  ["unknown times", "-a -b -c", undefined, "", true],
+  ["an unknown time, and a known pause", "-a -b@0 -c@900", undefined, "c", true],
   ["a given end", "-a@0 -b@900 -c@901", 3, "c", false],
 ])("%s", async (_, history, given, conflicts, mayContinue) => {
   const changes = history.split(" ").map((word, i) => ({

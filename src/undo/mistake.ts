@@ -1,6 +1,6 @@
 // Decides from the history where a mistake ends. Unless the operator names its end, it is the first revision that
 // changed the selected keys. A deletion often takes many revisions, so if that revision began one, it continues
-// until the deletions pause. Only their times tell a loop or a controller from a later decision.
+// until the deletions are known to have paused. Only their times tell a later decision from a loop or a controller.
 
 import type { Change, Gap } from "./cluster-history.js";
 import { type Facts, mapKeyOf } from "./plan.js";
@@ -24,18 +24,22 @@ export async function mistakeOf(
   const deletedAt = new Map<string, number>();
   const gaps: Gap[] = [];
   const firstKeys = new Set<string>();
-  /** When one of `firstKeys` was deleted. Kubernetes, for example, first marks an object as terminating. */
-  let firstDeletion: number | undefined;
-  let lastBeforePause: Change | undefined;
+  /** Whether one of `firstKeys` was deleted. Kubernetes, for example, first marks an object as terminating. */
+  let isDeletion = false;
+  let hasPromptDeletion = false;
+  /** The time of the last deletion, or else of the first change. */
+  let lastMs: number | undefined;
+  let pausedAfter = Number.POSITIVE_INFINITY;
   let until = given;
   for await (const change of changes) {
     if (!("key" in change)) {
       gaps.push(change);
       // The first change may be in the gap, so no write can be assumed to be the mistake.
       until ??= target;
+      lastMs = undefined;
       continue;
     }
-    if (until === undefined) [until, lastBeforePause] = [change.revision, change];
+    if (until === undefined) [until, lastMs] = [change.revision, change.timeMs];
     const name = mapKeyOf(change.key);
     if (!atTarget.has(name)) continue;
     if (change.revision === until) firstKeys.add(name);
@@ -44,23 +48,25 @@ export async function mistakeOf(
       continue;
     }
     deletedAt.set(name, change.revision);
-    if (firstKeys.has(name)) firstDeletion ??= change.revision;
-    if (isSoonAfter(lastBeforePause?.timeMs, change.timeMs)) lastBeforePause = change;
+    // A deletion that is under way may wait for a slow finalizer, as long as the marked object exists.
+    const isUnderWay = hasPromptDeletion && firstKeys.size > 0 && !isDeletion;
+    if (!isUnderWay && isPause(lastMs, change.timeMs)) pausedAfter = Math.min(pausedAfter, change.revision - 1);
+    hasPromptDeletion ||= change.revision <= pausedAfter;
+    isDeletion ||= firstKeys.has(name);
+    lastMs = change.timeMs;
   }
   until ??= target;
   if (gaps.length > 0 && target < until && until <= gaps[0].after) {
     for (const name of atTarget.keys()) {
       if (current.has(name) || deletedAt.has(name)) continue;
       deletedAt.set(name, gaps[0].upTo);
-      if (firstKeys.has(name)) firstDeletion ??= gaps[0].upTo;
+      isDeletion ||= firstKeys.has(name);
     }
   }
-  const pause = lastBeforePause?.revision ?? until;
-  const deletionsUntil = firstDeletion !== undefined && firstDeletion <= pause ? pause : until;
-  const mayContinue = given === undefined && (until === target || firstDeletion !== undefined);
-  return { until, deletedAt, deletionsUntil, mayContinue, gaps };
+  const mayContinue = given === undefined && (until === target || isDeletion);
+  return { until, deletedAt, deletionsUntil: mayContinue ? pausedAfter : until, mayContinue, gaps };
 }
 
-function isSoonAfter(earlierMs: number | undefined, laterMs: number | undefined): boolean {
-  return earlierMs !== undefined && laterMs !== undefined && laterMs - earlierMs <= PAUSE_MS;
+function isPause(earlierMs: number | undefined, laterMs: number | undefined): boolean {
+  return earlierMs !== undefined && laterMs !== undefined && laterMs - earlierMs > PAUSE_MS;
 }

@@ -392,11 +392,7 @@ describe("from backups", () => {
     await kv.compact(6);
     const undo = (...args: string[]) => ctl("undo", "/app/", "--to-revision=2", ...args);
     const plan = await undo("--from", location, "--cluster-id=c1", "--dry-run");
-    expect(plan.stdout).toContain('conflict  "/app/d"  (deleted by revision 6)');
-    const inDoubt = { code: 1, stderr: expect.stringContaining("whether they are part of the mistake") };
-    // The second run has nothing left to write.
-    for (const _ of [1, 2])
-      expect(await undo("--from", file, "--match=[bcd]$", "--yes")).toMatchObject(inDoubt);
+    expect(plan.stdout).toContain('create    "/app/d"  (deleted later, by revision 6)');
     const { stdout } = await undo("--from", file, "--until-revision=3", "--yes");
     expect(stdout).toContain("The single changes of revisions 5 to 6 are unknown.\n");
     expect(stdout).toContain('conflict  "/app/c"  (deleted at revision 4)');
