@@ -152,6 +152,11 @@ function applyFile(
   flags: readonly EtcdFlag[],
   notices: Notice[],
 ): void {
+  const interval = file.correctBackupInterval();
+  if (interval !== undefined) {
+    const fields = { path: file.path, line: interval.line, using: interval.value, remedy: "add a unit, as in 30m" };
+    notices.push(warning("backup-interval has no unit, and is too short as nanoseconds", fields));
+  }
   for (const { key, line } of file.applyTo(values, flags)) {
     const fields = { path: file.path, line, key, remedy: adviceFor(key.toLowerCase()) };
     notices.push(warning("unknown key in the configuration file is ignored", fields));

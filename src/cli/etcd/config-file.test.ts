@@ -48,6 +48,19 @@ describe("a configuration file", () => {
     });
   });
 
+  test.each([
+    ["1", 3600, true],
+    ["3600", 3600, true],
+    ["86400", 86_400, true],
+    ["86400000", 86_400, true],
+    ["1000000000", 1, false],
+    ["50ms", 0.05, false],
+  ])("reads backup-interval: %s as %d seconds", (given, seconds, warns) => {
+    const { config, notices } = read(`backup-dir: b\nbackup-interval: ${given}\n`);
+    expect(config.backupIntervalMs).toBe(seconds * 1000);
+    expect(JSON.stringify(notices).includes("has no unit")).toBe(warns);
+  });
+
   test.each(["[/a/, /b/]", "/a/,/b/"])("accepts the prefixes of the audit log as %s", (prefixes) => {
     const { config } = read(`audit-log: stdout\naudit-log-read-prefixes: ${prefixes}\n`);
     expect(config.auditLogReadPrefixes).toEqual(["/a/", "/b/"]);
@@ -237,10 +250,6 @@ const REFUSALS: readonly (readonly [text: string, reason: string])[] = [
   [
     "max-concurrent-streams: 4294967296\n",
     "FILE:1: max-concurrent-streams must be a whole number from 0 to 4294967295, not 4294967296: write it without quotes",
-  ],
-  [
-    "backup-dir: b\nbackup-interval: 3600\n",
-    "FILE:2: backup-interval: 3600 means 3600 nanoseconds, which would expire all earlier backups: add a unit, as in 3600s or 1h",
   ],
   [
     "backend-batch-interval: soon\n",

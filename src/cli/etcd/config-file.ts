@@ -34,8 +34,8 @@ const UNITS_NS: Readonly<Record<string, number | undefined>> = {
   "auth-token-ttl": 1e9,
 };
 
-/** A smaller number was meant as seconds or milliseconds. */
-const BACKUP_INTERVAL_NS_MIN = 1e8;
+/** The least bare number that is read in each unit. A still smaller one may mean minutes or hours, and gives an hour. */
+const BACKUP_INTERVAL = { nsMin: 1e8, msMin: 1e6, secondsMin: 3600 };
 
 /**
  * Returns a flag's key in the file, where `a.b` means `b` in the mapping `a`. It is empty if there is none.
@@ -86,7 +86,6 @@ export class ConfigFile {
    * @throws ConfigError
    */
   applyTo(values: FlagValues, flags: readonly EtcdFlag[]): YamlEntry[] {
-    this.checkBackupInterval();
     for (const flag of flags) {
       const entry = this.consume(fileKeyOf(flag).toLowerCase());
       if (entry === undefined) continue;
@@ -97,16 +96,20 @@ export class ConfigFile {
     return [...this.entries.values()].filter(({ key }) => !SECTIONS.has(key.toLowerCase()));
   }
 
-  /** Retention counts in intervals, so a forgotten unit would expire all earlier backups within seconds. */
-  private checkBackupInterval(): void {
+  /**
+   * Gives a unit to a `backup-interval` that cannot have been meant as nanoseconds. Retention counts in intervals, so
+   * it would expire all earlier backups within seconds. To be called before `applyTo`.
+   * @returns the corrected entry, if there is one
+   */
+  correctBackupInterval(): YamlEntry | undefined {
     const entry = this.entries.get("backup-interval");
-    const hasLocation = ["backup-dir", "backup-url"].some((key) => this.entries.get(key)?.value);
-    if (entry === undefined || !hasLocation || !["number", "bigint"].includes(typeof entry.value)) return;
-    const ns = Number(entry.value);
-    if (ns <= 0 || ns >= BACKUP_INTERVAL_NS_MIN) return;
-    throw new ConfigError(
-      `${this.path}:${entry.line}: ${entry.key}: ${ns} means ${ns} nanoseconds, which would expire all earlier backups: add a unit, as in ${ns}s or 1h`,
-    );
+    if (entry === undefined || !["number", "bigint"].includes(typeof entry.value)) return undefined;
+    const given = Number(entry.value);
+    if (given <= 0 || given >= BACKUP_INTERVAL.nsMin) return undefined;
+    const seconds = given < BACKUP_INTERVAL.msMin ? given : given / 1000;
+    const corrected = { ...entry, value: `${Math.max(seconds, BACKUP_INTERVAL.secondsMin)}s` };
+    this.entries.set("backup-interval", corrected);
+    return corrected;
   }
 
   /** Removes and returns an entry. Returns undefined if the key is absent or has no value. */
