@@ -145,6 +145,13 @@ test("memory that cannot be freed lowers what a transaction may copy, and garbag
   expect(guard.copyRoom(15 * MIB)).toBe(plan.wholeResponseBytes);
 });
 
+test("buffers that are not resident do not lower what a transaction may copy", () => {
+  const { heap, limit, guard } = guarded();
+  heap.fixed = 1000 * MIB;
+  Object.assign(limit, { resident: () => 176 * MIB });
+  expect(guard.copyRoom(15 * MIB)).toBe(20 * MIB);
+});
+
 test("does not keep collecting when nothing can be freed", () => {
   const { heap, clock } = guarded();
   heap.fixed = 150 * MIB;

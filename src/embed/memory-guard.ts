@@ -31,7 +31,7 @@ export interface MemoryLimit {
   readonly bytes: number;
   /** Returns the size of this thread's heap and buffers in bytes, including garbage. */
   used(): number;
-  /** @deprecated It is not called. Provide `anonymous`. */
+  /** Returns the resident memory of the process. Without `anonymous`, it caps the estimate from `used`. */
   resident?(): number;
   /** Returns the resident memory that the kernel cannot reclaim, or 0 if that is unknown. */
   anonymous?(): number;
@@ -116,7 +116,10 @@ export class MemoryGuard {
   }
 
   private get heldBytes(): number {
-    return (this.limit.anonymous?.() || RUNTIME_BYTES + this.usedBytes) + (this.limit.sockets?.() ?? 0);
+    const { limit } = this;
+    const ownBytes =
+      limit.anonymous?.() || Math.min(RUNTIME_BYTES + this.usedBytes, limit.resident?.() || Number.POSITIVE_INFINITY);
+    return ownBytes + (limit.sockets?.() ?? 0);
   }
 
   private get fill(): number {
