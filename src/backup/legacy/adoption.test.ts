@@ -1,11 +1,16 @@
 // Tests which files without a history ID an upgraded member expires.
 
-import { expect, test } from "vitest";
+import { createReadStream, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
 import { utf8 } from "#base";
+import { writeRevisionKey } from "#proto";
+import { NodeDisk, rewriteDatabase } from "#storage";
 import { backupName, backupOf, stemOf } from "../backup-files.js";
 import { backupLabelPath, labelsOf } from "../labels.js";
 import { verdictsOf } from "./adoption.js";
-import { contradicts } from "./sample.js";
+import { contradicts, sampleOf, sampleOfStream } from "./sample.js";
 
 const nameAt = (second: number): string => backupName("c", second * 1000);
 const stemAt = (second: number): string => stemOf(nameAt(second));
@@ -49,4 +54,26 @@ test.each([
   const backend = { readRevision: (main: number) => (main === 2 ? utf8("own") : undefined) };
   const own = { revision: 9, compactedRevision: 5, historyIds: ["a"], backend };
   expect(contradicts({ revision: 9, historyId: undefined, records: [], ...sample }, own)).toBe(expected);
+});
+
+test.each([
+  [2, 10],
+  [500, 100],
+  [60, 100_000],
+])("a stream of %d records of %d bytes gives the same sample as the file", async (length, bytes) => {
+  const directory = mkdtempSync(join(tmpdir(), "sample-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const records = Array.from({ length }, (_, i) => {
+    const key = new Uint8Array(18);
+    const keyBytes = writeRevisionKey(key, i + 2, 0, i % 2 === 1);
+    return { bucket: "key", key: key.subarray(0, keyBytes), value: new Uint8Array(bytes).fill(i) };
+  });
+  const user = { bucket: "authUsers", key: utf8("eightchr_eightchr"), value: utf8("user") };
+  const path = join(directory, "db");
+  await rewriteDatabase(new NodeDisk(), [user, ...records], path);
+  const [streamed, whole] = [await sampleOfStream(createReadStream(path)), sampleOf(path)].map((sample) =>
+    sample.records.map(({ main, value }) => `${main} ${Buffer.from(value).toString("hex")}`),
+  );
+  expect(streamed.length).toBeGreaterThan(1);
+  expect(streamed).toEqual(whole);
 });

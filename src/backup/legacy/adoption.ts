@@ -3,8 +3,8 @@
 // a restore or a recovery under a later release adopts nothing.
 //
 // A file is not adopted if it is shown to be of other data: a full backup by its content (sample.ts), and a
-// directory of the archive by its last entry or by one of its bases. Members can read only plain backups in a
-// directory, because they have no private key, and need no permission to read a bucket.
+// directory of the archive by its last entry or by one of its bases. Members have no private key, and need no
+// permission to read a bucket. What they cannot read for these reasons expires as it did with 0.5.0.
 
 import { type Clock, errorText, type Logger } from "#base";
 import type { Server } from "#server";
@@ -12,9 +12,8 @@ import { WorkerHost, workerFile } from "#storage";
 import { stemOf } from "../backup-files.js";
 import { type Holdings, type Owner, Ownership } from "../ownership.js";
 import { Deadlines, SILENCE_MS } from "../store/deadlines.js";
-import { DirectoryStore } from "../store/directory-store.js";
-import type { BackupStore } from "../store/index.js";
-import { contradicts, type Sample } from "./sample.js";
+import { type BackupStore, isDenied, readDecoded } from "../store/index.js";
+import { contradicts, type Sample, sampleOfStream } from "./sample.js";
 
 const HEAP_MB = 128;
 
@@ -76,6 +75,8 @@ interface AdoptionParts {
 export class Adoption {
   private readonly contents = new Map<string, Content>();
   private readonly deadlines: Deadlines;
+  /** False once the bucket has denied a read. */
+  private mayRead = true;
 
   constructor(private readonly parts: AdoptionParts) {
     this.deadlines = new Deadlines(parts.store.location, parts.clock);
@@ -83,8 +84,9 @@ export class Adoption {
 
   /** @param foreign the directories that the archiver has found to be of another log */
   async judge(holdings: Holdings, owner: Owner, foreign: readonly string[]): Promise<Verdicts> {
-    const { server, store } = this.parts;
-    if (!server.history.isUpgraded) return NO_VERDICTS;
+    if (!this.parts.server.history.isUpgraded) return NO_VERDICTS;
+    // The failure may have been transient.
+    for (const [stem, content] of this.contents) if (content === "unreadable") this.contents.delete(stem);
     const verdicts = (): Verdicts =>
       verdictsOf(
         holdings,
@@ -95,9 +97,9 @@ export class Adoption {
     const unread = holdings.backups
       .map(({ name }) => name)
       .filter(
-        (name) => name.endsWith(".db") && adopted.has(stemOf(name)) && !this.contents.has(stemOf(name)),
+        (name) => /\.db(\.gz)?$/.test(name) && adopted.has(stemOf(name)) && !this.contents.has(stemOf(name)),
       );
-    if (store instanceof DirectoryStore && unread.length > 0) await this.read(store, unread);
+    if (this.mayRead && unread.length > 0) await this.read(unread);
     return verdicts();
   }
 
@@ -106,23 +108,36 @@ export class Adoption {
     this.deadlines.close();
   }
 
-  private async read(store: DirectoryStore, names: readonly string[]): Promise<void> {
-    const { confirm, logger } = this.parts;
+  private async read(names: readonly string[]): Promise<void> {
+    const { confirm, store } = this.parts;
     await confirm();
-    const thread = new WorkerHost(workerFile("load-worker"), store.location, undefined, HEAP_MB);
+    let thread: WorkerHost | undefined;
+    const sampleOf = (name: string): Promise<unknown> => {
+      const path = store.localPath(name);
+      if (path === undefined || !name.endsWith(".db")) return sampleOfStream(readDecoded(store, name, []));
+      thread ??= new WorkerHost(workerFile("load-worker"), store.location, undefined, HEAP_MB);
+      return thread.request("sample", path);
+    };
     try {
       for (const name of names) {
-        const unreadable = (error: unknown): undefined =>
-          void logger.warn("keeping a backup that cannot be read", { name, error: errorText(error) });
         const sample = await this.deadlines.within(SILENCE_MS, () =>
-          thread.request("sample", store.localPath(name)).catch(unreadable),
+          sampleOf(name).catch((error: Error) => this.onUnreadable(name, error)),
         );
+        if (!this.mayRead) return;
         this.contents.set(stemOf(name), sample === undefined ? "unreadable" : this.compare(sample as Sample));
       }
     } finally {
       // A thread that hangs in a read ends only once that has returned.
-      void thread.terminate();
+      void thread?.terminate();
     }
+  }
+
+  private onUnreadable(name: string, error: Error): void {
+    const { logger, store } = this.parts;
+    const fields = { name, error: errorText(error) };
+    this.mayRead = store.localPath(name) !== undefined || !isDenied(error.cause);
+    if (this.mayRead) logger.warn("keeping a backup that cannot be read", fields);
+    else logger.info("backups without a history ID expire unchecked, because reading is denied", fields);
   }
 
   private compare(sample: Sample): Content {

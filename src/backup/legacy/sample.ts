@@ -3,12 +3,15 @@
 import { compareBytes, readUint64BE, utf8Text } from "#base";
 import type { Backend } from "#proto";
 import { HISTORY_KEY, parseHistory } from "#server";
-import { openDatabaseFile } from "#storage";
+import { entriesInHead, openDatabaseFile } from "#storage";
 
 /** The oldest records are compared, because they are the likeliest to have outlived the compactions since. */
 const SAMPLE_BYTES = 256 * 1024;
-/** The key of a record is its main revision, an underscore, and its sub revision. */
+/** The key of a record is its main revision, an underscore, its sub revision, and "t" for a tombstone. */
 const SUB_OFFSET = 9;
+const RECORD_KEY = /^00.{14}5f.{16}(74)?$/;
+/** How much of a compressed or remote backup is read. */
+const HEAD_BYTES = 4 << 20;
 
 export interface Sample {
   readonly revision: number;
@@ -37,7 +40,7 @@ export function sampleOf(path: string): Sample {
     let bytes = 0;
     for (const { bucket, key, value } of file.records()) {
       if (bucket !== "key") continue;
-      records.push({ main: readUint64BE(key), sub: readUint64BE(key.subarray(SUB_OFFSET)), value });
+      records.push(recordOf(key, value));
       bytes += key.length + value.length;
       if (bytes >= SAMPLE_BYTES) break;
     }
@@ -45,6 +48,30 @@ export function sampleOf(path: string): Sample {
   } finally {
     file.close();
   }
+}
+
+/** Samples the beginning of a backup that can only be streamed. Its revision may be later than the result says. */
+export async function sampleOfStream(chunks: AsyncIterable<Uint8Array>): Promise<Sample> {
+  const head: Uint8Array[] = [];
+  let headBytes = 0;
+  for await (const chunk of chunks) {
+    head.push(chunk);
+    headBytes += chunk.length;
+    if (headBytes >= HEAD_BYTES) break;
+  }
+  const records: Sample["records"][number][] = [];
+  let bytes = 0;
+  for (const { key, value } of entriesInHead(Buffer.concat(head))) {
+    if (!RECORD_KEY.test(Buffer.from(key).toString("hex"))) continue;
+    records.push(recordOf(key, value));
+    bytes += key.length + value.length;
+    if (bytes >= SAMPLE_BYTES) break;
+  }
+  return { revision: records.at(-1)?.main ?? 0, historyId: undefined, records };
+}
+
+function recordOf(key: Uint8Array, value: Uint8Array): Sample["records"][number] {
+  return { main: readUint64BE(key), sub: readUint64BE(key.subarray(SUB_OFFSET)), value };
 }
 
 /** Whether the backup has anything that the member has never had. */
