@@ -75,9 +75,13 @@ export class Ask {
     return undefined;
   }
 
-  /** Fetches a member's --auto-join report. It is polled, so failures are returned instead of logged. */
-  async autoJoinReport(urls: readonly string[]): Promise<ReportResponse> {
-    const request = { method: "GET", path: AUTO_JOIN_PATH, silenceMs: PEER_STATUS_MS_MAX } as const;
+  /**
+   * Fetches a member's --auto-join report. It is polled, so failures are returned instead of logged.
+   * @param ownUrls where that member can fetch this one's report in turn
+   */
+  async autoJoinReport(urls: readonly string[], ownUrls?: readonly string[]): Promise<ReportResponse> {
+    const headers = ownUrls === undefined ? {} : { "X-PeerURLs": ownUrls.join(",") };
+    const request = { method: "GET", path: AUTO_JOIN_PATH, headers, silenceMs: PEER_STATUS_MS_MAX } as const;
     let failure: ReportResponse = { state: "unreachable", reason: "it has no URL" };
     for (const url of this.workingFirst(urls)) {
       const { status, body, text, cause } = await this.client.exchange(url, request, EMPTY_BYTES);

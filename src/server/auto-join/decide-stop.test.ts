@@ -15,7 +15,7 @@ function* sidesOf(n: number): Generator<Side> {
       const members = ids.map((id) => member(id));
       const removed = claim === FORCED ? THREE.filter((id) => id !== n).map(BigInt) : [];
       for (const clusterId of claim === OTHER ? [claim.clusterId, 0xc2n] : [claim.clusterId])
-        for (const list of [[n], THREE])
+        for (const list of [[n], [3 - n], THREE])
           for (const hasLeader of BOTH) {
             const own = running(n, { claim, clusterId, members, removed, hasLeader }, list);
             for (const isServing of BOTH)

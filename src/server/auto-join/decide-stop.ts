@@ -72,7 +72,9 @@ function supersedes(other: RunningReport, { own, isServing, isOnProbation }: Sto
   if (!hasAddress(other.list, own)) return false;
   const hasPlace = hasAddress(other.members, own);
   if (descendsFrom(other, own)) return hasPlace && other.hasLeader;
-  if (!hasPlace && !isToJoin(own, other)) return false;
+  // A member that lists this new one instead of itself wants to hand its data over.
+  const isSuccessor = isOnProbation && other.hasLeader && entryOf(other) === undefined;
+  if (!hasPlace && !isSuccessor && !isToJoin(own, other)) return false;
   // A single leftover volume must not stop a cluster that has been in use for a while.
   return hasStartedAlone(own) && (isStranger || !isKin(own, other)) && (other.hasLeader || isOnProbation);
 }

@@ -241,6 +241,8 @@ const STOP_CASES: readonly StopCase[] = [
   ["It has started alone, and it and a cluster that wants to add it list each other", { ...mistaken, list: THREE.map(listed) }, growing, "superseded", SERVING],
   ["The same, but it does not list that cluster", mistaken, growing, "continue"],
   ["The same, but that cluster has one voter too", { ...mistaken, list: THREE.map(listed) }, { ...growing, members: [member(2)] }, "continue"],
+  ["It has just started alone, and a sole voter lists it instead of itself", mistaken, running(2, { members: [member(2)] }, [1]), "superseded", { ...SERVING, isOnProbation: true }],
+  ["The same, but it has been in use for a while", mistaken, running(2, { members: [member(2)] }, [1]), "continue", SERVING],
   ["It has started alone, and a cluster that has dropped it from the list connects", mistaken, running(2, {}, [2, 3]), "continue"],
   ["It has started alone, and a stale DNS record leads another cluster here", mistaken, running(4, { members: [member(4)] }, [4, 5]), "continue"],
   ["It has started alone and has grown, and another cluster lists it", { ...mistaken, members: [member(1), member(4)] }, running(2), "continue"],

@@ -16,9 +16,9 @@ export type Response =
 
 export type AskReport = Pick<Questions, "autoJoinReport">;
 
-/** Never rejects. */
-export async function poll(ask: AskReport, address: Address): Promise<Response> {
-  const response = await ask.autoJoinReport(address.peerUrls);
+/** Never rejects. `ownUrls` are announced to the polled member. */
+export async function poll(ask: AskReport, address: Address, ownUrls?: readonly string[]): Promise<Response> {
+  const response = await ask.autoJoinReport(address.peerUrls, ownUrls);
   if (response.state !== "received") return response;
   const report = parseReport(response.json);
   if (report === undefined) return { state: "unreachable", reason: "its response is not a valid report" };

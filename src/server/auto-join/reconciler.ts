@@ -276,9 +276,11 @@ export class Reconciler {
   /** Polls each address once, and its own only after a move. Returns the responses by joined URLs. */
   private async pollAll(addresses: readonly Address[]): Promise<Map<string, Response>> {
     const others = new Map(addresses.map((address) => [address.peerUrls.join(), address]));
-    if (!this.parts.joined.hasMoved)
-      others.delete([...this.environment.config.initialAdvertisePeerUrls].sort().join());
-    const polling = [...others].map(async ([key, one]) => [key, await poll(this.parts.ask, one)] as const);
+    const { name, initialAdvertisePeerUrls: ownUrls } = this.environment.config;
+    if (!this.parts.joined.hasMoved) others.delete([...ownUrls].sort().join());
+    // The machine that is to take an unlisted member's place has no other way to learn of it.
+    const announced = this.list.some((entry) => entry.name === name) ? undefined : ownUrls;
+    const polling = [...others].map(async ([key, one]) => [key, await poll(this.parts.ask, one, announced)] as const);
     return new Map(await Promise.all(polling));
   }
 
