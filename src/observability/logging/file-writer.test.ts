@@ -153,7 +153,11 @@ test("does not compress a rotated file that still receives lines", async () => {
   const rotation = { ...ROTATION, compresses: true };
   const file = new FileWriter(path, { rotation, isAudit: false, warn: () => {} });
   runSync(file.open());
-  fail("open", "EMFILE");
+  const { openSync } = fs;
+  vi.spyOn(fs, "openSync").mockImplementation((name, flags) => {
+    if ((Number(flags) & fs.constants.O_CREAT) !== 0) throw new Error("no inodes are left");
+    return openSync(name, flags);
+  });
   for (const line of ["a\n", "b\n"]) {
     runSync(file.prepare(line.length));
     runSync(file.append(utf8(line)));
@@ -163,6 +167,20 @@ test("does not compress a rotated file that still receives lines", async () => {
   runSync(file.append(utf8("c\n")));
   runSync(file.close());
   expect(contents()).toEqual(["a\nb\nc\n"]);
+});
+
+test("the file is closed during its rename, and an exit at that moment loses no line", () => {
+  const [opens, closes] = [vi.spyOn(fs, "openSync"), vi.spyOn(fs, "closeSync")];
+  const file = new FileWriter(path, { rotation: ROTATION, isAudit: true, warn: () => {} });
+  const { renameSync } = fs;
+  let openFiles: number | undefined;
+  vi.spyOn(fs, "renameSync").mockImplementation((from, to) => {
+    openFiles = opens.mock.calls.length - closes.mock.calls.length;
+    renameSync(from, to);
+    runSync(file.append(utf8("b\n")));
+  });
+  for (const steps of [file.open(), file.append(utf8("a\n")), file.prepare(2), file.close()]) runSync<unknown>(steps);
+  expect([openFiles, contents()]).toEqual([0, ["a\nb\n", ""]]);
 });
 
 test("follows a pipe that its reader creates again, and puts no file in its place", async () => {

@@ -10,6 +10,7 @@ import { call, type Steps, unless } from "./file-steps.js";
 import { RotatedFiles, type Rotation } from "./rotated-files.js";
 
 const { O_APPEND, O_CREAT, O_EXCL, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
+const APPEND_EXISTING = O_WRONLY | O_APPEND | O_NONBLOCK;
 const NEWLINE = 0x0a;
 const OTHERS = 0o007;
 /** The errors of NFS and FUSE for an open file that another machine has deleted. */
@@ -38,6 +39,8 @@ export class FileWriter {
   /** Makes `prepare` open the path again. */
   mustReopen = false;
   private fd = -1;
+  /** While the file is closed for a rotation, the name that it is to get. */
+  private rotatingTo: string | undefined;
   /** The last known status of the open file. */
   private status: Stats | undefined;
   /** The file ends inside a line, after a crash or a failed write. */
@@ -80,6 +83,7 @@ export class FileWriter {
       throw error;
     }
     this.fd = fd;
+    this.rotatingTo = undefined;
     this.wasDisplaced = false;
     if (previous >= 0) yield* unless(GONE, call("close", previous));
     this.rotated?.tidy();
@@ -90,6 +94,7 @@ export class FileWriter {
    * @throws the system's error if the file is unusable and cannot be replaced
    */
   *prepare(bytes: number): Steps {
+    yield* this.resume();
     try {
       // The size is not cached, because logrotate's copytruncate changes it.
       this.status = yield* call("fstat", this.fd);
@@ -134,6 +139,7 @@ export class FileWriter {
   *append(lines: Uint8Array): Steps<Written> {
     let at = 0;
     try {
+      yield* this.resume();
       if (this.isTorn) yield* call("write", this.fd, Uint8Array.of(NEWLINE), 0);
       this.isTorn = false;
       while (at < lines.length) at += yield* call("write", this.fd, lines, at);
@@ -152,6 +158,7 @@ export class FileWriter {
   *close(): Steps {
     const { fd } = this;
     this.fd = -1;
+    this.rotatingTo = undefined;
     if (fd >= 0) yield* call("close", fd);
   }
 
@@ -182,10 +189,32 @@ export class FileWriter {
       );
   }
 
+  /** Closes the file for the rename, as Windows drives require. It takes lines again until its successor is open. */
   private *rotate(): Steps {
-    // Another process may have renamed the file.
-    yield* unless(["ENOENT"], call("rename", this.path, this.rotated!.nextPath()));
-    this.mustReopen = true;
+    // A file that cannot be opened again must stay open. If it is missing, another process has renamed it.
+    const probe = yield* unless(["ENOENT"], call("open", this.path, APPEND_EXISTING));
+    if (probe === undefined) {
+      this.mustReopen = true;
+      return;
+    }
+    yield* call("close", probe);
+    const [fd, target] = [this.fd, this.rotated!.nextPath()];
+    [this.fd, this.rotatingTo] = [-1, target];
+    try {
+      yield* call("close", fd);
+      yield* call("rename", this.path, target);
+      this.mustReopen = true;
+    } finally {
+      yield* this.resume();
+    }
+  }
+
+  /** Opens the file that a rotation has closed, under whichever name it has now. */
+  private *resume(): Steps {
+    if (this.rotatingTo === undefined) return;
+    const renamed = yield* unless(["ENOENT", "ENAMETOOLONG"], call("open", this.rotatingTo, APPEND_EXISTING));
+    this.fd = renamed ?? (yield* this.openOrCreate(this.status));
+    this.rotatingTo = undefined;
   }
 
   /** @param found the file that has just been opened, while `status` still describes the previous one */
