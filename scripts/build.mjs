@@ -26,12 +26,13 @@ function newestInput() {
     "package.json",
     "tsconfig.json",
     "tsconfig.build.json",
+    // Only npm writes this file.
     "node_modules/.package-lock.json",
     "src",
   ];
   for (const name of readdirSync(join(root, "src"), { recursive: true })) inputs.push(join("src", name));
   for (const name of readdirSync(join(root, "scripts"))) inputs.push(join("scripts", name));
-  return Math.max(...inputs.map((name) => statSync(join(root, name)).mtimeMs));
+  return Math.max(...inputs.map((name) => timeOf(join(root, name))));
 }
 
 /**

@@ -94,6 +94,8 @@ class Output {
 const RETRY_MS = 5;
 
 function isStream(fd: number): boolean {
+  // Windows cannot examine every handle, and the thread pool can write to any of them.
+  if (process.platform === "win32") return true;
   const stats = fstatSync(fd);
   return stats.isFIFO() || stats.isSocket() || isatty(fd);
 }

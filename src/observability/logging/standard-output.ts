@@ -8,6 +8,8 @@ import { call, RETRY_MS, runAsync } from "./file-steps.js";
 import { type Written, wholeLines } from "./file-writer.js";
 
 const NEWLINE = 0x0a;
+/** On Windows, fstat of a standard stream can fail, and gives pipes and consoles no identity. */
+const CAN_IDENTIFY = process.platform !== "win32";
 
 /** The pipe, socket, terminal or file behind a standard stream. Both streams may lead to the same one. */
 class Destination {
@@ -21,13 +23,15 @@ let destinations: Readonly<Record<1 | 2, Destination>> | undefined;
 function destinationOf(fd: 1 | 2): Destination {
   if (destinations === undefined) {
     const error = new Destination();
-    destinations = { 1: streamTo(fstatSync(1)) === 2 ? error : new Destination(), 2: error };
+    const mayBeSame = !CAN_IDENTIFY || streamTo(fstatSync(1)) === 2;
+    destinations = { 1: mayBeSame ? error : new Destination(), 2: error };
   }
   return destinations[fd];
 }
 
 /** Returns the standard stream that writes to this file, if there is one. */
 export function streamTo(file: Stats): 1 | 2 | undefined {
+  if (!CAN_IDENTIFY) return undefined;
   return ([2, 1] as const).find((fd) => {
     const { dev, ino } = fstatSync(fd);
     return dev === file.dev && ino === file.ino;

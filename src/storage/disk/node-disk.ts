@@ -129,7 +129,7 @@ export class NodeDisk implements Disk {
 
   async rename(from: string, to: string): Promise<void> {
     await this.checkPins("rename", to);
-    await settle("rename", from, rename(from, to));
+    await settle("rename", from, process.platform === "win32" ? renameOnWindows(from, to) : rename(from, to));
   }
 
   async remove(path: string): Promise<void> {
@@ -211,4 +211,26 @@ function isDirectory(path: string): boolean {
   } catch {
     return false;
   }
+}
+
+/**
+ * Windows cannot replace an open file, such as a database that still serves reads, but it can move one away. A crash
+ * between the two steps leaves both files, and neither under the name `to`.
+ */
+async function renameOnWindows(from: string, to: string): Promise<void> {
+  try {
+    return await rename(from, to);
+  } catch (error) {
+    if (errorCode(error) !== "EPERM" || fs.statSync(to, { throwIfNoEntry: false })?.isFile() !== true) throw error;
+  }
+  // The name of a deleted file can stay taken until it is closed.
+  const aside = `${to}.replaced-${process.hrtime.bigint()}`;
+  await rename(to, aside);
+  try {
+    await rename(from, to);
+  } catch (error) {
+    await rename(aside, to);
+    throw error;
+  }
+  await rm(aside);
 }
