@@ -243,8 +243,6 @@ export class Etcd {
     listeners.serve("metrics", undefined, http.createServer(true));
     logMonitoring(config, logger);
     await server.ready();
-    // A write has a time only if a mark precedes it, and clients may be faster than the first tick.
-    server.tasks.timeline.mark();
     if (autoJoin !== undefined) await autoJoin.finish(server);
     server.services.health.setServing(true);
     const isShared = config.listenClientHttpUrls.length === 0;

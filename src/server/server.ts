@@ -97,8 +97,10 @@ export class Server {
   }
 
   /** Resolves once the server can serve clients, and rejects if it stops first. Call it only once. */
-  ready(): Promise<void> {
-    return this.tasks.readiness.wait();
+  async ready(): Promise<void> {
+    await this.tasks.readiness.wait();
+    // A write has a time only if a mark precedes it, and clients may be faster than the first tick.
+    this.tasks.timeline.mark();
   }
 
   /** Transfers leadership before a stop, so that the cluster need not wait for an election. */
