@@ -10,7 +10,7 @@
 //
 // Response bodies are written without their header, because only the API layer knows its fields.
 
-import { assert, runSteps, type Steps, type WireWriter } from "#base";
+import { assert, EMPTY_BYTES, runSteps, type Steps, type WireWriter } from "#base";
 import {
   type Backend,
   type DeleteRangeRequest,
@@ -81,6 +81,8 @@ export class Store implements History {
   private lastRunner: TxnRunner;
   /** The number of keys before the write that is under way, or -1 if there is none. */
   private keysBeforeWrite = -1;
+  /** A restore raises the revision by a record with an empty key, which no client can read or delete. */
+  private hasEmptyKey = false;
   private readonly reader: RangeReader;
   private readonly estimator: Estimator;
   private readonly hashes = new HashCache();
@@ -143,6 +145,7 @@ export class Store implements History {
     this.keysBeforeWrite = -1;
     this.hashes.clear();
     restoreState(this.state, this.compactor, built);
+    this.hasEmptyKey = built.index.isLive(built.index.find(EMPTY_BYTES));
   }
 
   /** Whether a write has begun, and its revision is not complete yet. */
@@ -186,13 +189,7 @@ export class Store implements History {
 
   /** The number of keys that exist at the current revision. */
   get keyCount(): number {
-    return this.isWriting ? this.keysBeforeWrite : this.state.index.liveKeys;
-  }
-
-  /** Whether a key exists. It must not be called while `isWriting`. */
-  has(key: Uint8Array): boolean {
-    const { index } = this.state;
-    return index.isLive(index.find(key));
+    return (this.isWriting ? this.keysBeforeWrite : this.state.index.liveKeys) - Number(this.hasEmptyKey);
   }
 
   /** The approximate memory of the key index, which grows with the keys' lengths and their history. */

@@ -1,7 +1,7 @@
 // Implements `etcdutl recover`, which makes a stopped member a cluster of one. DESIGN.md explains the steps,
 // and why a crash leaves either the former member or the recovered one.
 
-import { type Clock, type Disk, EMPTY_BYTES, errorText, type Logger, type Random } from "#base";
+import { type Clock, type Disk, errorText, type Logger, type Random } from "#base";
 import type { History, Member } from "#cluster";
 import { defaultConfig } from "#config";
 import { OfflineError } from "#offline";
@@ -130,8 +130,7 @@ async function gatherFacts(member: StoppedMember, candidate: Candidate, ports: R
     record,
     last: candidate.last,
     revision: store.currentRevision,
-    // A raised revision is a record with an empty key, which no client can read.
-    keys: store.keyCount - Number(store.has(EMPTY_BYTES)),
+    keys: store.keyCount,
     leases: leases.size,
     users: auth.users.names().length,
     entriesFromArchive,
