@@ -114,15 +114,16 @@ export class Adoption {
     let thread: WorkerHost | undefined;
     const sampleOf = (name: string): Promise<unknown> => {
       const path = store.localPath(name);
-      if (path === undefined || !name.endsWith(".db")) return sampleOfStream(readDecoded(store, name, []));
-      thread ??= new WorkerHost(workerFile("load-worker"), store.location, undefined, HEAP_MB);
-      return thread.request("sample", path);
+      const onError = (error: Error): void => this.onUnreadable(name, error);
+      if (path === undefined || !name.endsWith(".db")) return sampleOfStream(readDecoded(store, name, [])).catch(onError);
+      return this.deadlines.within(SILENCE_MS, () => {
+        thread ??= new WorkerHost(workerFile("load-worker"), store.location, undefined, HEAP_MB);
+        return thread.request("sample", path).catch(onError);
+      });
     };
     try {
       for (const name of names) {
-        const sample = await this.deadlines.within(SILENCE_MS, () =>
-          sampleOf(name).catch((error: Error) => this.onUnreadable(name, error)),
-        );
+        const sample = await sampleOf(name);
         if (!this.mayRead) return;
         this.contents.set(stemOf(name), sample === undefined ? "unreadable" : this.compare(sample as Sample));
       }

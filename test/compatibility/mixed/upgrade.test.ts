@@ -3,7 +3,7 @@
 // the state after every step.
 
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
@@ -79,7 +79,7 @@ test.each([
   expect(code, stderr).toBe(0);
 });
 
-test("the backups of 0.5.0 expire after an upgrade, except one of other data with the same cluster ID", async () => {
+test("the backups of 0.5.0 expire after an upgrade, except those of other data with the same cluster ID", async () => {
   const [location, elsewhere] = [1, 2].map(() => mkdtempSync(join(root, "backups-")));
   const backupsIn = (directory: string): string[] =>
     readdirSync(directory)
@@ -107,17 +107,19 @@ test("the backups of 0.5.0 expire after an upgrade, except one of other data wit
   const stranger = foreign.replace(/-\d{4}(?=\d{4}T)/, "-2020");
   renameSync(join(elsewhere, foreign), join(location, stranger));
   execFileSync("gzip", [join(location, backupsIn(location)[1])]);
+  const compressed = `${stranger.replace("-2020", "-2021")}.gz`;
+  writeFileSync(join(location, compressed), execFileSync("gzip", ["-c", join(location, stranger)]));
   const earlier = backupsIn(location);
 
   await using member = await start("process", location);
   await expect
     .poll(() => backupsIn(location).filter((name) => earlier.includes(name)), WAIT)
-    .toEqual([stranger]);
+    .toEqual([stranger, compressed]);
   const doctor = async (): Promise<string> =>
     (await runOurs({ args: ["doctor", "-w", "json", "--patience=0s", `--endpoints=${member.endpoint}`] }))
       .stdout;
   expect(await doctor()).toContain("EtcdBackupsUnmanaged");
-  rmSync(join(location, stranger));
+  for (const name of [stranger, compressed]) rmSync(join(location, name));
   await expect.poll(doctor, WAIT).not.toContain("EtcdBackupsUnmanaged");
 });
 
