@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
-import { afterAll, describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { inventoryOf } from "#backup";
 import { Client, op } from "#client";
 import { Operation, timelinepb } from "#proto";
@@ -12,6 +12,7 @@ import { startGrpcProxy } from "#proxy";
 import { Recording } from "../../../src/backup/replay/testkit.js";
 import { LineReader } from "../../../src/cli/etcdctl/line-reader.js";
 import { runEtcdctl } from "../../../src/cli/etcdctl/run.js";
+import { Timeline } from "../../../src/server/timeline.js";
 import { have, newMember } from "../../support/index.js";
 import { type Outcome, runOurs, runOurUtl } from "./in-process.js";
 
@@ -197,9 +198,28 @@ test("keys that were deleted one by one are restored", async () => {
   expect(await keys()).toEqual(names.map((name) => `${name}=1`));
 });
 
-test("a deletion that takes several revisions is undone, and the plan marks the later ones", async () => {
+test("a deletion after a pause is a conflict, and the command fails until the mistake has an end", async () => {
   // These writes come before the member's first tick, and must have times nevertheless.
-  const { kv, ctl, keys } = await start(["--heartbeat-interval=2000", "--election-timeout=10000"]);
+  const { client, kv, ctl, keys } = await start(["--heartbeat-interval=2000", "--election-timeout=10000"]);
+  await kv.txn({ success: [op.put("/app/a", "1"), op.put("/app/token", "1")] });
+  await kv.delete("/app/a");
+  await client.call(timelinepb.Timeline.method.marks, {});
+  await kv.delete("/app/token");
+  const { marksAfter } = Timeline.prototype;
+  const spy = vi.spyOn(Timeline.prototype, "marksAfter").mockImplementation(function (this: Timeline, index) {
+    return marksAfter.call(this, index).map((mark) => (mark.revision > 3 ? mark : { ...mark, timeMs: mark.timeMs - 90_000 }));
+  });
+  onTestFinished(() => spy.mockRestore());
+  const undo = ["undo", "/app/", "--to-revision=2", "--yes"];
+  const inDoubt = { code: 1, stderr: expect.stringContaining("whether they are part of the mistake") };
+  // The second run has nothing left to write.
+  for (const _ of [1, 2]) expect(await ctl(...undo)).toMatchObject(inDoubt);
+  expect(await ctl(...undo, "--until-revision=3")).toMatchObject({ code: 0 });
+  expect(await keys()).toEqual(["/app/a=1"]);
+});
+
+test("a deletion that takes several revisions is undone, and the plan marks the later ones", async () => {
+  const { kv, ctl, keys } = await start();
   await kv.txn({ success: [op.put("/app/owner", "active"), op.put("/app/part", "1")] });
   await kv.put("/app/owner", "terminating");
   await kv.delete("/app/part");

@@ -314,15 +314,17 @@ test.for([2, 30])(
   },
 );
 
-test("the only member moves by growing and then shrinking, and warns of a machine that has started alone", async ({
+test("the only member moves by growing and then shrinking, and stops a machine that has started alone", async ({
   machines,
   expect,
 }) => {
   await Promise.all([machines.serve([0]), machines.serve([2])]);
   await machines.put(0, "real");
   await machines.stop(0);
-  const mistaken = machines.start(0, [2]);
-  await expect.poll(mistaken.log).toMatch(/"warn".*the data of m2 is from another bootstrap/);
+  await machines.serve([0], [2]);
+  await expect.poll(machines.runs[2].log).toContain("m0 is running in a cluster that this member should be part of");
+  await machines.stop(2);
+  await expect(machines.serve([2])).rejects.toThrow("It stops and keeps its files");
   await machines.stop(0, 2);
 
   await machines.serve([1, 0]);
