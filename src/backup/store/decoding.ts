@@ -1,5 +1,5 @@
 // Reads a file that may be encrypted and compressed (encoding.ts), and explains why if that fails. Only tools
-// read backups, so decryption runs on the calling thread.
+// decrypt backups, so that runs on the calling thread.
 
 import { errorText } from "#base";
 import { splitEncoding } from "./encoding.js";

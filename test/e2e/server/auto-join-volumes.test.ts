@@ -322,9 +322,9 @@ test("the only member moves by growing and then shrinking, and stops a machine t
   await machines.put(0, "real");
   await machines.stop(0);
   await machines.serve([0], [2]);
-  await expect.poll(machines.runs[2].log).toContain("m0 is running in a cluster that this member should be part of");
+  expect(await machines.runs[2].member.fatal).toContain("m0 is running in a cluster that this member should be part of");
   await machines.stop(2);
-  await expect(machines.serve([2])).rejects.toThrow("It stops and keeps its files");
+  expect(await machines.start(2, [2]).member.fatal).toContain("It stops and keeps its files");
   await machines.stop(0, 2);
 
   await machines.serve([1, 0]);
