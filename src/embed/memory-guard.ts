@@ -118,7 +118,8 @@ export class MemoryGuard {
   private get heldBytes(): number {
     const { limit } = this;
     const ownBytes =
-      limit.anonymous?.() || Math.min(RUNTIME_BYTES + this.usedBytes, limit.resident?.() || Number.POSITIVE_INFINITY);
+      limit.anonymous?.() ||
+      Math.min(RUNTIME_BYTES + this.usedBytes, limit.resident?.() || Number.POSITIVE_INFINITY);
     return ownBytes + (limit.sockets?.() ?? 0);
   }
 

@@ -50,7 +50,8 @@ export async function mistakeOf(
     deletedAt.set(name, change.revision);
     // A deletion that is under way may wait for a slow finalizer, as long as the marked object exists.
     const isUnderWay = hasPromptDeletion && firstKeys.size > 0 && !isDeletion;
-    if (!isUnderWay && isPause(lastMs, change.timeMs)) pausedAfter = Math.min(pausedAfter, change.revision - 1);
+    if (!isUnderWay && isPause(lastMs, change.timeMs))
+      pausedAfter = Math.min(pausedAfter, change.revision - 1);
     hasPromptDeletion ||= change.revision <= pausedAfter;
     isDeletion ||= firstKeys.has(name);
     lastMs = change.timeMs;

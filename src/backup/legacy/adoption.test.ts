@@ -20,8 +20,8 @@ const stemAt = (second: number): string => stemOf(nameAt(second));
 const label = (second: number, id?: string): string =>
   backupLabelPath({ backup: nameAt(second), id, spanMs: 1, nonce: "1" });
 
-  const history = { id: "a".repeat(16), ancestors: [], cause: "upgrade", createdMs: 5000 };
-  const owner = { clusterId: "c", history, written: new Set<string>(), followed: new Set<string>() };
+const history = { id: "a".repeat(16), ancestors: [], cause: "upgrade", createdMs: 5000 };
+const owner = { clusterId: "c", history, written: new Set<string>(), followed: new Set<string>() };
 
 /** The cluster got its ID at second 5. The directory "old" has the bases 1 and 2. */
 test.each([
@@ -89,7 +89,14 @@ test.each([
 
 test.each([
   ["is compared once it can be read", 503, [[], [1]]],
-  ["expires unchecked if reading is denied", 403, [[1, 2], [1, 2]]],
+  [
+    "expires unchecked if reading is denied",
+    403,
+    [
+      [1, 2],
+      [1, 2],
+    ],
+  ],
 ])("a backup in a bucket %s", async (_, status, rounds) => {
   const bucket = new FakeBucket();
   for (const n of [1, 2]) bucket.objects.set(nameAt(n), readFileSync(await databaseOf(1, n)));
@@ -100,7 +107,13 @@ test.each([
     tasks: { timeline: { mark: () => ({}) } },
   } as unknown as Server;
   const store = new BucketStore("s3://store", undefined, bucket.library);
-  const adoption = new Adoption({ server, store, confirm: async () => {}, clock: BACKGROUND_CLOCK, logger: SILENT });
+  const adoption = new Adoption({
+    server,
+    store,
+    confirm: async () => {},
+    clock: BACKGROUND_CLOCK,
+    logger: SILENT,
+  });
   const backups = [1, 2].map((at) => backupOf(nameAt(at), 1000)!);
   const holdings = { backups, unrecognized: [], directories: [], labels: labelsOf([]) };
   const { deliver } = bucket;

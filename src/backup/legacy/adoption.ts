@@ -115,7 +115,8 @@ export class Adoption {
     const sampleOf = (name: string): Promise<unknown> => {
       const path = store.localPath(name);
       const onError = (error: Error): void => this.onUnreadable(name, error);
-      if (path === undefined || !name.endsWith(".db")) return sampleOfStream(readDecoded(store, name, [])).catch(onError);
+      if (path === undefined || !name.endsWith(".db"))
+        return sampleOfStream(readDecoded(store, name, [])).catch(onError);
       return this.deadlines.within(SILENCE_MS, () => {
         thread ??= new WorkerHost(workerFile("load-worker"), store.location, undefined, HEAP_MB);
         return thread.request("sample", path).catch(onError);

@@ -154,7 +154,12 @@ function applyFile(
 ): void {
   const interval = file.correctBackupInterval();
   if (interval !== undefined) {
-    const fields = { path: file.path, line: interval.line, using: interval.value, remedy: "add a unit, as in 30m" };
+    const fields = {
+      path: file.path,
+      line: interval.line,
+      using: interval.value,
+      remedy: "add a unit, as in 30m",
+    };
     notices.push(warning("backup-interval has no unit, and is too short as nanoseconds", fields));
   }
   for (const { key, line } of file.applyTo(values, flags)) {

@@ -179,7 +179,8 @@ test("the file is closed during its rename, and an exit at that moment loses no 
     renameSync(from, to);
     runSync(file.append(utf8("b\n")));
   });
-  for (const steps of [file.open(), file.append(utf8("a\n")), file.prepare(2), file.close()]) runSync<unknown>(steps);
+  for (const steps of [file.open(), file.append(utf8("a\n")), file.prepare(2), file.close()])
+    runSync<unknown>(steps);
   expect([openFiles, contents()]).toEqual([0, ["a\nb\n", ""]]);
 });
 

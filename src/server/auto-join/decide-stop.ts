@@ -72,8 +72,10 @@ function supersedes(other: RunningReport, { own, isServing, isOnProbation }: Sto
   if (!hasAddress(other.list, own)) return false;
   const hasPlace = hasAddress(other.members, own);
   if (descendsFrom(other, own)) return hasPlace && other.hasLeader;
-  // A member that lists this new one instead of itself wants to hand its data over.
-  const isSuccessor = isOnProbation && other.hasLeader && entryOf(other) === undefined;
+  // A member that lists this new one instead of itself wants to hand its data over. Under the same cluster ID,
+  // that member may stop by the rule above.
+  const isSuccessor =
+    isOnProbation && other.hasLeader && entryOf(other) === undefined && other.clusterId !== own.clusterId;
   if (!hasPlace && !isSuccessor && !isToJoin(own, other)) return false;
   // A single leftover volume must not stop a cluster that has been in use for a while.
   return hasStartedAlone(own) && (isStranger || !isKin(own, other)) && (other.hasLeader || isOnProbation);

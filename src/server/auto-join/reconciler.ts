@@ -280,7 +280,9 @@ export class Reconciler {
     if (!this.parts.joined.hasMoved) others.delete([...ownUrls].sort().join());
     // The machine that is to take an unlisted member's place has no other way to learn of it.
     const announced = this.list.some((entry) => entry.name === name) ? undefined : ownUrls;
-    const polling = [...others].map(async ([key, one]) => [key, await poll(this.parts.ask, one, announced)] as const);
+    const polling = [...others].map(
+      async ([key, one]) => [key, await poll(this.parts.ask, one, announced)] as const,
+    );
     return new Map(await Promise.all(polling));
   }
 

@@ -1,7 +1,15 @@
 // Reads entries from the first bytes of a snapshot, without its tree, whose root may be anywhere in the file. That
 // suits a file that can only be streamed. Our snapshots have zeros in their free pages, so every leaf is current.
 
-import { BUCKET_HEADER, ELEMENT, ELEMENT_BUCKET, FLAG_LEAF, PAGE_HEADER, readUint64LE, viewOf } from "./format.js";
+import {
+  BUCKET_HEADER,
+  ELEMENT,
+  ELEMENT_BUCKET,
+  FLAG_LEAF,
+  PAGE_HEADER,
+  readUint64LE,
+  viewOf,
+} from "./format.js";
 import { readMetas } from "./meta.js";
 
 interface LeafEntry {

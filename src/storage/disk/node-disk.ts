@@ -221,7 +221,8 @@ async function renameOnWindows(from: string, to: string): Promise<void> {
   try {
     return await rename(from, to);
   } catch (error) {
-    if (errorCode(error) !== "EPERM" || fs.statSync(to, { throwIfNoEntry: false })?.isFile() !== true) throw error;
+    if (errorCode(error) !== "EPERM" || fs.statSync(to, { throwIfNoEntry: false })?.isFile() !== true)
+      throw error;
   }
   // The name of a deleted file can stay taken until it is closed.
   const aside = `${to}.replaced-${process.hrtime.bigint()}`;

@@ -207,7 +207,9 @@ test("a deletion after a pause is a conflict, and the command fails until the mi
   await kv.delete("/app/token");
   const { marksAfter } = Timeline.prototype;
   const spy = vi.spyOn(Timeline.prototype, "marksAfter").mockImplementation(function (this: Timeline, index) {
-    return marksAfter.call(this, index).map((mark) => (mark.revision > 3 ? mark : { ...mark, timeMs: mark.timeMs - 90_000 }));
+    return marksAfter
+      .call(this, index)
+      .map((mark) => (mark.revision > 3 ? mark : { ...mark, timeMs: mark.timeMs - 90_000 }));
   });
   onTestFinished(() => spy.mockRestore());
   const undo = ["undo", "/app/", "--to-revision=2", "--yes"];

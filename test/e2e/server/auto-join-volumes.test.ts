@@ -322,7 +322,9 @@ test("the only member moves by growing and then shrinking, and stops a machine t
   await machines.put(0, "real");
   await machines.stop(0);
   await machines.serve([0], [2]);
-  expect(await machines.runs[2].member.fatal).toContain("m0 is running in a cluster that this member should be part of");
+  expect(await machines.runs[2].member.fatal).toContain(
+    "m0 is running in a cluster that this member should be part of",
+  );
   await machines.stop(2);
   expect(await machines.start(2, [2]).member.fatal).toContain("It stops and keeps its files");
   await machines.stop(0, 2);
