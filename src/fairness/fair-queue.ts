@@ -54,6 +54,12 @@ export class FairQueue<T> {
     flow.party.flows.forgive(flow);
   }
 
+  /** Adds to the credit of a client, unless it has a backlog. */
+  credit(client: string, cost: number): void {
+    const party = this.clients.rowOf(client);
+    if (party.isIdle) party.served -= cost;
+  }
+
   /** @param connectionCost what counts among the connections of the account's client, if that is less */
   charge(account: Account, fullCost: number, connectionCost = fullCost): void {
     const cost = Math.min(fullCost, CHARGE_MAX);

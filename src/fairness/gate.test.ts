@@ -328,6 +328,16 @@ describe("with a full window", () => {
     expect(waitedMs).toBe(restMs);
   });
 
+  test("the bursts of a lone client pass as a whole, however small the window is", () => {
+    const gate = newGate();
+    for (let nowMs = 0; nowMs < 500; nowMs += 100) {
+      const count = nowMs === 0 ? 1 : 20;
+      for (let i = 0; i < count; i++) expect(gate.tryEnter(account, costOf(20_000))).toBe(true);
+      gate.leave(gate.inFlight);
+      gate.tick(nowMs);
+    }
+  });
+
   test("the queued writes of another client enter during a rest", () => {
     const { gate, events, work } = blocked(WINDOW_MAX);
     const clock = new ManualClock();

@@ -57,8 +57,8 @@ export const ALONE_FACTOR = 8;
 export const ALONE_WINDOW_MIN = 8 * MIB;
 /** That minimum is lowered to what the pipeline completes in this time, or its requests could time out. */
 export const ALONE_LATENCY_MS = 500;
-/** Light clients may exceed the window by its own size, and by at least this much. */
-export const WINDOW_RESERVE_MIN = MIB;
+/** Light clients may exceed the window by its own size, and at least by one burst through each of three members. */
+export const WINDOW_RESERVE_MIN = 3 * CLIENT_CREDIT;
 /** What enters a stalled pipeline per stall time, until nothing has succeeded for this many stall times. */
 export const STALL_RELEASE = MIB;
 export const LONG_STALL_FACTOR = 7;

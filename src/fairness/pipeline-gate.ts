@@ -7,6 +7,7 @@ import type { Work } from "./backlog.js";
 import { Gate } from "./gate.js";
 import { LightClientDetector } from "./light-clients.js";
 import {
+  CLIENT_CREDIT,
   COST_PER_CPU_MS,
   LONG_STALL_FACTOR,
   LONG_WORK_MS,
@@ -29,6 +30,8 @@ export class PipelineGate extends Gate {
   /** The last time that work succeeded, or that the backlog was empty. */
   private succeededMs = 0;
   private isPaused = false;
+  /** The clients that have asked since the last tick. */
+  private readonly active = new Set<string>();
   /** The clients that rest, in the order in which their rests end. */
   private readonly resting: (string | undefined)[] = [];
 
@@ -48,6 +51,7 @@ export class PipelineGate extends Gate {
   override tryEnter(account: Account, cost: number): boolean {
     this.lightClients.note(account, cost, this.inFlight >= WINDOW_MIN);
     this.hasMoved ||= this.backlog.length === 0;
+    this.active.add(account.client);
     return super.tryEnter(account, cost);
   }
 
@@ -112,6 +116,10 @@ export class PipelineGate extends Gate {
     }
     if (this.backlog.length === 0) this.succeededMs = nowMs;
     if (this.hasMoved || this.backlog.length === 0) this.progressMs = nowMs;
+    // A busy CPU raises the latency as a queue does. An equal share of the smallest window is then too little.
+    if (this.hasMoved)
+      for (const client of this.active) this.backlog.credit(client, CLIENT_CREDIT / this.active.size);
+    this.active.clear();
     this.hasMoved = false;
   }
 
