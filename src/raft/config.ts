@@ -82,6 +82,11 @@ export interface RaftConfig {
    * (receipts.ts). The application must not persist the effects of an entry before the entry. Default false.
    */
   readonly runAheadOfStorage?: boolean;
+  /**
+   * A follower's read request counts as its confirmation of the leader, which saves a round trip with up to three
+   * voters. See "Reads in one round trip" in DESIGN.md. Default false.
+   */
+  readonly followerConfirmsReads?: boolean;
   /** Followers drop proposals instead of forwarding them. Default false. */
   readonly disableProposalForwarding?: boolean;
   /**
@@ -116,6 +121,7 @@ const DEFAULTS = {
   pendingReadsMax: 4096,
   asyncStorageWrites: false,
   runAheadOfStorage: false,
+  followerConfirmsReads: false,
   disableProposalForwarding: false,
   disableConfChangeValidation: false,
   stepDownOnRemoval: false,

@@ -88,5 +88,7 @@ function forward(raft: Raft, m: RaftMessage, entries: readonly Entry[]): void {
   copy.context = m.context;
   if (m.type === MessageType.Prop) copy.index = m.index;
   if (m.type === MessageType.Prop && m.from === raft.id) copy.term = raft.term;
+  const isOwnRead = m.type === MessageType.ReadIndex && m.from === NO_MEMBER;
+  if (isOwnRead && raft.config.followerConfirmsReads) copy.logTerm = raft.term;
   raft.send(copy);
 }

@@ -18,6 +18,12 @@ import { ReadIndexQueue, type ReadState } from "./read-queue.js";
 import { ROLE_NAMES, Role } from "./role.js";
 import { Tracker } from "./tracker.js";
 
+/** How often a member has saved a round trip. */
+export interface Shortcuts {
+  /** As the leader: read requests that needed no heartbeats (`followerConfirmsReads`). */
+  reads: number;
+}
+
 export class Raft {
   readonly id: MemberId;
   readonly log: RaftLog;
@@ -71,6 +77,8 @@ export class Raft {
 
   /** Follower: the log matches that of this term's leader up to here, durably or not (receipts.ts). */
   received = 0;
+
+  readonly shortcuts: Shortcuts = { reads: 0 };
 
   messages: RaftMessage[] = [];
   messagesAfterPersist: RaftMessage[] = [];

@@ -29,7 +29,7 @@ import { isInTouch } from "./contact.js";
 import type { LogPosition } from "./log.js";
 import { isLocalMessage, isResponse } from "./messages.js";
 import { proposeData } from "./proposal.js";
-import { Raft } from "./raft.js";
+import { Raft, type Shortcuts } from "./raft.js";
 import { Ready, SoftState } from "./ready.js";
 import { Role, StepResult } from "./role.js";
 import { type BasicStatus, basicStatus, describeRaft, fullStatus, type Status } from "./status.js";
@@ -352,6 +352,10 @@ export class RawNode {
   get committed(): LogPosition {
     const { log } = this.raft;
     return { index: log.committed, term: Math.max(0, log.term(log.committed)) };
+  }
+
+  get shortcuts(): Readonly<Shortcuts> {
+    return this.raft.shortcuts;
   }
 
   basicStatus(): BasicStatus {

@@ -2,7 +2,7 @@
 // confirms with a round of heartbeats that it was still the leader after the request arrived, and responds
 // with the recorded index. The requester may serve the read once it has applied that index.
 
-import { MessageType, NO_MEMBER, RaftMessage } from "#proto";
+import { type MemberId, MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { ReadOnlyMode } from "./config.js";
 import type { Raft } from "./raft.js";
 import { ReadState } from "./read-queue.js";
@@ -24,10 +24,21 @@ function beginRead(raft: Raft, m: RaftMessage): void {
   const isQuorum = tracker.isSingleton && tracker.configuration.voters.has(raft.id);
   if (isQuorum || config.readOnlyMode === ReadOnlyMode.LeaseBased)
     return respondToRead(raft, m, log.committed);
+  if (isConfirmedBySender(raft, m)) {
+    raft.shortcuts.reads++;
+    return respondToRead(raft, m, log.committed);
+  }
   if (raft.reads.length >= config.pendingReadsMax) return;
   raft.reads.add(m, log.committed);
   raft.reads.acknowledge(raft.id, raft.reads.heartbeatContext());
   broadcastHeartbeat(raft);
+}
+
+/** Whether the sender was in this term after its read began, and is a quorum together with the leader. */
+function isConfirmedBySender(raft: Raft, m: RaftMessage): boolean {
+  if (!raft.config.followerConfirmsReads || m.logTerm !== raft.term) return false;
+  const pair = { ackedIndex: (id: MemberId): number => Number(id === raft.id || id === m.from) };
+  return raft.tracker.configuration.voters.committedIndex(pair) > 0;
 }
 
 /** Starts the reads that were waiting for the first commit of this term, if that commit has happened. */

@@ -31,6 +31,11 @@ export const TERMS_SKIPPED_MAX = 1000;
 export const REQUEST_TIMEOUT_MS = 5000;
 /** The interval at which an unconfirmed ReadIndex request is retried. */
 export const READ_INDEX_RETRY_MS = 500;
+/**
+ * A further ReadIndex request is sent once its reads are this share of those in flight. A few reads thus never wait
+ * for each other, and the number of requests in flight grows only with the logarithm of the load.
+ */
+export const READ_ROUND_SHARE_MIN = 1 / 8;
 
 /**
  * The Raft log is compacted once this many bytes were applied since the last snapshot, whatever the entry

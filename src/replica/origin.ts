@@ -47,6 +47,7 @@ export function createNode(
     checkQuorum: true,
     asyncStorageWrites: true,
     runAheadOfStorage: true,
+    followerConfirmsReads: true,
     termsSkippedMax: TERMS_SKIPPED_MAX,
     inflightBytesMax: lowered(INFLIGHT_BYTES_MAX, bounds?.memory?.inflightBytes),
     ...bounds?.raft,

@@ -71,25 +71,33 @@ describe("LinearizableReads", () => {
     const second = probe(0);
     const attempt = all.nextAttempt(0);
     const late = probe(1);
-    expect(all.nextAttempt(1)).toBe(0);
+    expect(all.nextAttempt(1)).toBe(attempt + 1);
     all.onConfirmed(attempt, 5, 5);
     expect([first.outcome, second.outcome, late.outcome]).toEqual(["ready", "ready", "waiting"]);
   });
 
-  test("accepts the response to any attempt for its reads, but never for a read that arrived after the first", () => {
+  test("retries under a new ID, whose response does not count for a later read", () => {
     const { reads: all, probe } = reads();
     const read = probe(0);
     const first = all.nextAttempt(0);
-    const late = probe(1);
-    const second = all.nextAttempt(600);
-    expect(second).not.toBe(first);
-    all.onConfirmed(first, 5, 5);
+    expect([all.nextAttempt(499), all.nextAttempt(500)]).toEqual([0, first + 1]);
+    const late = probe(501);
+    all.nextAttempt(501);
+    all.onConfirmed(first + 1, 5, 5);
     expect([read.outcome, late.outcome]).toEqual(["ready", "waiting"]);
-    const third = all.nextAttempt(601);
-    all.onConfirmed(second, 5, 5);
-    expect(late.outcome).toBe("waiting");
-    all.onConfirmed(third, 5, 5);
-    expect(late.outcome).toBe("ready");
+  });
+
+  test("lets a steady stream of reads share rounds, and a later response make up for lost ones", () => {
+    const { reads: all, probe } = reads();
+    const attempts = Array.from({ length: 1000 }, () => {
+      probe(0);
+      return all.nextAttempt(0);
+    });
+    expect(attempts.slice(0, 8)).not.toContain(0);
+    expect(new Set(attempts).size).toBeLessThan(50);
+    const last = Math.max(...attempts);
+    all.onConfirmed(last, 5, 5);
+    expect(all.waiting).toBe(999 - attempts.indexOf(last));
   });
 
   test("ignores a response that was meant for another run or member, even if their clocks agree", () => {

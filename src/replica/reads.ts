@@ -1,12 +1,12 @@
 // Linearizable reads with ReadIndex (Raft thesis §6.4). The leader confirms that it is still the leader, and
 // the read is served once everything committed by then has been applied. All reads that wait at one moment
-// share one confirmation, and later ones share the next. A request without a response is retried under a new
-// ID. A response to any of these attempts counts, because between distant members each can take longer than
-// the retry interval.
+// form a round, which shares one request, and several rounds may be in flight. A response confirms every round
+// that began before its request was sent, so a later request also makes up for a lost one. If none follows, the
+// request is retried under a new ID.
 
 import { type Clock, type Random, Ring } from "#base";
 import { ErrCanceled, ErrNoLeader, ErrTimeout, type RpcError } from "#proto";
-import { READ_INDEX_RETRY_MS } from "./limits.js";
+import { READ_INDEX_RETRY_MS, READ_ROUND_SHARE_MIN } from "./limits.js";
 import { randomBits } from "./request-ids.js";
 
 /** A request that reads the latest state. Exactly one of the methods is called, once. */
@@ -48,13 +48,12 @@ export class ReadCallbacks extends ReadWaiter {
 export class LinearizableReads {
   /** Waiting for the next attempt to begin. */
   private queued: ReadWaiter[] = [];
-  /** The reads that the attempt in flight covers. */
-  private asked: ReadWaiter[] = [];
+  /** The rounds in flight, oldest first, and the number of their reads. */
+  private rounds: Round[] = [];
+  private askedCount = 0;
+  /** The ID of the latest request, and when it was sent. */
   private attempt: number;
   private attemptAt = 0;
-  /** The first attempt for the reads in `asked`, and when it began. */
-  private firstAttempt = 0;
-  private firstAttemptAt = 0;
   /** Confirmed, waiting for the apply loop to reach an index. */
   private readonly confirmed = new Ring<ConfirmedReads>();
   /** Reads in `confirmed`. */
@@ -81,7 +80,7 @@ export class LinearizableReads {
 
   /** The number of reads that wait for a confirmation, or for entries to be applied. */
   get waiting(): number {
-    return this.queued.length + this.asked.length + this.confirmedCount;
+    return this.queued.length + this.askedCount + this.confirmedCount;
   }
 
   /** Whether the present leader was confirmed as of some moment in the last `ms` before `now`. */
@@ -99,36 +98,35 @@ export class LinearizableReads {
    * attempt if the previous one has had no response for too long.
    */
   nextAttempt(now: number): number {
-    if (this.asked.length > 0) {
-      if (now - this.attemptAt < READ_INDEX_RETRY_MS) return 0;
-    } else {
-      if (this.queued.length === 0) return 0;
-      this.asked = this.queued;
+    if (this.needsAttempt) {
+      this.rounds.push({ attempt: this.attempt + 1, beganAt: now, reads: this.queued });
+      this.askedCount += this.queued.length;
       this.queued = [];
-      this.firstAttempt = this.attempt + 1;
-      this.firstAttemptAt = now;
-    }
-    this.attempt++;
+    } else if (this.askedCount === 0 || now - this.attemptAt < READ_INDEX_RETRY_MS) return 0;
     this.attemptAt = now;
-    return this.attempt;
+    return ++this.attempt;
   }
 
   /** Whether reads wait for an attempt that can begin now. */
   get needsAttempt(): boolean {
-    return this.queued.length > 0 && this.asked.length === 0;
+    return this.queued.length > 0 && this.queued.length >= this.askedCount * READ_ROUND_SHARE_MIN;
   }
 
   /** Whether an attempt is in flight. It may have been lost, so the driver must keep checking for a retry. */
   get waitingForAnswer(): boolean {
-    return this.asked.length > 0;
+    return this.askedCount > 0;
   }
 
-  /** Raft confirmed an attempt: its reads may be served once `index` is applied. */
+  /** Raft confirmed an attempt: the reads that began before it may be served once `index` is applied. */
   onConfirmed(attempt: number, index: number, appliedIndex: number): void {
-    if (attempt < this.firstAttempt || attempt > this.attempt || this.asked.length === 0) return;
-    const reads = this.asked;
-    this.asked = [];
-    this.confirmedAt = this.firstAttemptAt;
+    if (attempt > this.attempt) return;
+    while (this.rounds.length > 0 && this.rounds[0].attempt <= attempt)
+      this.confirm(this.rounds.shift()!, index, appliedIndex);
+  }
+
+  private confirm({ beganAt, reads }: Round, index: number, appliedIndex: number): void {
+    this.askedCount -= reads.length;
+    this.confirmedAt = beganAt;
     const unapplied: ReadWaiter[] = [];
     const now = this.clock.now();
     for (const read of reads) {
@@ -151,9 +149,10 @@ export class LinearizableReads {
 
   /** Queues the unconfirmed reads again, for the new leader. */
   onLeaderChanged(): void {
-    if (this.asked.length > 0) this.failedReads++;
-    this.queued = [...this.asked, ...this.queued];
-    this.asked = [];
+    if (this.askedCount > 0) this.failedReads++;
+    this.queued = [...this.rounds.flatMap(({ reads }) => reads), ...this.queued];
+    this.rounds = [];
+    this.askedCount = 0;
     this.confirmedAt = Number.NEGATIVE_INFINITY;
   }
 
@@ -162,7 +161,7 @@ export class LinearizableReads {
    * as request memory. The oldest read stays until its deadline, so that a stall is counted in `slowReads`.
    */
   expire(now: number): void {
-    const oldest = this.confirmed.peek()?.reads[0] ?? this.asked.at(0);
+    const oldest = this.confirmed.peek()?.reads[0] ?? this.rounds.at(0)?.reads[0];
     const over = this.remove((read) => read.deadline <= now || (read.isAbandoned && read !== oldest));
     if (over.some(({ deadline }) => deadline <= now)) this.slowReads++;
     // Do this last, because the caller may retry a failed read immediately.
@@ -191,7 +190,9 @@ export class LinearizableReads {
       return false;
     };
     this.queued = this.queued.filter(keep);
-    this.asked = this.asked.filter(keep);
+    for (const round of this.rounds) round.reads = round.reads.filter(keep);
+    this.rounds = this.rounds.filter(({ reads }) => reads.length > 0);
+    this.askedCount = this.rounds.reduce((count, { reads }) => count + reads.length, 0);
     for (let left = this.confirmed.length; left > 0; left--) {
       const { index, reads } = this.confirmed.shift()!;
       const kept = reads.filter(keep);
@@ -200,6 +201,13 @@ export class LinearizableReads {
     }
     return removed;
   }
+}
+
+interface Round {
+  /** The ID of the first request that was sent after these reads began. */
+  readonly attempt: number;
+  readonly beganAt: number;
+  reads: ReadWaiter[];
 }
 
 interface ConfirmedReads {

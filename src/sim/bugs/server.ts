@@ -79,16 +79,8 @@ export const SERVER_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "staleReadIndex",
-    breaks:
-      "reads join a repeated ReadIndex request, so the answer to the first request serves reads that came later",
-    patches: [
-      {
-        file: "replica/reads.js",
-        find: "now - this.attemptAt < READ_INDEX_RETRY_MS",
-        replace:
-          "now - this.attemptAt < READ_INDEX_RETRY_MS || this.asked.push(...this.queued.splice(0)) < 0",
-      },
-    ],
+    breaks: "the response to a ReadIndex request also serves reads that began after it was sent",
+    patches: [{ file: "replica/reads.js", find: " && this.rounds[0].attempt <= attempt", replace: "" }],
   },
   {
     name: "voteWithoutAsking",

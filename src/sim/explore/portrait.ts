@@ -72,6 +72,7 @@ const IGNORED = new Set([
   "cacheBytes",
   "byId",
   "rivalTerm",
+  "shortcuts",
   "own",
   "softState",
   "hardState",
