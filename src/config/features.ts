@@ -16,6 +16,9 @@ export const FEATURE_GATES: Readonly<Record<string, boolean>> = Object.freeze({
   TxnModeWriteWithSharedBuffer: true,
 });
 
+/** Those, and the gates that etcd lacks. raft/DESIGN.md explains EarlyCommit. */
+export const ALL_GATES: Readonly<Record<string, boolean>> = Object.freeze({ ...FEATURE_GATES, EarlyCommit: true });
+
 interface Gated {
   readonly featureGates: Readonly<Record<string, boolean>>;
 }
@@ -26,13 +29,13 @@ interface Gated {
  */
 const ON_HERE: ReadonlySet<string> = new Set(["CompactHashCheck", "InitialCorruptCheck"]);
 
-/** Returns the effective value of every gate. */
+/** Returns the effective value of each of etcd's gates. */
 export function effectiveGates(config: Gated): Record<string, boolean> {
   const gates = Object.keys(FEATURE_GATES).map((gate) => [gate, featureEnabled(config, gate)] as const);
   return Object.fromEntries(gates);
 }
 
-/** Returns every gate as the metric `etcd_server_feature_enabled` reports it. */
+/** Returns each of etcd's gates as the metric `etcd_server_feature_enabled` reports it. */
 export function featureList(config: Gated): { name: string; stage: string; enabled: boolean }[] {
   return Object.entries(FEATURE_GATES).map(([name, isBeta]) => ({
     name,
@@ -47,7 +50,7 @@ export function featureList(config: Gated): { name: string; stage: string; enabl
 export function featureEnabled(config: Gated, gate: string): boolean {
   const explicit = config.featureGates[gate];
   if (explicit !== undefined) return explicit;
-  const isBeta = FEATURE_GATES[gate] === true;
+  const isBeta = ALL_GATES[gate] === true;
   const byStage = config.featureGates[isBeta ? "AllBeta" : "AllAlpha"];
-  return byStage ?? (ON_HERE.has(gate) || FEATURE_GATES[gate] === true);
+  return byStage ?? (ON_HERE.has(gate) || isBeta);
 }

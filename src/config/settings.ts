@@ -4,7 +4,7 @@
 // documents the field of `EtcdConfig` for embedding applications.
 
 import type { LogLevel } from "#base";
-import { FEATURE_GATES } from "./features.js";
+import { ALL_GATES } from "./features.js";
 import { type ConfigOf, defaultsOf, type Rows } from "./row.js";
 
 export type InitialClusterState = "new" | "existing";
@@ -22,7 +22,7 @@ const SECOND = 1000;
 const MINUTE = 60 * SECOND;
 const HOUR = 60 * MINUTE;
 const NOT_IN_FILE = { inFile: "" } as const;
-const GATES = Object.keys(FEATURE_GATES).join(", ");
+const GATES = Object.keys(ALL_GATES).join(", ");
 const ROTATION = '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}';
 
 // biome-ignore format: a table, one setting a line

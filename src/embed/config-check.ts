@@ -9,7 +9,7 @@ import {
   ConfigError,
   checkOwnUrls,
   type EtcdConfig,
-  FEATURE_GATES,
+  ALL_GATES,
   featureEnabled,
   isSecure,
   orConfigError,
@@ -181,7 +181,7 @@ function checkTimes({ heartbeatIntervalMs: heartbeat, electionTimeoutMs: electio
 }
 
 function checkFeatures(config: EtcdConfig): void {
-  for (const gate in config.featureGates) demand(gate in FEATURE_GATES, `unrecognized feature gate: ${gate}`);
+  for (const gate in config.featureGates) demand(gate in ALL_GATES, `unrecognized feature gate: ${gate}`);
   demand(
     !featureEnabled(config, "LeaseCheckpointPersist") || featureEnabled(config, "LeaseCheckpoint"),
     "enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint",

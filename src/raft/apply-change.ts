@@ -47,7 +47,7 @@ export function switchConfiguration(
     return state;
   }
   if (maybeCommit(raft)) {
-    if (raft.readsBeforeCommit.length > 0) releaseReads(raft);
+    releaseReads(raft);
     broadcastAppend(raft);
   } else {
     // Probe new members now instead of waiting for the next heartbeat.

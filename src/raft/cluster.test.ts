@@ -546,6 +546,8 @@ function optionsOf(seed: number): Options {
       inflightMessagesMax: 1 + random.below(8),
       messageBytesMax: 20 + random.below(100),
       applyingBytesMax: 40 + random.below(200),
+      followerConfirmsReads: seed % 4 > 0,
+      earlyCommit: seed % 4 > 0,
     },
   };
 }

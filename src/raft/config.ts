@@ -87,6 +87,13 @@ export interface RaftConfig {
    * voters. See "Reads in one round trip" in DESIGN.md. Default false.
    */
   readonly followerConfirmsReads?: boolean;
+  /**
+   * With three voters, a follower commits what it and the leader have on disk. The application must then rely on
+   * the leader's `visibleIndex` instead of its commit index. A ReadState may have an uncommitted index: a second one
+   * may lower it, and if the term changes first, the read must be requested again. See "Writes in one round trip" in
+   * DESIGN.md. Default false.
+   */
+  readonly earlyCommit?: boolean;
   /** Followers drop proposals instead of forwarding them. Default false. */
   readonly disableProposalForwarding?: boolean;
   /**
@@ -122,6 +129,7 @@ const DEFAULTS = {
   asyncStorageWrites: false,
   runAheadOfStorage: false,
   followerConfirmsReads: false,
+  earlyCommit: false,
   disableProposalForwarding: false,
   disableConfChangeValidation: false,
   stepDownOnRemoval: false,

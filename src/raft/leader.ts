@@ -4,11 +4,12 @@
 
 import { MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { tickLeaderContact } from "./contact.js";
+import { announce } from "./early-commit.js";
 import { describeMember } from "./messages.js";
 import { type Progress, ProgressState } from "./progress.js";
 import { handleProposal } from "./proposal.js";
 import type { Raft } from "./raft.js";
-import { confirmReads, handleReadIndex, releaseReads } from "./read-index.js";
+import { closeReads, confirmReads, handleReadIndex, releaseReads } from "./read-index.js";
 import { onReceipt } from "./receipts.js";
 import { broadcastAppend, broadcastHeartbeat, maybeCommit, maybeSendAppend } from "./replication.js";
 import { StepResult } from "./role.js";
@@ -66,6 +67,7 @@ export function stepLeader(raft: Raft, m: RaftMessage): StepResult {
       if (m.index > raft.log.lastIndex) break;
       member.recentActive = true;
       member.heardTick = raft.ticksAsLeader;
+      member.wantsAnnouncements = m.context.length > 0;
       if (m.reject) onAppendRejected(raft, m, member);
       else onAppendAccepted(raft, m, member);
       break;
@@ -139,12 +141,12 @@ function onAppendAccepted(raft: Raft, m: RaftMessage, member: Progress): void {
     member.becomeReplicate();
   }
   if (maybeCommit(raft)) {
-    if (raft.readsBeforeCommit.length > 0) releaseReads(raft);
+    releaseReads(raft);
     broadcastAppend(raft);
   } else if (!isSelf && member.canBumpCommit(raft.log.committed)) {
     maybeSendAppend(raft, member, true);
   }
-  if (isSelf) return;
+  if (isSelf) return announce(raft, member.match);
   // The acknowledgement may have freed enough of the in-flight window for several appends.
   while (maybeSendAppend(raft, member, false)) {}
   // If the target of a leadership transfer has now caught up, tell it to campaign.
@@ -166,6 +168,10 @@ function onHeartbeatResponse(raft: Raft, m: RaftMessage, member: Progress): void
   // A receipt may have freed the window for several appends.
   if (m.index > member.match) while (maybeSendAppend(raft, member, false)) {}
   if (m.context.length > 0) confirmReads(raft, m);
+  if (m.rejectHint > member.echoedTick && m.rejectHint <= raft.ticksAsLeader) {
+    member.echoedTick = m.rejectHint;
+    closeReads(raft);
+  }
 }
 
 /** Handles the transport's report that a snapshot was sent, or that sending it failed. */

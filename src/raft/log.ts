@@ -81,6 +81,11 @@ export class RaftLog {
     return this.newSnapshot === undefined ? this.storage.firstIndex() : this.newSnapshot.index + 1;
   }
 
+  /** The entries up to here are durable on this member. */
+  get durableIndex(): number {
+    return this.unstable.firstIndex - 1;
+  }
+
   /** The last entry. */
   last(): LogPosition {
     const index = this.lastIndex;
@@ -197,7 +202,7 @@ export class RaftLog {
   appliableIndex(allowUnstable: boolean): number {
     // A snapshot is installed first. It replaces all entries before it.
     if (this.applyingPaused || this.newSnapshot !== undefined) return this.applying;
-    return allowUnstable ? this.committed : Math.min(this.committed, this.unstable.firstIndex - 1);
+    return allowUnstable ? this.committed : Math.min(this.committed, this.durableIndex);
   }
 
   /** Returns the next committed entries for the application, and marks them as being applied. */

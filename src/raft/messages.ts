@@ -91,6 +91,7 @@ export function describeMessage(m: RaftMessage): string {
   if (m.logTerm !== 0) text += ` log=${m.logTerm}/${m.index}`;
   else if (m.index !== 0) text += ` index=${m.index}`;
   if (m.reject) text += m.type === MessageType.AppResp ? ` reject hint=${m.rejectHint}` : " reject";
+  else if (m.rejectHint !== 0) text += ` tick=${m.rejectHint}`;
   if (m.commit !== 0) text += ` commit=${m.commit}`;
   if (m.vote !== NO_MEMBER) text += ` vote=${describeMember(m.vote)}`;
   if (m.context.length > 0) text += ` context=${printable(m.context)}`;

@@ -36,6 +36,10 @@ export class Progress {
   appendPaused = false;
   /** When the member last responded, in ticks since this leader was elected. */
   heardTick = 0;
+  /** Whether its last append response asked for the leader's durable index (early-commit.ts). */
+  wantsAnnouncements = false;
+  /** The tick of the last heartbeat at which the member had only committed entries on disk. */
+  echoedTick = 0;
 
   constructor(
     readonly id: MemberId,
@@ -57,6 +61,8 @@ export class Progress {
     this.pendingSnapshot = 0;
     this.recentActive = false;
     this.heardTick = 0;
+    this.wantsAnnouncements = false;
+    this.echoedTick = 0;
     this.appendPaused = false;
     this.inflights = inflights;
   }

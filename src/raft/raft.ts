@@ -14,7 +14,7 @@ import type { ResolvedConfig } from "./config.js";
 import { Configuration } from "./configuration.js";
 import { type LogPosition, RaftLog } from "./log.js";
 import { DEPENDS_ON_DISK, describeMember } from "./messages.js";
-import { ReadIndexQueue, type ReadState } from "./read-queue.js";
+import { type OpenRead, ReadIndexQueue, type ReadState } from "./read-queue.js";
 import { ROLE_NAMES, Role } from "./role.js";
 import { Tracker } from "./tracker.js";
 
@@ -22,6 +22,8 @@ import { Tracker } from "./tracker.js";
 export interface Shortcuts {
   /** As the leader: read requests that needed no heartbeats (`followerConfirmsReads`). */
   reads: number;
+  /** As a follower: entries that it committed before the leader said so (`earlyCommit`). */
+  commits: number;
 }
 
 export class Raft {
@@ -45,6 +47,8 @@ export class Raft {
   reads = new ReadIndexQueue();
   /** Leader only: reads that are waiting for the first commit of this term. */
   readsBeforeCommit: RaftMessage[] = [];
+  /** Leader only: confirmed reads whose index is announced, but not committed. */
+  openReads: OpenRead[] = [];
   /** Leader only: the last term in which another member also claimed to be the leader. */
   rivalTerm = 0;
 
@@ -77,8 +81,10 @@ export class Raft {
 
   /** Follower: the log matches that of this term's leader up to here, durably or not (receipts.ts). */
   received = 0;
+  /** The durable index that this term's leader has announced (early-commit.ts). */
+  announced = 0;
 
-  readonly shortcuts: Shortcuts = { reads: 0 };
+  readonly shortcuts: Shortcuts = { reads: 0, commits: 0 };
 
   messages: RaftMessage[] = [];
   messagesAfterPersist: RaftMessage[] = [];
@@ -164,6 +170,8 @@ export class Raft {
     this.tracker.votes.clear();
     this.tracker.resetProgress(this.id, this.log.lastIndex);
     this.received = 0;
+    this.announced = 0;
+    this.openReads = [];
     this.pendingConfIndex = 0;
     this.uncommittedBytes = 0;
     this.reads = new ReadIndexQueue();

@@ -26,6 +26,7 @@ import { type AnyConfChange, confChangeEntry } from "./confchange.js";
 import { type RaftConfig, resolveConfig } from "./config.js";
 import type { Configuration } from "./configuration.js";
 import { isInTouch } from "./contact.js";
+import { maybeCommitEarly, visibleIndex } from "./early-commit.js";
 import type { LogPosition } from "./log.js";
 import { isLocalMessage, isResponse } from "./messages.js";
 import { proposeData } from "./proposal.js";
@@ -270,6 +271,7 @@ export class RawNode {
     if (last !== undefined && term === raft.term) raft.log.stableTo(last.index, last.term);
     if (ready.snapshot !== undefined) onInstalled(raft, ready.snapshot);
     if (ready.committedEntries.length > 0) onApplied(raft, ready.committedEntries);
+    maybeCommitEarly(raft);
   }
 
   /** Whether this leader is transferring leadership. Raft drops proposals until the transfer ends. */
@@ -329,9 +331,14 @@ export class RawNode {
     return this.raft.log.committed;
   }
 
-  /** Returns the committed entries after `index`, or none if a snapshot has replaced some of them. */
-  committedAfter(index: number): readonly Entry[] {
-    return this.raft.log.slice(index + 1, this.commitIndex + 1, Number.POSITIVE_INFINITY) ?? [];
+  /** The commit index, or on a leader with `earlyCommit` the highest index that a follower may have committed. */
+  get visibleIndex(): number {
+    return visibleIndex(this.raft);
+  }
+
+  /** Returns the entries after `index` up to `visibleIndex`, or none if a snapshot has replaced some of them. */
+  visibleAfter(index: number): readonly Entry[] {
+    return this.raft.log.slice(index + 1, this.visibleIndex + 1, Number.POSITIVE_INFINITY) ?? [];
   }
 
   /** Leader only: a lower bound on the payload bytes that are appended but not yet applied. */
@@ -341,7 +348,7 @@ export class RawNode {
 
   /** The entries up to here are durable on this member. */
   get durableIndex(): number {
-    return this.raft.log.unstable.firstIndex - 1;
+    return this.raft.log.durableIndex;
   }
 
   get last(): LogPosition {

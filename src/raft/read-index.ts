@@ -1,9 +1,12 @@
 // Linearizable reads without a log entry (thesis §6.4, "ReadIndex"). The leader records its commit index,
 // confirms with a round of heartbeats that it was still the leader after the request arrived, and responds
 // with the recorded index. The requester may serve the read once it has applied that index.
+//
+// DESIGN.md explains when the heartbeats are not needed, and when the index is above the commit index.
 
 import { type MemberId, MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { ReadOnlyMode } from "./config.js";
+import { visibleIndex } from "./early-commit.js";
 import type { Raft } from "./raft.js";
 import { ReadState } from "./read-queue.js";
 import { broadcastHeartbeat, committedInCurrentTerm } from "./replication.js";
@@ -20,16 +23,16 @@ export function handleReadIndex(raft: Raft, m: RaftMessage): void {
 }
 
 function beginRead(raft: Raft, m: RaftMessage): void {
-  const { tracker, config, log } = raft;
+  const { tracker, config } = raft;
+  const index = visibleIndex(raft);
   const isQuorum = tracker.isSingleton && tracker.configuration.voters.has(raft.id);
-  if (isQuorum || config.readOnlyMode === ReadOnlyMode.LeaseBased)
-    return respondToRead(raft, m, log.committed);
+  if (isQuorum || config.readOnlyMode === ReadOnlyMode.LeaseBased) return onConfirmed(raft, m, index);
   if (isConfirmedBySender(raft, m)) {
     raft.shortcuts.reads++;
-    return respondToRead(raft, m, log.committed);
+    return onConfirmed(raft, m, index, true);
   }
   if (raft.reads.length >= config.pendingReadsMax) return;
-  raft.reads.add(m, log.committed);
+  raft.reads.add(m, index);
   raft.reads.acknowledge(raft.id, raft.reads.heartbeatContext());
   broadcastHeartbeat(raft);
 }
@@ -41,9 +44,10 @@ function isConfirmedBySender(raft: Raft, m: RaftMessage): boolean {
   return raft.tracker.configuration.voters.committedIndex(pair) > 0;
 }
 
-/** Starts the reads that were waiting for the first commit of this term, if that commit has happened. */
+/** Continues the reads that were waiting for a commit. */
 export function releaseReads(raft: Raft): void {
-  if (!committedInCurrentTerm(raft)) return;
+  closeReads(raft);
+  if (raft.readsBeforeCommit.length === 0 || !committedInCurrentTerm(raft)) return;
   const waiting = raft.readsBeforeCommit;
   raft.readsBeforeCommit = [];
   for (const m of waiting) beginRead(raft, m);
@@ -61,12 +65,39 @@ export function respondToConfirmedReads(raft: Raft): void {
   for (;;) {
     const read = raft.reads.takeConfirmed(voters);
     if (read === undefined) return;
-    respondToRead(raft, read.request, read.index);
+    onConfirmed(raft, read.request, read.index);
   }
 }
 
+/** @param takesUncommitted whether the requester is known to ask again if the index is never committed */
+function onConfirmed(raft: Raft, request: RaftMessage, index: number, takesUncommitted = isOwn(raft, request)): void {
+  const isCommitted = index <= raft.log.committed;
+  if (isCommitted || takesUncommitted) respondToRead(raft, request, index);
+  if (!isCommitted && raft.openReads.length < raft.config.pendingReadsMax)
+    raft.openReads.push({ request, index, tick: raft.ticksAsLeader, hasResponse: takesUncommitted });
+}
+
+/** Finishes the open reads whose index is committed, and those for which the commit index has proved enough. */
+export function closeReads(raft: Raft): void {
+  const { openReads, log, tracker } = raft;
+  if (openReads.length === 0) return;
+  const followers = tracker.members.filter(({ id, isLearner }) => id !== raft.id && !isLearner);
+  raft.openReads = [];
+  for (const read of openReads) {
+    if (read.index <= log.committed) {
+      if (!read.hasResponse) respondToRead(raft, read.request, read.index);
+    } else if (followers.every(({ echoedTick }) => echoedTick > read.tick)) {
+      respondToRead(raft, read.request, log.committed);
+    } else raft.openReads.push(read);
+  }
+}
+
+function isOwn(raft: Raft, { from }: RaftMessage): boolean {
+  return from === NO_MEMBER || from === raft.id;
+}
+
 function respondToRead(raft: Raft, request: RaftMessage, index: number): void {
-  if (request.from === NO_MEMBER || request.from === raft.id) {
+  if (isOwn(raft, request)) {
     raft.readStates.push(new ReadState(index, request.entries[0].data));
     return;
   }

@@ -19,12 +19,20 @@ export class ReadState {
   ) {}
 }
 
-/** A ReadIndex request and the commit index when it arrived. */
+/** A ReadIndex request and the visible index when it arrived. */
 export class WaitingRead {
   constructor(
     readonly request: RaftMessage,
     readonly index: number,
   ) {}
+}
+
+/** A confirmed read whose index is not committed yet. */
+export interface OpenRead extends WaitingRead {
+  /** Heartbeats with a higher number were sent after the read began. */
+  readonly tick: number;
+  /** Whether the requester has been sent that index already. */
+  readonly hasResponse: boolean;
 }
 
 const CONTEXT_BYTES = 8;
@@ -41,8 +49,8 @@ export class ReadIndexQueue implements AckedIndexes {
     return this.waiting.length;
   }
 
-  add(request: RaftMessage, commitIndex: number): void {
-    this.waiting.push(new WaitingRead(request, commitIndex));
+  add(request: RaftMessage, index: number): void {
+    this.waiting.push(new WaitingRead(request, index));
   }
 
   /**

@@ -7,6 +7,7 @@ import { Panic, panic } from "#base";
 import { MessageType, RaftMessage, type Snapshot } from "#proto";
 import { switchConfiguration } from "./apply-change.js";
 import { Configuration } from "./configuration.js";
+import { isDurableOnlyUpTo, onAnnouncement, WANTS_ANNOUNCEMENTS } from "./early-commit.js";
 import type { RaftLog } from "./log.js";
 import type { Raft } from "./raft.js";
 import { noteReceived } from "./receipts.js";
@@ -25,6 +26,7 @@ export function handleAppend(raft: Raft, m: RaftMessage): void {
     if (last >= 0) response.index = last;
     else rejectAppend(raft, m, response);
   }
+  if (raft.config.earlyCommit) response.context = WANTS_ANNOUNCEMENTS;
   if (!response.reject) noteReceived(raft, response.index);
   raft.send(response);
 }
@@ -43,6 +45,7 @@ function rejectAppend(raft: Raft, m: RaftMessage, response: RaftMessage): void {
 }
 
 export function handleHeartbeat(raft: Raft, m: RaftMessage): void {
+  if (m.index > 0 && raft.config.earlyCommit) return onAnnouncement(raft, m.index);
   // The leader never sends a commit index above what this member has acknowledged, so this cannot commit a
   // conflicting entry.
   const lastIndex = raft.log.lastIndex;
@@ -51,6 +54,7 @@ export function handleHeartbeat(raft: Raft, m: RaftMessage): void {
   const response = new RaftMessage(MessageType.HeartbeatResp, m.from);
   response.context = m.context;
   response.index = raft.received;
+  if (isDurableOnlyUpTo(raft, m.commit)) response.rejectHint = m.rejectHint;
   raft.send(response);
 }
 

@@ -101,6 +101,7 @@ export function broadcastHeartbeat(raft: Raft): void {
     // follower has acknowledged.
     m.commit = Math.min(member.match, raft.log.committed);
     m.context = context;
+    if (raft.openReads.length > 0) m.rejectHint = raft.ticksAsLeader;
     raft.send(m);
     member.sentCommit = m.commit;
   }

@@ -3,7 +3,7 @@
 //
 //   cluster voters=1,2,3 [learners=4] [prevote] [checkquorum] [async [ahead]] [lease] [stepdown] [noforward]
 //           [novalidation] [inflight=N] [inflight-bytes=N] [message-bytes=N] [uncommitted=N] [applying=N]
-//           [lazy]
+//           [lazy] [shortcuts]
 //       creates all members, with empty logs; with `lazy`, a commit index is saved only with the next entry,
 //       term or vote, as by the server
 //   member 1 [terms=1,1,2|keep=N] [term=T] [vote=V] [commit=C] [voters=..] [learners=..] [empty]
@@ -250,6 +250,8 @@ class World implements ScenarioSession {
       checkQuorum: words.includes("checkquorum") || words.includes("lease"),
       asyncStorageWrites: words.includes("async"),
       runAheadOfStorage: words.includes("ahead"),
+      followerConfirmsReads: words.includes("shortcuts"),
+      earlyCommit: words.includes("shortcuts"),
       readOnlyMode: words.includes("lease") ? ReadOnlyMode.LeaseBased : ReadOnlyMode.Safe,
       stepDownOnRemoval: words.includes("stepdown"),
       disableProposalForwarding: words.includes("noforward"),

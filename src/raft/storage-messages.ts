@@ -14,6 +14,7 @@
 
 import { EMPTY_BYTES } from "#base";
 import { Entry, EntryType, MessageType, RaftMessage, type Snapshot } from "#proto";
+import { maybeCommitEarly } from "./early-commit.js";
 import { entriesSize } from "./log.js";
 import { APPEND_THREAD, APPLY_THREAD } from "./messages.js";
 import { handleProposal } from "./proposal.js";
@@ -28,6 +29,7 @@ import { Role } from "./role.js";
 export function onStorageAppendResponse(raft: Raft, { index, logTerm, snapshot, term }: RaftMessage): void {
   if (term === raft.term && index !== 0) raft.log.stableTo(index, logTerm);
   if (snapshot !== undefined) onInstalled(raft, snapshot);
+  maybeCommitEarly(raft);
 }
 
 /** Called when a snapshot has replaced the application's state. */

@@ -21,7 +21,6 @@ function afterWrites(gapMs = 1) {
   const clock = new ManualClock();
   const sent: RaftMessage[] = [];
   const updates = new CommitUpdates(
-    { commitIndex: 0 },
     { send: (messages) => sent.push(...messages) },
     clock,
   );
@@ -49,11 +48,10 @@ test("a leader sends only the last commit update of back-to-back writes", () => 
 });
 
 test("a follower does not acknowledge a commit update, but responds to a leader that asks again", () => {
-  const node = { commitIndex: 0 };
   const sent: RaftMessage[] = [];
-  const updates = new CommitUpdates(node, { send: (messages) => sent.push(...messages) }, new ManualClock());
+  const updates = new CommitUpdates({ send: (messages) => sent.push(...messages) }, new ManualClock());
   const isSent = (commitIndex: number, fields: Partial<RaftMessage>): boolean => {
-    node.commitIndex = commitIndex;
+    updates.onReceived(message(MessageType.App, { commit: commitIndex }));
     updates.send([message(MessageType.AppResp, fields)]);
     return sent.splice(0).length > 0;
   };
@@ -115,4 +113,31 @@ test("a client that waits for each update is seldom delayed", () => {
   }
   expect(delayed).toBeGreaterThan(0);
   expect(delayed).toBeLessThanOrEqual(12);
+});
+
+test("an announcement is held until a read needs it, and dropped once it is committed", () => {
+  const { sent, updates, write } = afterWrites();
+  const announcement = (index: number) => message(MessageType.Heartbeat, { index });
+  const response = (index: number) => message(MessageType.ReadIndexResp, { index });
+  updates.send([announcement(21)]);
+  const first = write();
+  updates.send([response(21)]);
+  expect(sent.splice(0)).toEqual([first.append, first.update, response(21)]);
+  const [append, update] = messagesOf(22);
+  updates.send([append, announcement(22)]);
+  expect(sent.splice(0)).toEqual([append]);
+  updates.send([response(22), update]);
+  expect(sent).toEqual([announcement(22), response(22), update]);
+});
+
+test.each([true, false])("a forwarded write needs a commit update unless the follower has it on disk: %s", (has) => {
+  const { sent, updates } = afterWrites();
+  const [append, update] = messagesOf(21);
+  const announcement = message(MessageType.Heartbeat, { index: 21 });
+  sent.length = 0;
+  updates.onForwarded(OTHER, 21);
+  updates.send([append, announcement]);
+  updates.onReceived(message(MessageType.AppResp, { from: OTHER, index: has ? 21 : 20 }));
+  updates.send([update]);
+  expect(sent).toEqual(has ? [append, announcement] : [append, announcement, update]);
 });

@@ -9,8 +9,10 @@
 //   - While writes follow each other closely, the leader holds a commit update for up to
 //     COMMIT_UPDATE_DELAY_MS, and drops it if the next append comes first, because that carries the commit
 //     index too.
+//   - It then also holds the announcement of its durable index (raft/early-commit.ts), until a commit index
+//     supersedes it.
 //
-// An update is never held when a client of the follower waits for it: when the follower has forwarded the
+// Neither is held when a client of the follower waits for it: when the follower has forwarded the
 // write, or when any other message goes to it, such as the response to a ReadIndex. Entries are never held.
 
 import type { Clock, Timer } from "#base";
@@ -32,7 +34,10 @@ class Follower {
   /** When Raft made the first commit update after `lastAppend`; undefined if it has made none. */
   updatedAtMs: number | undefined = undefined;
   held: RaftMessage | undefined = undefined;
+  heldAnnouncement: RaftMessage | undefined = undefined;
+  /** The highest commit index that the follower has been sent, or can work out from an announcement. */
   sentCommit = 0;
+  sentAnnouncement = 0;
   /** A client of the follower waits until the follower knows that this index is committed. */
   awaitedIndex = 0;
   credit = 0;
@@ -42,8 +47,17 @@ class Follower {
     return entries.length === 0 && last?.term === term && index === last.index + last.entries.length;
   }
 
-  /** Moves the held update, if there is one, to `outgoing`. */
+  get mayHold(): boolean {
+    return this.credit >= CREDIT_NEEDED && this.sentCommit >= this.awaitedIndex;
+  }
+
+  /** Moves what is held to `outgoing`. */
   release(outgoing: RaftMessage[]): void {
+    if (this.heldAnnouncement !== undefined) {
+      this.sentAnnouncement = this.heldAnnouncement.index;
+      outgoing.push(this.heldAnnouncement);
+      this.heldAnnouncement = undefined;
+    }
     if (this.held === undefined) return;
     this.sentCommit = this.held.commit;
     outgoing.push(this.held);
@@ -54,12 +68,13 @@ class Follower {
 export class CommitUpdates {
   private readonly followers = new Map<MemberId, Follower>();
   private timer: Timer | undefined;
-  /** This member's last acknowledgement, and its commit index when that was sent. */
+  /** The highest commit index in the appends that this member has received. */
+  private leaderCommit = 0;
+  /** This member's last acknowledgement, and `leaderCommit` when that was sent. */
   private lastAck: RaftMessage | undefined;
   private commitAtLastAck = 0;
 
   constructor(
-    private readonly node: { readonly commitIndex: number },
     private readonly links: Pick<Links, "send">,
     private readonly clock: Clock,
   ) {}
@@ -70,13 +85,25 @@ export class CommitUpdates {
     if (follower !== undefined) follower.awaitedIndex = lastIndex;
   }
 
+  /** Takes note of any other message from another member. */
+  onReceived({ type, from, commit, index, reject }: RaftMessage): void {
+    if (type === MessageType.App) this.leaderCommit = Math.max(this.leaderCommit, commit);
+    const follower = type === MessageType.AppResp && !reject ? this.followers.get(from) : undefined;
+    if (follower !== undefined)
+      follower.sentCommit = Math.max(follower.sentCommit, Math.min(index, follower.sentAnnouncement));
+  }
+
   /** Sends the messages, except for those that can be held or dropped. */
   send(messages: readonly RaftMessage[]): void {
     const outgoing: RaftMessage[] = [];
     for (const message of messages) {
       if (message.type === MessageType.App) this.sendAppend(message, outgoing);
+      else if (message.type === MessageType.Heartbeat && message.index > 0) this.announce(message, outgoing);
       else if (message.type !== MessageType.AppResp || !this.isRedundantAck(message)) {
-        this.followers.get(message.to)?.release(outgoing);
+        const follower = this.followers.get(message.to);
+        if (follower !== undefined && message.type === MessageType.ReadIndexResp)
+          follower.awaitedIndex = Math.max(follower.awaitedIndex, message.index);
+        follower?.release(outgoing);
         outgoing.push(message);
       }
     }
@@ -103,9 +130,15 @@ export class CommitUpdates {
   private isRedundantAck(ack: RaftMessage): boolean {
     const { lastAck, commitAtLastAck } = this;
     this.lastAck = ack.reject ? undefined : ack;
-    this.commitAtLastAck = this.node.commitIndex;
+    this.commitAtLastAck = this.leaderCommit;
     const isRepeated = !ack.reject && lastAck?.term === ack.term && lastAck.index === ack.index;
     return isRepeated && this.commitAtLastAck > commitAtLastAck;
+  }
+
+  private announce(announcement: RaftMessage, outgoing: RaftMessage[]): void {
+    const follower = this.followerOf(announcement.to);
+    follower.heldAnnouncement = announcement;
+    if (!follower.mayHold) follower.release(outgoing);
   }
 
   private sendAppend(append: RaftMessage, outgoing: RaftMessage[]): void {
@@ -113,9 +146,10 @@ export class CommitUpdates {
     const nowMs = this.clock.now();
     // Either kind of append supersedes the held update.
     follower.held = undefined;
+    if (append.commit >= (follower.heldAnnouncement?.index ?? 0)) follower.heldAnnouncement = undefined;
     if (follower.isCommitUpdate(append)) {
       follower.updatedAtMs ??= nowMs;
-      if (follower.credit >= CREDIT_NEEDED && follower.sentCommit >= follower.awaitedIndex) {
+      if (follower.mayHold) {
         follower.held = append;
         this.timer ??= this.clock.setTimer(COMMIT_UPDATE_DELAY_MS, this.releaseDue);
         return;

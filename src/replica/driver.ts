@@ -30,7 +30,7 @@ import type { ReplicaStatistics } from "./statistics.js";
 /** Where Raft's input comes from, and what becomes of its output. All methods are called in log order. */
 export interface DriverHost {
   readonly proposals: Pick<Proposals, "queued" | "give">;
-  readonly reads: Pick<LinearizableReads, "needsAttempt" | "nextAttempt" | "onConfirmed">;
+  readonly reads: Pick<LinearizableReads, "needsAttempt" | "nextAttempt" | "onConfirmed" | "onLeaderChanged">;
   readonly links: Pick<Links, "send" | "reaches">;
   readonly committer: Pick<Committer, "appliedIndex" | "keepsUp" | "isOverfull" | "bytes" | "pendingMs">;
   readonly snapshots?: { readonly heldBytes: number };
@@ -72,6 +72,8 @@ export class RaftDriver implements AppendListener {
   /** Whether so much has piled up behind a long entry that this member takes no more entries. */
   private isSwamped = false;
   private turnBeganMs = 0;
+  /** The term at the last Ready. */
+  private term = 0;
   private readonly unappliedBytesMax: number;
 
   /** @param storage the durable part of the log */
@@ -88,7 +90,7 @@ export class RaftDriver implements AppendListener {
     this.unappliedBytesMax = backlogMax / 4;
     this.localId = node.basicStatus().id;
     this.rejections = new LimitedLog(logger, clock);
-    this.commitUpdates = new CommitUpdates(node, host.links, clock);
+    this.commitUpdates = new CommitUpdates(host.links, clock);
     this.appends = new AppendQueue(storage, wal, host.installer, this, clock);
     const heldLogBytes = (): number => host.snapshots?.heldBytes ?? 0;
     this.backlog = new DiskBacklog(this.appends, host.committer, node, backlogMax, logger, heldLogBytes);
@@ -200,6 +202,7 @@ export class RaftDriver implements AppendListener {
   private step(message: RaftMessage): void {
     const result = this.node.step(message);
     if (message.type === MessageType.Prop) this.commitUpdates.onForwarded(message.from, this.node.last.index);
+    else this.commitUpdates.onReceived(message);
     if (result === StepResult.Ok) return;
     // A new member knows no members until it has their entries, or a snapshot that may take minutes to
     // arrive.
@@ -250,6 +253,10 @@ export class RaftDriver implements AppendListener {
     }
     // The other members work on these messages while this one applies.
     this.flush();
+    // The same member may lead again in a later term, with another log.
+    if (ready.softState !== undefined || this.node.term !== this.term)
+      this.host.reads.onLeaderChanged(this.node.commitIndex);
+    this.term = this.node.term;
     if (ready.softState !== undefined) this.host.onLeadership();
     if (toApply !== undefined) this.apply(toApply);
     const { committer, reads } = this.host;

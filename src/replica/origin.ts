@@ -2,7 +2,7 @@
 // node and its in-memory log from them.
 
 import type { Disk } from "#base";
-import { type Environment, lowered } from "#config";
+import { type Environment, featureEnabled, lowered } from "#config";
 import { type ConfState, HardState, type MemberId, type Snapshot } from "#proto";
 import { type BootstrapPeer, type LogStorage, MemoryLogStorage, RawNode } from "#raft";
 import type { LeafCache, Snapshotter, StorageBackend, Wal, WalContents } from "#storage";
@@ -48,6 +48,7 @@ export function createNode(
     asyncStorageWrites: true,
     runAheadOfStorage: true,
     followerConfirmsReads: true,
+    earlyCommit: featureEnabled(config, "EarlyCommit"),
     termsSkippedMax: TERMS_SKIPPED_MAX,
     inflightBytesMax: lowered(INFLIGHT_BYTES_MAX, bounds?.memory?.inflightBytes),
     ...bounds?.raft,

@@ -136,12 +136,36 @@ describe("LinearizableReads", () => {
     const asked = probe(0);
     const attempt = all.nextAttempt(0);
     const queued = probe(1);
-    all.onLeaderChanged();
+    all.onLeaderChanged(10);
     all.onConfirmed(attempt, 1, 1);
     expect([asked.outcome, queued.outcome]).toEqual(["waiting", "waiting"]);
     all.onConfirmed(all.nextAttempt(2), 2, 2);
     expect([asked.outcome, queued.outcome]).toEqual(["ready", "ready"]);
     expect([all.slowReads, all.failedReads]).toEqual([0, 1]);
+  });
+
+  test("asks the next leader again if the index is not committed", () => {
+    const { reads: all, probe } = reads();
+    const both = [10, 20].map((index) => {
+      const read = probe(0);
+      all.onConfirmed(all.nextAttempt(0), index, 9);
+      return read;
+    });
+    all.onLeaderChanged(10);
+    all.onApplied(11);
+    expect(both.map(({ outcome }) => outcome)).toEqual(["ready", "waiting"]);
+    all.onConfirmed(all.nextAttempt(0), 11, 11);
+    expect([both[1].outcome, all.waiting]).toEqual(["ready", 0]);
+  });
+
+  test("takes a lower index from a second response, but not for later reads", () => {
+    const { reads: all, probe } = reads();
+    const early = probe(0);
+    const attempt = all.nextAttempt(0);
+    const late = probe(0);
+    all.onConfirmed(all.nextAttempt(0), 10, 9);
+    all.onConfirmed(attempt, 9, 9);
+    expect([early.outcome, late.outcome]).toEqual(["ready", "waiting"]);
   });
 
   test("fails reads that wait too long", () => {
@@ -174,7 +198,7 @@ describe("LinearizableReads", () => {
     const attempt = all.nextAttempt(100);
     all.onConfirmed(attempt, 10, 9);
     expect([all.wasConfirmedWithin(500, 600), all.wasConfirmedWithin(500, 601)]).toEqual([true, false]);
-    all.onLeaderChanged();
+    all.onLeaderChanged(10);
     expect(all.wasConfirmedWithin(500, 600)).toBe(false);
   });
 

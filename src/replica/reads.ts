@@ -4,7 +4,7 @@
 // that began before its request was sent, so a later request also makes up for a lost one. If none follows, the
 // request is retried under a new ID.
 
-import { type Clock, type Random, Ring } from "#base";
+import type { Clock, Random } from "#base";
 import { ErrCanceled, ErrNoLeader, ErrTimeout, type RpcError } from "#proto";
 import { READ_INDEX_RETRY_MS, READ_ROUND_SHARE_MIN } from "./limits.js";
 import { randomBits } from "./request-ids.js";
@@ -55,7 +55,7 @@ export class LinearizableReads {
   private attempt: number;
   private attemptAt = 0;
   /** Confirmed, waiting for the apply loop to reach an index. */
-  private readonly confirmed = new Ring<ConfirmedReads>();
+  private confirmed: ConfirmedRound[] = [];
   /** Reads in `confirmed`. */
   confirmedCount = 0;
   /** When the last successful confirmation under the current leader was first requested. */
@@ -120,11 +120,15 @@ export class LinearizableReads {
   /** Raft confirmed an attempt: the reads that began before it may be served once `index` is applied. */
   onConfirmed(attempt: number, index: number, appliedIndex: number): void {
     if (attempt > this.attempt) return;
+    // The leader may lower an index that it cannot commit (raft/DESIGN.md).
+    for (let i = this.confirmed.length - 1; i >= 0 && this.confirmed[i].index > index; i--)
+      if (this.confirmed[i].attempt <= attempt) this.confirmed[i].index = index;
+    this.onApplied(appliedIndex);
     while (this.rounds.length > 0 && this.rounds[0].attempt <= attempt)
       this.confirm(this.rounds.shift()!, index, appliedIndex);
   }
 
-  private confirm({ beganAt, reads }: Round, index: number, appliedIndex: number): void {
+  private confirm({ attempt, beganAt, reads }: Round, index: number, appliedIndex: number): void {
     this.askedCount -= reads.length;
     this.confirmedAt = beganAt;
     const unapplied: ReadWaiter[] = [];
@@ -134,12 +138,12 @@ export class LinearizableReads {
       else unapplied.push(read);
     }
     if (unapplied.length === 0) return;
-    this.confirmed.push({ index, reads: unapplied });
+    this.confirmed.push({ attempt, beganAt, index, reads: unapplied });
     this.confirmedCount += unapplied.length;
   }
 
   onApplied(appliedIndex: number): void {
-    while (this.confirmedCount > 0 && this.confirmed.peek()!.index <= appliedIndex) {
+    while (this.confirmedCount > 0 && this.confirmed[0].index <= appliedIndex) {
       const { reads } = this.confirmed.shift()!;
       this.confirmedCount -= reads.length;
       const now = this.clock.now();
@@ -147,10 +151,13 @@ export class LinearizableReads {
     }
   }
 
-  /** Queues the unconfirmed reads again, for the new leader. */
-  onLeaderChanged(): void {
+  /** Queues the unconfirmed reads again, and those whose index the new leader's log may never reach. */
+  onLeaderChanged(commitIndex: number): void {
+    const lost = this.confirmed.filter(({ index }) => index > commitIndex);
+    this.confirmed = this.confirmed.filter(({ index }) => index <= commitIndex);
+    this.confirmedCount -= countReads(lost);
     if (this.askedCount > 0) this.failedReads++;
-    this.queued = [...this.rounds.flatMap(({ reads }) => reads), ...this.queued];
+    this.queued = [...lost, ...this.rounds].flatMap(({ reads }) => reads).concat(this.queued);
     this.rounds = [];
     this.askedCount = 0;
     this.confirmedAt = Number.NEGATIVE_INFINITY;
@@ -161,7 +168,7 @@ export class LinearizableReads {
    * as request memory. The oldest read stays until its deadline, so that a stall is counted in `slowReads`.
    */
   expire(now: number): void {
-    const oldest = this.confirmed.peek()?.reads[0] ?? this.rounds.at(0)?.reads[0];
+    const oldest = this.confirmed.at(0)?.reads[0] ?? this.rounds.at(0)?.reads[0];
     const over = this.remove((read) => read.deadline <= now || (read.isAbandoned && read !== oldest));
     if (over.some(({ deadline }) => deadline <= now)) this.slowReads++;
     // Do this last, because the caller may retry a failed read immediately.
@@ -190,15 +197,11 @@ export class LinearizableReads {
       return false;
     };
     this.queued = this.queued.filter(keep);
-    for (const round of this.rounds) round.reads = round.reads.filter(keep);
+    for (const round of [...this.rounds, ...this.confirmed]) round.reads = round.reads.filter(keep);
     this.rounds = this.rounds.filter(({ reads }) => reads.length > 0);
-    this.askedCount = this.rounds.reduce((count, { reads }) => count + reads.length, 0);
-    for (let left = this.confirmed.length; left > 0; left--) {
-      const { index, reads } = this.confirmed.shift()!;
-      const kept = reads.filter(keep);
-      this.confirmedCount -= reads.length - kept.length;
-      if (kept.length > 0) this.confirmed.push({ index, reads: kept });
-    }
+    this.confirmed = this.confirmed.filter(({ reads }) => reads.length > 0);
+    this.askedCount = countReads(this.rounds);
+    this.confirmedCount = countReads(this.confirmed);
     return removed;
   }
 }
@@ -210,8 +213,11 @@ interface Round {
   reads: ReadWaiter[];
 }
 
-interface ConfirmedReads {
-  readonly index: number;
-  /** Oldest first. */
-  reads: ReadWaiter[];
+interface ConfirmedRound extends Round {
+  /** Never lower than that of an earlier round. */
+  index: number;
+}
+
+function countReads(rounds: readonly Round[]): number {
+  return rounds.reduce((count, { reads }) => count + reads.length, 0);
 }

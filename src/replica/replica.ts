@@ -500,7 +500,6 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
       this.statistics.leaderChanges++;
       this.proposals.onLeaderElected();
     }
-    this.reads.onLeaderChanged();
     this.driver.schedule();
     if (this.isCutOff) this.failWaitersThatRequireLeader();
     this.observer.onLeadership();

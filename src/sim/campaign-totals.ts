@@ -23,6 +23,7 @@ export interface TotalsRecord {
   readonly simulatedMs: number;
   readonly operations: number;
   readonly faults: number;
+  readonly shortcuts: SeedReport["shortcuts"];
   readonly cpuMs: number;
   readonly coreMs: number;
   readonly met: readonly number[];
@@ -37,6 +38,7 @@ export class CampaignTotals {
   simulatedMs = 0;
   operations = 0;
   faults = 0;
+  readonly shortcuts = { reads: 0, commits: 0 };
   /** CPU time of the processes that ran the seeds. */
   cpuMs = 0;
   /** Elapsed time multiplied by the number of cores in use. */
@@ -56,6 +58,7 @@ export class CampaignTotals {
     const totals = new CampaignTotals(record.first);
     const { next, seeds, simulatedMs, operations, faults, cpuMs, coreMs, metAll } = record;
     Object.assign(totals, { next, seeds, simulatedMs, operations, faults, cpuMs, coreMs, metAll });
+    Object.assign(totals.shortcuts, record.shortcuts);
     totals.met = [...record.met];
     totals.failures.push(...record.failures);
     return totals;
@@ -64,7 +67,8 @@ export class CampaignTotals {
   record(): TotalsRecord {
     const { first, next, seeds, simulatedMs, operations, faults, cpuMs, coreMs, met, metAll, failures } =
       this;
-    return { first, next, seeds, simulatedMs, operations, faults, cpuMs, coreMs, met, metAll, failures };
+    const shortcuts = { ...this.shortcuts };
+    return { first, next, seeds, simulatedMs, operations, faults, shortcuts, cpuMs, coreMs, met, metAll, failures };
   }
 
   add(report: SeedReport): void {
@@ -81,6 +85,8 @@ export class CampaignTotals {
     this.simulatedMs += report.simulatedMs;
     this.operations += report.operations;
     this.faults += report.faults;
+    this.shortcuts.reads += report.shortcuts.reads;
+    this.shortcuts.commits += report.shortcuts.commits;
     this.cpuMs += report.cpuMs;
     let isAll = true;
     DEMANDS.forEach(([, isMet], i) => {
@@ -112,6 +118,7 @@ export class CampaignTotals {
       `per core: ${rate(coreMs)} seeds/h by the clock, ${rate(cpuMs)} seeds/h by CPU time; ` +
         `simulated : real ${ratio(coreMs)} by the clock, ${ratio(cpuMs)} by CPU time`,
       `seeds with ${met}; with all of it ${this.metAll}`,
+      `shortcuts: ${this.shortcuts.reads} immediate read indexes, ${this.shortcuts.commits} early commits`,
     ].join("\n");
   }
 }

@@ -17,6 +17,7 @@ function report(seed: number, changes: Partial<SeedReport> = {}): SeedReport {
     operations: 1000,
     faults: 20,
     faultKinds: 4,
+    shortcuts: { reads: 5, commits: 7 },
     isChecked: true,
     cpuMs: 500,
     ...changes,

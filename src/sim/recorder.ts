@@ -9,6 +9,7 @@ import {
   MessageType,
   type RaftMessage,
 } from "#proto";
+import type { RawNode } from "#raft";
 import type { Violation } from "./check/checker.js";
 import { type DurableLog, problemOfCommit } from "./check/commit.js";
 import { emptyHistory, type History, type MemberEvent } from "./history.js";
@@ -28,6 +29,8 @@ export class ViolationFound extends Error {
 export class Recorder {
   readonly history: History;
   readonly violations: Violation[] = [];
+  /** The counters of every process that has run. */
+  private readonly counters: RawNode["shortcuts"][] = [];
   private readonly comparesBodies: boolean;
   private readonly leaders = new Map<number, MemberId>();
   private readonly scratch = Buffer.alloc(16);
@@ -55,6 +58,12 @@ export class Recorder {
       watchProgressIntervalMs: plan.watchProgressIntervalMs,
       clockDriftMax: plan.clockDrift,
     });
+  }
+
+  /** How often the members have saved a round trip. */
+  get shortcuts(): RawNode["shortcuts"] {
+    const sum = (name: "reads" | "commits"): number => this.counters.reduce((all, one) => all + one[name], 0);
+    return { reads: sum("reads"), commits: sum("commits") };
   }
 
   /** Records a violation. The run ends after this step. */
@@ -118,6 +127,7 @@ export class Recorder {
     const driver = life.server?.replica.driver;
     if (driver === undefined) return;
     this.logs.set(life.memberId, driver.storage);
+    this.counters.push(driver.node.shortcuts);
     life.configurations = [driver.node.configuration];
   }
 

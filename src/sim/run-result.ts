@@ -1,5 +1,6 @@
 // The result of one simulated run.
 
+import type { RawNode } from "#raft";
 import type { Violation } from "./check/checker.js";
 import type { Plan } from "./plan.js";
 import type { TraceLine } from "./trace.js";
@@ -10,6 +11,7 @@ export interface RunStatistics {
   readonly operations: number;
   readonly faults: number;
   readonly faultKinds: number;
+  readonly shortcuts: RawNode["shortcuts"];
 }
 
 export interface RunResult {

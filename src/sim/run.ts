@@ -59,6 +59,7 @@ export async function runPlan(plan: Plan, isVerbose = false): Promise<RunResult>
       operations: asked.length,
       faults: history.faults.length,
       faultKinds: new Set(history.faults.map(({ kind }) => kind)).size,
+      shortcuts: simulation.recorder.shortcuts,
     },
     faultNumbers: simulation.faults.injected,
     lines: world.trace.lines,

@@ -2,7 +2,7 @@
 // log levels and feature gates. flag-row.ts assigns them to the kinds of settings.
 
 import type { LogLevel } from "#base";
-import { ConfigError, FEATURE_GATES, parseMemberUrls } from "#config";
+import { ConfigError, ALL_GATES, parseMemberUrls } from "#config";
 import { JOURNAL } from "#observability";
 import { type FlagValue, parseBool, parsed, splitList, tidyList, ValueError } from "../flags/index.js";
 
@@ -78,7 +78,7 @@ export function readGates(value: FlagValue): Record<string, boolean> {
     const at = part.indexOf("=");
     const gate = at < 0 ? part : part.slice(0, at).trim();
     if (at < 0) throw new ValueError(`missing bool value for ${gate}`);
-    if (!(gate in FEATURE_GATES)) throw new ValueError(`unrecognized feature gate: ${gate}`);
+    if (!(gate in ALL_GATES)) throw new ValueError(`unrecognized feature gate: ${gate}`);
     const text = part.slice(at + 1).trim();
     const rejection = (reason: string) => new ValueError(`invalid value of ${gate}=${text}, err: ${reason}`);
     gates[gate] = parsed(text, parseBool, rejection);

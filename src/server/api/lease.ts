@@ -129,7 +129,7 @@ export class LeaseService {
     const { replica } = this.responder;
     const isAlive = this.leases.exists(id) && !this.tasks.revokeLeases.committed.has(id);
     // A faster member may have acknowledged writes that attach or detach keys.
-    const mayLackKeys = withKeys && replica.appliedIndex < replica.node.commitIndex;
+    const mayLackKeys = withKeys && replica.appliedIndex < replica.node.visibleIndex;
     if (!this.leases.isPrimary || !replica.leadsForCertain || !isAlive || mayLackKeys) {
       if (!replica.isLeader) return { ok: false, error: ErrNotLeader };
       // The lease may have been granted by an entry that is not applied here yet, or revoked by another

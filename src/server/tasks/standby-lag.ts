@@ -1,5 +1,5 @@
 // Measures on the leader how many seconds of acknowledged writes each standby may lack. The leader notes its
-// commit index and the time. Once the standby has fsynced that index, it has every write up to that time, and the
+// visible index and the time. Once the standby has fsynced that index, it has every write up to that time, and the
 // leader notes the next pair. That needs no messages and no synchronized clocks, and works while the standby is
 // down. The result is between the true lag and about twice that. A new leader starts at zero.
 
@@ -12,7 +12,7 @@ export interface Lag {
   readonly ms: number;
   /** The standby has every write that was acknowledged before this time. */
   readonly completeAtMs: number;
-  /** The commit index that it has yet to confirm, and when that was noted. */
+  /** The index that it has yet to confirm, and when that was noted. */
   readonly awaited: { readonly index: number; readonly atMs: number };
 }
 
@@ -34,7 +34,7 @@ export class StandbyLag implements BackgroundTask {
       standbys.map(({ id, match }) => {
         // A standby that is down counts as behind even if there are no writes.
         const durable = links.activeSince(id) === undefined ? 0 : match;
-        return [id, nextLag(this.lags.get(id), durable, node.commitIndex, nowMs)];
+        return [id, nextLag(this.lags.get(id), durable, node.visibleIndex, nowMs)];
       }),
     );
   }

@@ -46,6 +46,7 @@ export async function runRecovery(
       operations: site.clients.sent.length,
       faults: faults.length,
       faultKinds: new Set(faults.map(({ kind }) => kind)).size,
+      shortcuts: recorder.shortcuts,
     },
     faultNumbers,
     lines: world.trace.lines,
