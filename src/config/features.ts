@@ -17,7 +17,10 @@ export const FEATURE_GATES: Readonly<Record<string, boolean>> = Object.freeze({
 });
 
 /** Those, and the gates that etcd lacks. raft/DESIGN.md explains EarlyCommit. */
-export const ALL_GATES: Readonly<Record<string, boolean>> = Object.freeze({ ...FEATURE_GATES, EarlyCommit: true });
+export const ALL_GATES: Readonly<Record<string, boolean>> = Object.freeze({
+  ...FEATURE_GATES,
+  EarlyCommit: true,
+});
 
 interface Gated {
   readonly featureGates: Readonly<Record<string, boolean>>;

@@ -6,10 +6,10 @@ import { resolve } from "node:path";
 import { encodingOf, parseBucketUrl } from "#backup";
 import { errorText, type LogLevel } from "#base";
 import {
+  ALL_GATES,
   ConfigError,
   checkOwnUrls,
   type EtcdConfig,
-  ALL_GATES,
   featureEnabled,
   isSecure,
   orConfigError,

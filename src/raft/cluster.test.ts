@@ -515,6 +515,7 @@ class Cluster {
 function optionsOf(seed: number): Options {
   const random = new SeededRandom(seed * 7919);
   const flag = () => random.below(2) === 0;
+  const shortcuts = { followerConfirmsReads: seed % 2 === 0, earlyCommit: seed % 2 === 0 };
   if (seed % 3 !== 0) {
     const isStorm = seed % 3 === 1;
     const voters = [3, 3, 5][random.below(3)];
@@ -526,7 +527,7 @@ function optionsOf(seed: number): Options {
       ticks: 100 + random.below(150),
       partitions: 5 + random.below(20),
       changes: isStorm ? 0 : 60,
-      raft: { preVote: false, checkQuorum: false, messageBytesMax: random.below(40) },
+      raft: { preVote: false, checkQuorum: false, messageBytesMax: random.below(40), ...shortcuts },
     };
   }
   return {
@@ -546,8 +547,7 @@ function optionsOf(seed: number): Options {
       inflightMessagesMax: 1 + random.below(8),
       messageBytesMax: 20 + random.below(100),
       applyingBytesMax: 40 + random.below(200),
-      followerConfirmsReads: seed % 4 > 0,
-      earlyCommit: seed % 4 > 0,
+      ...shortcuts,
     },
   };
 }

@@ -70,7 +70,12 @@ export function respondToConfirmedReads(raft: Raft): void {
 }
 
 /** @param takesUncommitted whether the requester is known to ask again if the index is never committed */
-function onConfirmed(raft: Raft, request: RaftMessage, index: number, takesUncommitted = isOwn(raft, request)): void {
+function onConfirmed(
+  raft: Raft,
+  request: RaftMessage,
+  index: number,
+  takesUncommitted = isOwn(raft, request),
+): void {
   const isCommitted = index <= raft.log.committed;
   if (isCommitted || takesUncommitted) respondToRead(raft, request, index);
   if (!isCommitted && raft.openReads.length < raft.config.pendingReadsMax)

@@ -20,10 +20,7 @@ const messagesOf = (index: number) => [
 function afterWrites(gapMs = 1) {
   const clock = new ManualClock();
   const sent: RaftMessage[] = [];
-  const updates = new CommitUpdates(
-    { send: (messages) => sent.push(...messages) },
-    clock,
-  );
+  const updates = new CommitUpdates({ send: (messages) => sent.push(...messages) }, clock);
   let index = 0;
   const write = (gap = gapMs) => {
     clock.advance(gap);
@@ -130,14 +127,17 @@ test("an announcement is held until a read needs it, and dropped once it is comm
   expect(sent).toEqual([announcement(22), response(22), update]);
 });
 
-test.each([true, false])("a forwarded write needs a commit update unless the follower has it on disk: %s", (has) => {
-  const { sent, updates } = afterWrites();
-  const [append, update] = messagesOf(21);
-  const announcement = message(MessageType.Heartbeat, { index: 21 });
-  sent.length = 0;
-  updates.onForwarded(OTHER, 21);
-  updates.send([append, announcement]);
-  updates.onReceived(message(MessageType.AppResp, { from: OTHER, index: has ? 21 : 20 }));
-  updates.send([update]);
-  expect(sent).toEqual(has ? [append, announcement] : [append, announcement, update]);
-});
+test.each([true, false])(
+  "a forwarded write needs a commit update unless the follower has it on disk: %s",
+  (has) => {
+    const { sent, updates } = afterWrites();
+    const [append, update] = messagesOf(21);
+    const announcement = message(MessageType.Heartbeat, { index: 21 });
+    sent.length = 0;
+    updates.onForwarded(OTHER, 21);
+    updates.send([append, announcement]);
+    updates.onReceived(message(MessageType.AppResp, { from: OTHER, index: has ? 21 : 20 }));
+    updates.send([update]);
+    expect(sent).toEqual(has ? [append, announcement] : [append, announcement, update]);
+  },
+);

@@ -146,6 +146,7 @@ class Member {
       ...(type === MessageType.App || type === MessageType.Prop ? entries.map(textOf) : []),
       ...(commit > 0 ? [`committed up to ${commit}`] : []),
       ...(type === MessageType.AppResp ? [`${reject ? "not " : ""}written up to ${index}`] : []),
+      ...(type === MessageType.Heartbeat && index > 0 ? [`written up to ${index}`] : []),
       ...(type === MessageType.HeartbeatResp ? [`received up to ${index}`] : []),
     ];
     this.say(`sends ${MESSAGE_TYPE_NAMES[type]} to ${to}${facts.length > 0 ? `: ${facts.join(", ")}` : ""}`);

@@ -11,4 +11,5 @@ export * from "./place.js";
 export * from "./ports.js";
 export * from "./programs.js";
 export * from "./services.js";
+export * from "./shortcuts.js";
 export * from "./targets.js";

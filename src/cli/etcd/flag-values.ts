@@ -2,7 +2,7 @@
 // log levels and feature gates. flag-row.ts assigns them to the kinds of settings.
 
 import type { LogLevel } from "#base";
-import { ConfigError, ALL_GATES, parseMemberUrls } from "#config";
+import { ALL_GATES, ConfigError, parseMemberUrls } from "#config";
 import { JOURNAL } from "#observability";
 import { type FlagValue, parseBool, parsed, splitList, tidyList, ValueError } from "../flags/index.js";
 
