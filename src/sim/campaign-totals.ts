@@ -68,7 +68,20 @@ export class CampaignTotals {
     const { first, next, seeds, simulatedMs, operations, faults, cpuMs, coreMs, met, metAll, failures } =
       this;
     const shortcuts = { ...this.shortcuts };
-    return { first, next, seeds, simulatedMs, operations, faults, shortcuts, cpuMs, coreMs, met, metAll, failures };
+    return {
+      first,
+      next,
+      seeds,
+      simulatedMs,
+      operations,
+      faults,
+      shortcuts,
+      cpuMs,
+      coreMs,
+      met,
+      metAll,
+      failures,
+    };
   }
 
   add(report: SeedReport): void {

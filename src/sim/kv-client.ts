@@ -4,7 +4,7 @@
 import type { SeededRandom } from "#base";
 import { type Caller, REFUSED } from "./caller.js";
 import { EventKind } from "./event-queue.js";
-import type { OperationRecord } from "./history.js";
+import type { Op, OperationRecord } from "./history.js";
 import type { Host } from "./host.js";
 import type { Knowledge } from "./knowledge.js";
 import { around, type Plan } from "./plan.js";
@@ -50,14 +50,14 @@ export class KvClient {
     if (this.isAsleep) this.ask();
   }
 
-  private ask(): void {
+  private ask(followUp?: Op): void {
     const { parts, random } = this;
     this.isAsleep = !parts.mayAsk();
     if (this.isAsleep) return;
     const endpoints = parts.endpoints();
     const isUsable = this.endpoint !== undefined && endpoints.includes(this.endpoint);
     if (!isUsable || random.below(20) === 0) this.endpoint = endpoints[random.below(endpoints.length)];
-    const op = this.workload.next();
+    const op = followUp ?? this.workload.next();
     if (op.type === "leaseRevoke") parts.knowledge.forgetLease(op.id);
     const timeoutMs = random.below(4) === 0 ? 500 + random.below(3000) : LONG_TIMEOUT_MS;
     const isLeaders = op.type === "leaseKeepAlive" || op.type === "leaseTimeToLive";
@@ -73,7 +73,20 @@ export class KvClient {
     if (outcome.kind === "ok") parts.knowledge.learn(outcome.result);
     else if (outcome.kind === "unknown" || !outcome.isDefinite) this.endpoint = undefined;
     else if (outcome.message === REFUSED) return this.tryAnother();
-    this.later();
+    const followUp = this.followUpOf(record);
+    if (followUp === undefined) this.later();
+    else parts.world.after(0, EventKind.Client, () => this.ask(followUp));
+  }
+
+  /** Asks about a lease right after its grant or revocation, which the leader may not have committed yet. */
+  private followUpOf({ op, outcome }: OperationRecord): Op | undefined {
+    if (outcome.kind !== "ok") return undefined;
+    const { result } = outcome;
+    const id = op.type === "leaseRevoke" ? op.id : result.type === "leaseGrant" ? result.id : undefined;
+    if (id === undefined) return undefined;
+    return this.random.below(3) > 0
+      ? { type: "leaseKeepAlive", id }
+      : { type: "leaseTimeToLive", id, keys: false };
   }
 
   /**

@@ -1,9 +1,10 @@
 // Deliberate lease bugs, such as a renewal that succeeds after the revocation. Each is patched into a copy of
-// the compiled code, to prove that the cluster simulator detects it. etcd has had each of them.
+// the compiled code, to prove that the cluster simulator detects it.
 
 import type { PlantedBug } from "./bug.js";
 
 const LESSOR = "lease/lessor.js";
+const RENEWALS = "server/api/renewals.js";
 
 export const LEASE_BUGS: readonly PlantedBug[] = [
   {
@@ -21,6 +22,18 @@ export const LEASE_BUGS: readonly PlantedBug[] = [
         replace: "(this.revoked ??= new Map()).set(id, lease); this.revokedTotal++;",
       },
       { file: LESSOR, find: 'return "not found";', replace: 'return this.revoked?.get(id) ?? "not found";' },
+    ],
+  },
+  {
+    name: "renewalAtCommitIndex",
+    breaks: "the leader renews a lease whose revocation a follower has committed early",
+    patches: [
+      {
+        file: RENEWALS,
+        find: "this.revokeLeases.committed.has(id)",
+        replace:
+          "this.replica.appliedIndex < this.replica.node.commitIndex && this.revokeLeases.committed.has(id)",
+      },
     ],
   },
 ];

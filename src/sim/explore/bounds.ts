@@ -16,6 +16,9 @@ export interface Row extends Bounds {
  */
 const FORGETFUL = { members: 3, messages: 3, asks: true, isOld: true, blackouts: 1, writes: 1, timeouts: 1 };
 
+/** A write and a read, each of which may take one round trip. */
+const SHORTCUTS = { members: 3, messages: 2, isOld: true, shortcuts: true, writes: 1, reads: 1 };
+
 export const BOUNDS: readonly Row[] = [
   {
     name: "pair",
@@ -128,5 +131,47 @@ export const BOUNDS: readonly Row[] = [
     messages: 3,
     timeouts: 2,
     duplicates: 1,
+  },
+  {
+    name: "short-power",
+    what: "reads and writes in one round trip, and the power fails before any fsync",
+    ...SHORTCUTS,
+    pendingWrites: 1,
+    crashes: 1,
+    isQuick: true,
+  },
+  {
+    name: "short-disks",
+    what: "the same shortcuts while disks hang",
+    ...SHORTCUTS,
+    pendingWrites: 2,
+    beats: 1,
+  },
+  { name: "short-elections", what: "the same while the leader changes", ...SHORTCUTS, timeouts: 1 },
+  {
+    name: "short-duplicates",
+    what: "the same while messages arrive twice",
+    ...SHORTCUTS,
+    pendingWrites: 1,
+    duplicates: 1,
+  },
+  {
+    name: "short-changes",
+    what: "the same while a fourth member is promoted, or a voter is removed",
+    ...SHORTCUTS,
+    members: 4,
+    voters: 3,
+    hasLearners: true,
+    pendingWrites: 1,
+    changes: 1,
+  },
+  {
+    name: "short-old-copy",
+    what: "early commits, and then one member gets an old copy of its disk",
+    ...FORGETFUL,
+    messages: 2,
+    shortcuts: true,
+    startsTogether: true,
+    oldCopies: 1,
   },
 ];

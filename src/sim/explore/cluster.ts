@@ -52,6 +52,7 @@ export class Cluster {
       learners: hasLearners === true ? this.ids.slice(voters) : [],
       asks: asks === true,
       preVote: preVote === true,
+      shortcuts: bounds.shortcuts === true,
       publishes: publications > 0,
     };
     this.steps = new Steps(Object.freeze(rules), renamingsOf(rules.voters));
@@ -95,12 +96,12 @@ export class Cluster {
     next[place] = local;
     this.broken = undefined;
     for (const { write, index } of acknowledged)
-      next[layout.writes + write - 1] = index * TERMS + this.local(next, place).term;
+      next[layout.writes + write - 1] ||= index * TERMS + this.local(next, place).term;
     for (const index of reads) {
       const needed = next[layout.read] - 1;
       if (index < needed)
         this.broken = `a read shows the log up to ${index}, but entry ${needed} was acknowledged before`;
-      next[layout.read] = 0;
+      if (this.bounds.shortcuts !== true) next[layout.read] = 0;
     }
     this.dropOutdated(next, place);
     for (const message of sent) this.send(next, message);

@@ -41,6 +41,11 @@ export interface Bounds extends Partial<Readonly<Record<Budget, number>>> {
    * its writes.
    */
   readonly pendingWrites?: number;
+  /**
+   * Members use `followerConfirmsReads` and `earlyCommit`. A write then counts as acknowledged as soon as any member
+   * applies it, and there is at most one read, all of whose responses are checked.
+   */
+  readonly shortcuts?: boolean;
   /** Members that start ask the others before they vote. Otherwise the search is about raft alone. */
   readonly asks?: boolean;
   /** Members that are down start before another one has waited for them for an election timeout. */

@@ -30,6 +30,7 @@ export interface Rules {
   /** A member that has started again can become ready. */
   readonly publishes: boolean;
   readonly preVote: boolean;
+  readonly shortcuts: boolean;
   /** As in `Bounds`; 0 if each step waits for its writes. */
   readonly pendingWrites: number;
 }
@@ -227,6 +228,8 @@ export class Machine {
       random: NO_CHANCE,
       applied: commit,
       preVote: rules.preVote,
+      followerConfirmsReads: rules.shortcuts,
+      earlyCommit: rules.shortcuts,
       electionTicks: 2,
       checkQuorum: false,
       asyncStorageWrites: rules.pendingWrites > 0,
@@ -351,7 +354,8 @@ export class Machine {
 
   private apply(process: Process, text: string, index: number, { acknowledged }: Effects): void {
     const write = Number(text.slice(1));
-    if (text.startsWith("w") && process.waiting.delete(write)) acknowledged.push({ write, index });
+    if (text.startsWith("w") && (process.waiting.delete(write) || this.rules.shortcuts))
+      acknowledged.push({ write, index });
     if (text !== `p${this.id}.${process.unready}`) return;
     // This corresponds to `VotingRight.onConfirmed`.
     process.unready = 0;

@@ -80,10 +80,14 @@ export async function main(args: readonly string[], files: Files): Promise<numbe
 export function explore(bounds: Bounds, { statesMax, minutes }: Budget): Result {
   const began = performance.now();
   const result = search(bounds, { statesMax, endsAtMs: began + minutes * 60_000 });
-  const { states, depth, isComplete, found } = result;
+  const { states, depth, isComplete, found, shortcuts } = result;
   const seconds = Math.round((performance.now() - began) / 1000);
   const end = found !== undefined ? "BROKEN" : isComplete ? "complete" : "not complete";
   say(`${bounds.name}: ${states} states, ${depth} events deep, ${end}, ${seconds} s`);
+  if (bounds.shortcuts === true)
+    say(
+      `  distinct steps: ${shortcuts.reads} with an immediate read index, ${shortcuts.commits} with an early commit`,
+    );
   if (found !== undefined) say(scenarioOf(bounds, found));
   return result;
 }

@@ -4,6 +4,7 @@
 import { bugNamed } from "../bugs/all.js";
 import type { PlantedBug } from "../bugs/bug.js";
 import type { Bounds } from "./layout.js";
+import { PLANTED_IN_SHORTCUTS } from "./planted-shortcuts.js";
 
 export interface Planted {
   readonly bug: PlantedBug;
@@ -85,4 +86,5 @@ export const PLANTED: readonly Planted[] = [
     },
     bounds: { ...SERVING, asks: true, crashes: 1, timeouts: 2, oldCopies: 1 },
   },
+  ...PLANTED_IN_SHORTCUTS,
 ];

@@ -1,7 +1,6 @@
 // The safety invariants that the Raft model checker verifies in every state: an acknowledged write is in the
 // log of every later leader, a term has one leader, logs match, and no member stops unless it has lost data.
 
-import { utf8Text } from "#base";
 import type { Cluster } from "./cluster.js";
 import { type State, TERMS } from "./layout.js";
 import type { Local } from "./steps.js";
@@ -15,7 +14,7 @@ export class Promises {
   /** @returns what is wrong */
   problemOf(state: State): string | undefined {
     const { cluster } = this;
-    const undurable = cluster.bounds.pendingWrites === undefined ? undefined : this.undurableWrite(state);
+    const undurable = cluster.bounds.pendingWrites === undefined ? undefined : this.undurableCommit(state);
     if (undurable !== undefined) return undurable;
     for (let i = 0; i < cluster.ids.length; i++) {
       const local = cluster.local(state, i);
@@ -31,19 +30,19 @@ export class Promises {
     return undefined;
   }
 
-  /** Members that run ahead of their disks must still acknowledge only what a majority has on disk. */
-  private undurableWrite(state: State): string | undefined {
-    const { writes, read } = this.cluster.layout;
-    const disks = this.cluster.all(state).map(({ machine }) => machine.log.content.entries);
-    for (let at = writes; at < read; at++) {
-      if (state[at] === 0) continue;
-      const write = `w${at - writes + 1}`;
-      const index = Math.floor(state[at] / TERMS);
-      const holders = disks.filter(
-        (disk) => index <= disk.length && utf8Text(disk[index - 1].data) === write,
-      );
-      if (2 * holders.length <= disks.length)
-        return `write ${write} was acknowledged, but is on ${holders.length} of ${disks.length} disks`;
+  /** Members that run ahead of their disks must still commit only what a majority has on disk. */
+  private undurableCommit(state: State): string | undefined {
+    const { members, voters = members, changes = 0 } = this.cluster.bounds;
+    const locals = this.cluster.all(state);
+    // After membership changes, any member may be a voter, and there may be fewer.
+    const disks = locals.slice(0, changes > 0 ? members : voters).map(({ machine }) => machine.log);
+    if (locals.some(({ machine }) => machine.hasForgotten)) return undefined;
+    for (const { id, commit, log } of locals) {
+      if (commit === 0) continue;
+      const term = Number.parseInt(log[commit - 1], 10);
+      const holders = disks.filter((disk) => disk.term(commit) === term).length;
+      if (2 * holders <= voters - changes)
+        return `m${id} has committed ${log[commit - 1]}, which is on ${holders} of ${disks.length} disks`;
     }
     return undefined;
   }

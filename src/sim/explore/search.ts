@@ -24,6 +24,7 @@ export interface Result {
   /** There are no further states within the bounds. */
   readonly isComplete: boolean;
   readonly found: Found | undefined;
+  readonly shortcuts: Cluster["steps"]["shortcuts"];
 }
 
 export interface Limits {
@@ -100,7 +101,7 @@ export function search(bounds: Bounds, { statesMax, endsAtMs }: Limits): Result 
     const found = broken && { problem: broken[0], before, events: paths.events(cluster, root, broken[1]) };
     const isComplete = next.length === 0 && broken === undefined;
     if (broken !== undefined || isComplete || isLate())
-      return { states: seen.count, depth, isComplete, found };
+      return { states: seen.count, depth, isComplete, found, shortcuts: cluster.steps.shortcuts };
     level = next;
   }
 }

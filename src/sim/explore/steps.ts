@@ -83,6 +83,8 @@ const SYNCS_MAX = 8;
 export class Steps {
   readonly locals: Numbered<Local>;
   readonly messages: Numbered<RaftMessage>;
+  /** How many of the distinct steps take each shortcut. */
+  readonly shortcuts = { reads: 0, commits: 0 };
   /** By local state, then by the code of the input. */
   private readonly outcomes: Map<number, Outcome>[] = [];
 
@@ -106,7 +108,11 @@ export class Steps {
     const known = outcomes.get(at);
     if (known !== undefined) return known;
     const machine = copyOf(this.locals.things[local].machine);
+    const counters = machine.process?.node.shortcuts ?? { reads: 0, commits: 0 };
+    const before = { ...counters };
     const { messages, acknowledged, reads, syncs, part } = machine.step(input, failsAt);
+    if (counters.reads > before.reads) this.shortcuts.reads++;
+    if (counters.commits > before.commits) this.shortcuts.commits++;
     const sent = messages.map((message) =>
       this.messages.idOf(message, (rename) => portraitOf(message, rename)),
     );

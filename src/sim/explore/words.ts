@@ -14,7 +14,7 @@ export function scenarioOf(bounds: Bounds, { problem, before, events }: Found): 
   const learners = hasLearners === true ? ` learners=${ids.slice(voters)}` : "";
   return [
     `# ${problem}.`,
-    `cluster voters=${ids.slice(0, voters)}${learners} lazy${preVote === true ? " prevote" : ""}${pendingWrites > 0 ? " async ahead" : ""}`,
+    `cluster voters=${ids.slice(0, voters)}${learners} lazy${preVote === true ? " prevote" : ""}${pendingWrites > 0 ? " async ahead" : ""}${bounds.shortcuts === true ? " shortcuts" : ""}`,
     ...ids.map((id) => `member ${id} term=1`),
     ...before.flatMap((event) => {
       const [command] = wordsOf({ ...event, part: undefined }, bounds);
