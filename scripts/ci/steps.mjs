@@ -77,7 +77,7 @@ export const STEPS = [
     1,
     [
       against("3.7"),
-      `${VITEST} --project mixed ${MIXED}/{entries,archive,doctor,encodings}.test.ts`,
+      `${VITEST} --project mixed ${MIXED}/{entries,archive,doctor,encodings,round-trips}.test.ts`,
       `${MAIN} test/compatibility/{interop/etcdutl,differential/metrics}.test.ts`,
       `${APPLICATIONS} applications/surface`,
       against("3.6"),

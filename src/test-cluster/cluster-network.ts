@@ -24,6 +24,8 @@ interface Endpoint {
 }
 
 export class ClusterNetwork {
+  /** The delay of each direction that has none of its own. `heal` keeps it. */
+  baseDelayMs = 0;
   private readonly endpoints: Endpoint[] = [];
   private readonly connections = new Set<Connection>();
   /** The directions that are blocked, as "from>to". */
@@ -119,11 +121,11 @@ export class ClusterNetwork {
 
   /** Whether nothing is cut or delayed. A connection's dialer, which can be slow to find, does not matter then. */
   get isIntact(): boolean {
-    return this.cuts.size === 0 && this.delays.size === 0;
+    return this.cuts.size === 0 && this.delays.size === 0 && this.baseDelayMs === 0;
   }
 
   stateOf(from: number, to: number): FlowState {
-    return [this.isCut(from, to), this.delays.get(`${from}>${to}`) ?? 0];
+    return [this.isCut(from, to), this.delays.get(`${from}>${to}`) ?? this.baseDelayMs];
   }
 
   async close(): Promise<void> {
@@ -161,11 +163,15 @@ class Connection {
     ]) {
       socket.setNoDelay(true);
       socket.on("error", () => this.destroy());
-      socket.on("close", () => {
+      const close = (): void => {
         this.stop();
         // Bytes that were sent earlier may still be on their way to a slow reader.
         other.destroySoon();
-      });
+      };
+      // The end of a connection must not overtake its last bytes.
+      socket.on("close", () =>
+        network.baseDelayMs === 0 ? close() : setTimeout(close, 2 * network.baseDelayMs + 5),
+      );
     }
     this.far.connect(port, "127.0.0.1");
   }

@@ -19,12 +19,15 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
+import { countShortcuts, describeShortcuts } from "../../support/harness.mjs";
 import { SUITES } from "./suites.mjs";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
 const MODULE = "go.etcd.io/etcd/tests/v3";
 /** Where robustness asks its three members for their gofail failpoints. */
 const FAILPOINT_PORTS = [12381, 22381, 32381];
+/** Where those members serve clients. */
+const CLIENT_URLS = [20000, 20005, 20010].map((port) => `http://localhost:${port}`);
 /** The lines in which the suites say why a test has failed. */
 const CAUSE = /^panic:|^\s+(?:Error(?: Trace)?|(?:main_test|traffic|execute)\.go:\d+):/;
 
@@ -106,7 +109,9 @@ mkdirSync(cwd);
 symlinkSync(join(go("list", "-m", "-f", "{{.Dir}}", MODULE), "fixtures"), join(work, "fixtures"));
 if (name === "robustness") await Promise.all(FAILPOINT_PORTS.map(serveEmptyFailpointList));
 
+const stopCounting = name === "robustness" ? countShortcuts(() => CLIENT_URLS) : undefined;
 const { code, results } = await runSuite(program, cwd, logPath);
+if (stopCounting !== undefined) console.log(describeShortcuts(stopCounting()));
 const all = Object.values(results).flat();
 const [passed, failed, skipped] = Object.values(results).map((tests) => leaves(tests, all).length);
 console.log(`${name} of ${go("list", "-m", MODULE)}: ${passed} passed, ${failed} failed, ${skipped} skipped`);

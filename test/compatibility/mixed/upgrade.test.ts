@@ -20,6 +20,7 @@ import {
 } from "../../support/index.js";
 import { runTool } from "../interop/tool.js";
 import { buildRelease } from "../releases/checkout.js";
+import { expectShortcutsBeside } from "./round-trips.js";
 
 const [V050, V060] = ["97b6ed83", "12d1ac42"];
 const { KV, Lease, Cluster, Maintenance } = rpcpb;
@@ -78,6 +79,8 @@ test.each([
   const { code, stderr } = await runOurUtl("snapshot", "verify", location);
   expect(code, stderr).toBe(0);
 });
+
+test("round trips are saved beside 0.6.0 where that is safe", () => expectShortcutsBeside(serverOf(V060)));
 
 test("the backups of 0.5.0 expire after an upgrade, except those of other data with the same cluster ID", async () => {
   const [location, elsewhere] = [1, 2].map(() => mkdtempSync(join(root, "backups-")));

@@ -5,7 +5,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { TargetName } from "../../support/index.js";
+import { describeShortcuts, type TargetName } from "../../support/index.js";
 import type { RunReport } from "./run.js";
 import { StallableDisk } from "./stallable-disk.js";
 
@@ -21,6 +21,7 @@ export interface CampaignOptions {
   readonly runs: number;
   readonly kind: TargetName;
   readonly parallel: number;
+  readonly delayMs: number;
 }
 
 export class Campaign {
@@ -29,6 +30,7 @@ export class Campaign {
   private readonly running = new Set<ChildProcess>();
   private readonly startedAt = performance.now();
   private readonly faults = new Map<string, number>();
+  private readonly shortcuts = { reads: 0, commits: 0 };
   private next = 0;
   private ended = 0;
   private failed = 0;
@@ -74,7 +76,13 @@ export class Campaign {
   }
 
   private async runOne(seed: number, folder: string): Promise<Outcome> {
-    const args = [String(seed), this.options.kind, folder, this.canStall ? "yes" : "no"];
+    const args = [
+      String(seed),
+      this.options.kind,
+      folder,
+      this.canStall ? "yes" : "no",
+      String(this.options.delayMs),
+    ];
     const child = fork(this.worker, args, {
       serialization: "advanced", // a violation has ids, which are bigints
       detached: true, // a process group, so that its members end with it
@@ -108,6 +116,8 @@ export class Campaign {
     this.answered += figures.answered;
     this.unknown += figures.unknown;
     this.events += figures.events;
+    this.shortcuts.reads += figures.shortcuts.reads;
+    this.shortcuts.commits += figures.shortcuts.commits;
     this.violations += violations.length;
     for (const { kind } of faults) this.faults.set(kind, 1 + (this.faults.get(kind) ?? 0));
     const texts = faults.map(({ kind, detail }) => `${kind} (${detail})`);
@@ -127,6 +137,7 @@ export class Campaign {
       `${this.ended} of ${this.options.runs} runs in ${minutes.toFixed(1)} min, ${this.failed} failed`,
       `violations: ${this.violations}`,
       `operations: ${this.answered} answered, ${this.unknown} unknown; ${this.events} events of watches`,
+      describeShortcuts(this.shortcuts),
       `faults: ${faults.join(", ")}`,
     ].join("; ");
   }

@@ -22,7 +22,7 @@ import {
   type Violation,
   withEarliestPoints,
 } from "#sim";
-import type { TargetName } from "../../support/index.js";
+import { countShortcuts, type Shortcuts, type TargetName } from "../../support/index.js";
 import { readCommittedLog } from "./committed-log.js";
 import { FaultCluster } from "./fault-cluster.js";
 import { FAULTS, type Fault } from "./faults.js";
@@ -56,6 +56,7 @@ export interface RunReport {
   readonly unknown: number;
   readonly events: number;
   readonly entries: number;
+  readonly shortcuts: Shortcuts;
   /** From the moment when the first cluster served to the end of the faults. */
   readonly seconds: number;
   readonly violations: readonly Violation[];
@@ -70,11 +71,12 @@ export async function runFaults(
   kind: TargetName,
   folder: string,
   canStall: boolean,
+  delayMs = 0,
 ): Promise<RunReport> {
   const random = new SeededRandom(seed);
   const possible = FAULTS.filter(({ needsDisk }) => canStall || !needsDisk);
   const planned = Array.from({ length: FAULTS_OF_A_RUN }, () => pick(random, possible));
-  return run(planOf(seed, seed % 3 === 0 ? 5 : 3), kind, folder, random, planned);
+  return run(planOf(seed, seed % 3 === 0 ? 5 : 3), kind, folder, random, planned, delayMs);
 }
 
 /** Kills a single member so many times. @param folder as for `runFaults` */
@@ -96,11 +98,14 @@ async function run(
   folder: string,
   random: SeededRandom,
   planned: readonly Fault[],
+  delayMs = 0,
 ): Promise<RunReport> {
   const snapshotCount = pick(random, [50, 100, 1000, 10_000]);
   const hasDisks = planned.some(({ needsDisk }) => needsDisk);
   const cluster = new FaultCluster(kind, flagsOf(kind, snapshotCount), folder, hasDisks);
   const history = historyOf(plan);
+  cluster.network.baseDelayMs = delayMs;
+  const stopCounting = countShortcuts(() => cluster.running.map(({ process }) => process.clientUrl));
   try {
     await cluster.start(plan.members);
     const faults = await new Traffic(plan, cluster, history).during(() =>
@@ -108,8 +113,9 @@ async function run(
     );
     await collectFinals(cluster, history);
     for (const member of cluster.present) await member.process.stop();
-    return await judge(history, cluster, faults, folder);
+    return { shortcuts: stopCounting(), ...(await judge(history, cluster, faults, folder)) };
   } finally {
+    stopCounting();
     await cluster.destroy();
   }
 }
@@ -229,7 +235,7 @@ async function judge(
   cluster: FaultCluster,
   faults: readonly FaultReport[],
   folder: string,
-): Promise<RunReport> {
+): Promise<Omit<RunReport, "shortcuts">> {
   history.memberEvents.push(...cluster.events);
   const upTo = Math.max(...history.finals.map((state) => state.appliedIndex));
   const stopped = cluster.members.map(({ process, state }) => ({
