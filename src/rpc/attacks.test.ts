@@ -705,11 +705,28 @@ test("a gzip message within the limit is decompressed, and a bomb is rejected", 
   expect(await client.until((f) => f.type === HEADERS && f.streamId === 3)).toMatchObject({ flags: 5 });
 });
 
-test("a flood of gzip bombs is disconnected", async () => {
+test("highly compressed calls are all served, and expand only when they are dispatched", async () => {
   const client = await open();
-  const body = Buffer.alloc(2 * MIB - 1);
-  await flood(client, 60, (i) => gzipCall(1 + 2 * i, body, "/test.Service/Hang"));
-  await expectCut(client, "compression-bombs");
+  const body = Buffer.alloc(2 * MIB);
+  await flood(client, 30, (i) => gzipCall(1 + 2 * i, body, "/test.Service/Hang"));
+  for (let served = 0; served < 30; served += 2) {
+    await expect.poll(() => dispatched.length).toBe(served + 2);
+    expect(server.group.counters.messageBytesReceived).toBe((served + 2) * body.length);
+    expect(server.group.memory.serving.bytes).toBeGreaterThan(2 * body.length);
+    for (const rpc of dispatched.slice(served)) rpc.reply(Buffer.alloc(0));
+  }
+  expect([server.group.memory.waiting.bytes, logLines]).toEqual([0, []]);
+});
+
+test("compressed and plain messages of a stream stay in order", async () => {
+  const seen: string[] = [];
+  const onMessage = (bytes: Uint8Array): void => void seen.push(Buffer.from(bytes).toString());
+  server.register("test.Service", "Note", "bidi", () => ({ onMessage }));
+  const client = await open();
+  client.send(headers(1, [...requestFields("/test.Service/Note"), ["grpc-encoding", "gzip"]]));
+  await turns();
+  client.send(data(1, message(gzipSync("packed")).fill(1, 0, 1)), data(1, message("plain")));
+  await expect.poll(() => seen).toEqual(["packed", "plain"]);
 });
 
 test("a client that keeps exceeding the stream limit is disconnected", async () => {

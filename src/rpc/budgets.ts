@@ -123,10 +123,6 @@ export const BUDGETS = {
    * window updates and bandwidth probes in proportion to those.
    */
   idleFramesPerUnit: 8,
-  /** The burst and rate of the bytes that gzip messages expand to beyond inflationRatio times their size. */
-  inflationRatio: 64,
-  inflationBurst: 32 * MIB,
-  inflationPerSecond: 4 * MIB,
   /**
    * The cost of a SETTINGS frame, in idle frames. A DATA frame below tinyDataBytes without END_STREAM costs
    * 1.

@@ -13,6 +13,7 @@ import type { CallMeter } from "./call-meter.js";
 /** The part of `ServerCall` that the queue uses. */
 interface QueuedCall {
   pending: Uint8Array | undefined;
+  readonly isCompressed: boolean;
   readonly messageBytes: number;
   /** Its size, unless it has claimed its memory first. Only the other messages are a reason to stop reading. */
   unclaimedBytes: number;
@@ -102,7 +103,7 @@ export class CallQueue {
     if (!reservation.isServing) {
       call.unclaimedBytes = call.messageBytes;
       const isSpared = overtakes || (this.isShort && call.messageBytes <= BUDGETS.smallMessageBytes);
-      if (this.memory.admits(memoryOf(call))) reservation.reserve(memoryOf(call));
+      if (!call.isCompressed && this.memory.admits(memoryOf(call))) reservation.reserve(memoryOf(call));
       else if (!reservation.hold(memoryOf(call)) && !isSpared) return false;
     }
     this.bytes += call.unclaimedBytes;

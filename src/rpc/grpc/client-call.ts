@@ -144,8 +144,9 @@ export class ClientCall extends GrpcStream {
     return !this.held;
   }
 
-  protected override onMessage(message: Uint8Array): void {
-    this.observer.onMessage(message);
+  protected override onMessage(received: Uint8Array, isCompressed: boolean): void {
+    const message = isCompressed ? this.decompress(received) : received;
+    if (message !== undefined) this.observer.onMessage(message);
   }
 
   protected override onFault(code: StatusCode, text: string): void {

@@ -39,8 +39,8 @@ export abstract class GrpcStream extends Http2Stream {
     super(id);
   }
 
-  /** Receives a complete, decompressed message. The view is valid only until this method returns. */
-  protected abstract onMessage(message: Uint8Array): void;
+  /** Receives a complete message. The view is valid only until this method returns. */
+  protected abstract onMessage(message: Uint8Array, isCompressed: boolean): void;
   /** Called when the peer violates the gRPC protocol or a limit. The call must end with this status. */
   protected abstract onFault(code: StatusCode, text: string): void;
 
@@ -121,25 +121,20 @@ export abstract class GrpcStream extends Http2Stream {
     this.onFault(StatusCode.ResourceExhausted, text);
   }
 
-  private deliver(flag: number, received: Uint8Array): void {
-    const message = flag === 0 ? received : this.decompress(received);
-    if (message === undefined) return;
+  private deliver(flag: number, message: Uint8Array): void {
     const { abuse, group } = this.connection;
     this.messagesReceived++;
-    group.counters.messageBytesReceived += message.length;
+    if (flag === 0) group.counters.messageBytesReceived += message.length;
     abuse.units++;
-    this.onMessage(message);
+    this.onMessage(message, flag !== 0);
   }
 
-  /** Decompresses a message. Returns undefined if that has failed the call or closed the connection. */
-  private decompress(packed: Uint8Array): Uint8Array | undefined {
+  /** Decompresses a message. Returns undefined if that has failed the call. */
+  protected decompress(packed: Uint8Array): Uint8Array | undefined {
     const message = gunzipMessage(packed, this.encoding, this.maxReceiveBytes);
-    const isRejected = !(message instanceof Uint8Array);
-    const bytes = isRejected ? this.maxReceiveBytes : message.length;
-    if (!this.connection.chargeInflation(packed.length, bytes)) return undefined;
-    if (!isRejected) return message;
-    this.onFault(message.code, message.message);
-    return undefined;
+    if (!(message instanceof Uint8Array)) return void this.onFault(message.code, message.message);
+    this.connection.group.counters.messageBytesReceived += message.length;
+    return message;
   }
 
   /**

@@ -151,6 +151,8 @@ export class ServerCall extends GrpcStream implements InboxCall {
   dispatched = false;
   /** The request message, while the call is waiting to be dispatched. */
   pending: Uint8Array | undefined = undefined;
+  /** It is decompressed only when it is dispatched, so that it waits for the time and memory that this takes. */
+  isCompressed = false;
   /** Size of the one message. */
   messageBytes = 0;
   unclaimedBytes = 0;
@@ -365,10 +367,12 @@ export class ServerCall extends GrpcStream implements InboxCall {
     if (this.remoteClosed && !this.ended) this.notify("onHalfClose");
   }
 
-  handleMessage(message: Uint8Array): void {
+  handleMessage(received: Uint8Array, isCompressed = false): void {
     if (this.ended) return;
     const { clock } = this.owner.group;
     const beganMs = clock.now();
+    const message = isCompressed ? this.decompress(received) : received;
+    if (message === undefined) return;
     this.notify("onMessage", message);
     this.meter?.onReceived(message.length);
     this.meter?.onWorked(clock.now() - beganMs);
@@ -376,11 +380,16 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   /** Calls the handler with the one message. */
   dispatch(): void {
-    const message = this.pending!;
+    const received = this.pending!;
     this.pending = undefined;
     const isLimited = this.deadline !== Number.POSITIVE_INFINITY;
     const isLate = isLimited && this.deadline <= this.owner.group.clock.now();
     if (isLate) return this.onDeadline();
+    const message = this.isCompressed ? this.decompress(received) : received;
+    if (message === undefined) return;
+    this.messageBytes = message.length;
+    const hasGrown = this.isCompressed && message.length > BUDGETS.smallMessageBytes;
+    if (hasGrown && !this.reservation.hold(message.length)) return this.owner.refuse(this);
     if (!this.method.isBounded && !this.reservation.hold(this.waitingBytes)) return this.owner.refuse(this);
     this.dispatched = true;
     if (this.method.isBounded) {
@@ -481,17 +490,18 @@ export class ServerCall extends GrpcStream implements InboxCall {
     this.owner.group.deadlines.arm(this, this.deadline);
   }
 
-  protected override onMessage(message: Uint8Array): void {
+  protected override onMessage(message: Uint8Array, isCompressed: boolean): void {
     this.method.stats.messagesReceived++;
     const { owner, reservation } = this;
     if (!this.method.takesOneMessage) {
       reservation.release();
-      return owner.inbox.receive(this, message);
+      return owner.inbox.receive(this, message, isCompressed);
     }
     this.pending = message;
     this.messageBytes = message.length;
+    this.isCompressed = isCompressed;
     // A compressed message has claimed too little.
-    if (this.encoding === "gzip") reservation.release();
+    if (isCompressed) reservation.release();
     const isAccepted = reservation.isClaiming ? reservation.hold(message.length) : owner.queue.add(this);
     if (!isAccepted) owner.refuse(this);
   }

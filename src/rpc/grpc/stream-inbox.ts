@@ -17,7 +17,7 @@ export interface InboxCall {
   /** How many of its messages wait. Only the inbox changes it. */
   waitingMessages: number;
   dispatchOpen(): void;
-  handleMessage(message: Uint8Array): void;
+  handleMessage(message: Uint8Array, isCompressed?: boolean): void;
   /** Its last waiting message has been delivered. */
   onCaughtUp(): void;
 }
@@ -31,7 +31,7 @@ interface InboxOwner {
 }
 
 export class StreamInbox {
-  private readonly waiting = new Ring<{ readonly call: InboxCall; readonly message?: Uint8Array }>(4);
+  private readonly waiting = new Ring<{ call: InboxCall; message?: Uint8Array; isCompressed?: boolean }>(4);
   private deliveredInChunk = 0;
   private awaitsTurn = false;
   private charged: Account | undefined = undefined;
@@ -55,11 +55,11 @@ export class StreamInbox {
   }
 
   /** Delivers the message now or queues a copy. The messages of one call stay in order. */
-  receive(call: InboxCall, message: Uint8Array): void {
-    if (call.waitingMessages === 0 && this.deliveredInChunk++ < BUDGETS.promptMessages)
+  receive(call: InboxCall, message: Uint8Array, isCompressed: boolean): void {
+    if (!isCompressed && call.waitingMessages === 0 && this.deliveredInChunk++ < BUDGETS.promptMessages)
       return call.handleMessage(message);
     call.waitingMessages++;
-    this.waiting.push({ call, message: copyBytes(message) });
+    this.waiting.push({ call, message: copyBytes(message), isCompressed });
   }
 
   onChunkEnd(): void {
@@ -88,9 +88,9 @@ export class StreamInbox {
 
   /** Delivers the oldest waiting message, which must exist. */
   deliverNext(): void {
-    const { call, message } = this.waiting.shift()!;
+    const { call, message, isCompressed } = this.waiting.shift()!;
     if (message === undefined) call.dispatchOpen();
-    else call.handleMessage(message);
+    else call.handleMessage(message, isCompressed);
     if (--call.waitingMessages === 0) call.onCaughtUp();
   }
 }

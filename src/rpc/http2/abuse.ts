@@ -1,9 +1,8 @@
-// Rate-limits the useless work that a peer can cause on an HTTP/2 connection. Each connection has three token
+// Rate-limits the useless work that a peer can cause on an HTTP/2 connection. Each connection has two token
 // buckets, and is closed when it empties one:
 //
 //   resets      streams that either side resets with RST_STREAM (the Rapid Reset and MadeYouReset attacks)
 //   idleFrames  frames that carry no work: empty, unknown, PING, SETTINGS, PRIORITY, tiny DATA
-//   inflation   bytes of gzip messages beyond `inflationRatio` times their compressed size
 //
 // Every message received and every DATA frame sent refunds idle-frame tokens, so normal traffic never empties
 // that bucket. The buckets never read a clock. Their time is the number of sweeps (connection-group.ts),
@@ -47,7 +46,6 @@ export type CutReason =
   | "protocol-error"
   | "stream-resets"
   | "idle-frames"
-  | "compression-bombs"
   | "header-block"
   | "too-many-pings"
   | "handshake-timeout"
@@ -60,7 +58,6 @@ export type CutReason =
 export class AbuseMeter {
   readonly resets: TokenBucket;
   readonly idleFrames: TokenBucket;
-  readonly inflation: TokenBucket;
   /** The number of messages received and DATA frames sent since the last idle frame. */
   units = 0;
   /** The second of the peer's last reset, its resets in that second, and the peak of open streams in it. */
@@ -71,7 +68,6 @@ export class AbuseMeter {
   constructor(second: number) {
     this.resets = new TokenBucket(BUDGETS.resetBurst, BUDGETS.resetsPerSecond, second);
     this.idleFrames = new TokenBucket(BUDGETS.idleFrameBurst, BUDGETS.idleFramesPerSecond, second);
-    this.inflation = new TokenBucket(BUDGETS.inflationBurst, BUDGETS.inflationPerSecond, second);
   }
 
   /**

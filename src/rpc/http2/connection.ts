@@ -291,14 +291,6 @@ export abstract class Http2Connection {
     return false;
   }
 
-  /** Charges for decompressing a message. Returns false if that has closed the connection. */
-  chargeInflation(packedBytes: number, bytes: number): boolean {
-    const excess = bytes - packedBytes * BUDGETS.inflationRatio;
-    if (excess <= 0 || this.abuse.inflation.consume(excess, this.group.second)) return true;
-    this.connectionError(ErrorCode.EnhanceYourCalm, "too many compression bombs", "compression-bombs");
-    return false;
-  }
-
   /**
    * Returns the tokens that the peer pays for resetting a stream. Cancelling all open calls at once is cheap.
    */
