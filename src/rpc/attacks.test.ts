@@ -241,17 +241,6 @@ test("a CONTINUATION flood of empty frames is disconnected", async () => {
   await expectCut(client, "header-block");
 });
 
-test("a client that never finishes a header block is disconnected once memory is tight", async () => {
-  const client = await open();
-  client.send(frame(HEADERS, 0, 1, block(requestFields())));
-  await turns();
-  await pass(BUDGETS.partialFrameMs / 1_000 + 1);
-  expect(logLines).toEqual([]);
-  makeMemoryTight();
-  await pass(1);
-  await expectCut(client, "partial-frame");
-});
-
 test("a connection lost inside a header block leaves nothing behind", async () => {
   for (let i = 0; i < 100; i++) {
     const client = await open();
@@ -261,15 +250,14 @@ test("a connection lost inside a header block leaves nothing behind", async () =
   await expect.poll(() => server.group.members.size).toBe(1);
 });
 
-test("a client that never finishes a frame is disconnected once memory is tight", async () => {
+test("a client may pause in the middle of a frame, even while memory is tight", async () => {
   const client = await open();
-  client.send(data(1, Buffer.alloc(100)).subarray(0, 50));
+  client.send(call(1).subarray(0, 20));
   await turns();
-  await pass(BUDGETS.partialFrameMs / 1_000 + 3);
-  expect(logLines).toEqual([]);
   makeMemoryTight();
-  await pass(1);
-  await expectCut(client, "partial-frame");
+  await pass(60);
+  client.send(call(1).subarray(20));
+  expect(await client.until((f) => f.type === DATA)).toBeDefined();
 });
 
 test("a SETTINGS flood is disconnected (CVE-2019-9515)", async () => {

@@ -151,8 +151,6 @@ export const BUDGETS = {
   handshakeMs: 10_000,
   /** The connections of a listener that have not revealed their protocol or finished their handshake. */
   undecidedConnections: 4_096,
-  /** The timeout from the first byte of a frame or header block to its last: see `endsStalls`. */
-  partialFrameMs: 10_000,
   /** How long after the end of an HTTP response a request that is still sending its body is reset. */
   bodyAfterResponseMs: 10_000,
   /** How long a socket may accept no data while output is waiting: see `endsStalls`. */

@@ -23,7 +23,7 @@ export { type Caller, connectInProcess } from "./grpc/in-process.js";
 export { Metadata } from "./grpc/metadata.js";
 export { RpcServer, type RpcServerOptions } from "./grpc/server.js";
 export type { CallObserver, CallTimer, Handler, Method, ServerCall } from "./grpc/server-call.js";
-export { callerAccount, type ServerConnection } from "./grpc/server-connection.js";
+export type { ServerConnection } from "./grpc/server-connection.js";
 export { remoteName } from "./http2/connection.js";
 export { ConnectionGroup, TransportCounters } from "./http2/connection-group.js";
 export { HeaderField } from "./http2/header-field.js";

@@ -14,7 +14,6 @@ import {
   type CallMetadata,
   type ClientConnection,
   ConnectionGroup,
-  callerAccount,
   commonNameOf,
   connectInProcess,
   dial,
@@ -47,6 +46,8 @@ const DROPPED_BYTES_MAX = 64 * 1024 * 1024;
 const IGNORED_NAME =
   "CommonName of client sending a request against gateway will be ignored and not used as expected";
 
+/** The connections that have sent no valid request share one account. */
+const INVALID_REQUESTS = { client: "invalid JSON requests" };
 /** These headers stop a browser from interpreting the response. */
 const PLAIN_TEXT = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
 
@@ -80,8 +81,6 @@ export class JsonGateway {
   private readonly links = new WeakMap<Socket, Link>();
   /** Pipelined requests arrive while their link is still being made, and must share it. */
   private readonly connecting = new WeakMap<Socket, Promise<Link>>();
-  /** For the connections without a link. A new account for each request would go first every time. */
-  private readonly accounts = new WeakMap<Socket, ServerConnection["account"]>();
 
   /**
    * @param certificatesNameUsers returns true if client certificates currently identify users. The gateway
@@ -196,11 +195,7 @@ export class JsonGateway {
   }
 
   private accountOf(socket: Socket): ServerConnection["account"] {
-    const known = this.links.get(socket)?.served.account ?? this.accounts.get(socket);
-    if (known !== undefined) return known;
-    const account = callerAccount(commonNameOf(socket) ?? "", remoteName(socket));
-    this.accounts.set(socket, account);
-    return account;
+    return this.links.get(socket)?.served.account ?? INVALID_REQUESTS;
   }
 
   private get jsonBytesMax(): number {

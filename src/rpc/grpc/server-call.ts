@@ -219,16 +219,14 @@ export class ServerCall extends GrpcStream implements InboxCall {
     if (this.method.cleansUp) this.reservation.release();
     if (this.ended) return;
     const size = end - start;
-    if (size > this.owner.maxSendBytes) return this.failTooLarge(size);
-    const { sender } = this.owner;
+    const { maxSendBytes, sender } = this.owner;
     const { out } = sender;
     const total = MESSAGE_PREFIX_BYTES + size;
-    this.countSent(size);
-    if (this.headersSent || out.owesTableUpdate || total > sender.sendable(this)) {
-      this.sendHeaders();
-      this.writeMessage(message, start, end);
-      return this.finish(StatusCode.OK, OK_TRAILERS);
+    if (this.headersSent || out.owesTableUpdate || total > sender.sendable(this) || size > maxSendBytes) {
+      this.send(message, start, end);
+      return this.end();
     }
+    this.countSent(size);
     writeUnaryResponse(out, this.id, message, start, end);
     sender.countSent(this, total);
     this.close(StatusCode.OK, "");
@@ -299,7 +297,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
   private beginMessage(size: number): boolean {
     if (this.ended) return false;
     if (size > this.owner.maxSendBytes) {
-      this.failTooLarge(size);
+      this.failWith(messageTooLarge(size, this.owner.maxSendBytes));
       return false;
     }
     this.countSent(size);
@@ -616,10 +614,6 @@ export class ServerCall extends GrpcStream implements InboxCall {
     stats.handled[code]++;
     this.audit?.onEnded(code, text);
     if (timer !== undefined) timer.onHandled(this, code, this.owner.group.clock.now() - this.beganMs, text);
-  }
-
-  private failTooLarge(size: number): void {
-    this.failWith(messageTooLarge(size, this.owner.maxSendBytes));
   }
 
   private finish(code: StatusCode, block: Buffer, text = ""): void {

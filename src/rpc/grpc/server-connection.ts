@@ -19,7 +19,7 @@ import { literalBlock } from "../http2/hpack-encoder.js";
 import { IncomingFrames } from "../http2/incoming-frames.js";
 import { Keepalive } from "../http2/keepalive.js";
 import { ErrorCode, Setting, STREAM_ID_MAX } from "../http2/protocol.js";
-import { QueueWatch, StallWatch } from "../http2/stall-watch.js";
+import { StallWatch } from "../http2/stall-watch.js";
 import type { Http2Stream } from "../http2/stream.js";
 import { commonNameOf } from "../x509/certificate-names.js";
 import { BridgeQueue } from "./bridge-queue.js";
@@ -98,7 +98,8 @@ export class ServerConnection extends Http2Connection {
   private readonly keepalive: Keepalive;
   private readonly inputWatch = new StallWatch(BUDGETS.sweepMs);
   private readonly memoryWatch = new StallWatch(BUDGETS.socketStallMs);
-  private readonly queueWatch = new QueueWatch();
+  private readonly queueWatch = new StallWatch(BUDGETS.unreadMs);
+  private sentAtSweep = 0;
   private lastPingAt = Number.NEGATIVE_INFINITY;
   private readonly delayedAck: DelayedAck = new DelayedAck(this, this.group.clock);
   private pingStrikes = 0;
@@ -201,12 +202,6 @@ export class ServerConnection extends Http2Connection {
     return false;
   }
 
-  /** Resets a stream that never entered the stream table. */
-  private resetUnopened(streamId: number, code: ErrorCode): void {
-    this.closedStreams.note(streamId, CLOSED_BY_US);
-    this.sendReset(streamId, code);
-  }
-
   /**
    * Counts a stream with these headers as opened (`by` is 1) or closed (-1). Returns the change in memory
    * use.
@@ -251,10 +246,10 @@ export class ServerConnection extends Http2Connection {
   }
 
   get account(): Account {
-    this.charged ??= callerAccount(
-      this.commonName ?? this.origin?.commonName ?? "",
-      this.origin?.remote ?? this.remote,
-    );
+    if (this.charged !== undefined) return this.charged;
+    const user = this.commonName ?? this.origin?.commonName ?? "";
+    const address = addressOf(this.origin?.remote ?? this.remote);
+    this.charged = { client: targetOf({ user, address }), isProvisional: true };
     return this.charged;
   }
 
@@ -462,10 +457,6 @@ export class ServerConnection extends Http2Connection {
     this.server.forget(this);
   }
 
-  override get unread(): boolean {
-    return this.queueWatch.unread;
-  }
-
   protected override get endsStalls(): boolean {
     return this.group.memory.isTight;
   }
@@ -485,7 +476,9 @@ export class ServerConnection extends Http2Connection {
       return this.cut("socket-stalled", "the peer holds memory that others wait for");
     if (!memory.isContended) this.narrowWindows(false);
     this.bridges?.onSweep();
-    this.queueWatch.sample(sender.queuedBytes, sender.bytesSent, second);
+    const isSlow = (sender.bytesSent - this.sentAtSweep) * sweeps(BUDGETS.queueDrainMs) < sender.queuedBytes;
+    this.sentAtSweep = sender.bytesSent;
+    this.unread = this.queueWatch.isStuck(isSlow, 0, second);
     this.queue.onSweep();
     // Queued calls may be waiting for capacity that other connections have freed in the meantime.
     if (this.queue.length > 0) this.awaitTurn();
@@ -495,12 +488,4 @@ export class ServerConnection extends Http2Connection {
     }
     this.keepalive.sweep(this, second, this.receivedAt);
   }
-}
-
-/**
- * Returns an account for a caller that has not made a call yet.
- * @param remote the caller's address, as `host:port`
- */
-export function callerAccount(commonName: string, remote: string): Account {
-  return { client: targetOf({ user: commonName, address: addressOf(remote) }), isProvisional: true };
 }

@@ -49,7 +49,6 @@ export type CutReason =
   | "header-block"
   | "too-many-pings"
   | "handshake-timeout"
-  | "partial-frame"
   | "socket-stalled"
   | "keepalive-timeout"
   | "queued-bytes";

@@ -49,8 +49,6 @@ export abstract class Http2Connection {
   peerGone = false;
   /** The peer's first SETTINGS frame has arrived, which proves that it speaks HTTP/2. */
   hasSettings = false;
-  /** The number of complete frames received. */
-  frames = 0;
   readonly headers = new HeaderAssembler();
   /** The connection's flow-control window: how many bytes of DATA the peer may still send. */
   receiveWindow: number = DEFAULT_WINDOW_BYTES;
@@ -89,7 +87,8 @@ export abstract class Http2Connection {
   /** The total size of the partial messages on all streams. */
   assemblyBytes = 0;
   private readonly writeWatch = new StallWatch(BUDGETS.socketStallMs);
-  private readonly readWatch = new StallWatch(BUDGETS.partialFrameMs);
+  /** Whether the peer reads hardly any of the queued output. Only a server judges that. */
+  unread = false;
 
   constructor(
     readonly socket: Socket,
@@ -149,21 +148,13 @@ export abstract class Http2Connection {
   protected get wantsData(): boolean {
     return true;
   }
-  /** Whether a peer is disconnected that stops reading, or stops in the middle of a frame. */
+  /** Whether a peer is disconnected that stops reading. */
   protected get endsStalls(): boolean {
     return true;
   }
   protected abstract onSweep(second: number): void;
   /** Called when the connection and all of its streams are closed. */
   protected abstract onClosed(reason: string): void;
-
-  /**
-   * Whether the last sweep found that the peer reads hardly any of the queued output. It is always false for
-   * a client, which has chosen to queue that output and waits for it.
-   */
-  get unread(): boolean {
-    return false;
-  }
 
   get openStreams(): number {
     return this.streams.size;
@@ -223,11 +214,14 @@ export abstract class Http2Connection {
   resetStream(stream: Http2Stream, code: number): void {
     if (stream.closed) return;
     // The frame is written first, because forgetting the last stream may close the connection.
-    this.sendReset(stream.id, code);
+    writeRstStream(this.out, stream.id, code);
+    this.touch();
     this.forget(stream, CLOSED_BY_US);
   }
 
-  protected sendReset(streamId: number, code: number): void {
+  /** Resets a stream that is not in the stream table. */
+  protected resetUnopened(streamId: number, code: number): void {
+    this.closedStreams.note(streamId, CLOSED_BY_US);
     writeRstStream(this.out, streamId, code);
     this.touch();
   }
@@ -274,8 +268,7 @@ export abstract class Http2Connection {
     const stream = this.streams.get(streamId);
     if (stream !== undefined) return this.streamError(stream, code, reason);
     if (this.isIdle(streamId)) return this.connectionError(code, reason);
-    this.closedStreams.note(streamId, CLOSED_BY_US);
-    this.sendReset(streamId, code);
+    this.resetUnopened(streamId, code);
     this.chargeReset();
   }
 
@@ -474,12 +467,6 @@ export abstract class Http2Connection {
       return this.connectionError(ErrorCode.SettingsTimeout, "no SETTINGS in time", "handshake-timeout");
     }
     if (isStuck && this.endsStalls) return this.cut("socket-stalled", "the peer does not read");
-    const isInBlock = this.headers.streamId !== 0;
-    const isMidFrame = (isInBlock || this.reader.partial) && !this.socket.isPaused();
-    // The frames of a header block count as progress only when the block is complete.
-    if (this.readWatch.isStuck(isMidFrame, isInBlock ? -1 : this.frames, second) && this.endsStalls) {
-      return this.connectionError(ErrorCode.EnhanceYourCalm, "a frame was not finished", "partial-frame");
-    }
     this.onSweep(second);
   }
 }

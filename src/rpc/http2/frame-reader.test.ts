@@ -69,7 +69,6 @@ test("any chunking yields the same frames", () => {
         }
         expect(whole.seen).toHaveLength(frames.length);
         expect(cut.seen).toEqual(whole.seen);
-        expect(reader.partial).toBe(false);
       },
     ),
     { numRuns: 300 },

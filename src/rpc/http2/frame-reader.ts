@@ -36,11 +36,6 @@ export class FrameReader {
     this.prefaceLeft = isServer ? PREFACE.length : 0;
   }
 
-  /** True while a frame or the preface is incomplete. */
-  get partial(): boolean {
-    return this.carried > 0 || this.prefaceLeft > 0;
-  }
-
   feed(chunk: Buffer): void {
     let pos = 0;
     if (this.prefaceLeft > 0) {

@@ -48,7 +48,6 @@ export class IncomingFrames {
   }
 
   onFrame(type: number, flags: number, streamId: number, buf: Buffer, start: number, end: number): void {
-    this.connection.frames++;
     if (!this.connection.hasSettings && (type !== FrameType.Settings || (flags & Flag.Ack) !== 0)) {
       // This is how a server rejects a connection (rejection.ts).
       if (type === FrameType.Goaway && !this.isServer) return this.onGoawayFrame(streamId, buf, start, end);
