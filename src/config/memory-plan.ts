@@ -42,8 +42,8 @@ export interface MemoryPlan {
    */
   readonly writeCopyBytes: number;
   /**
-   * The number of connections on each client port. It does not allow for their buffers. An idle connection to
-   * the JSON gateway takes about 75 KB.
+   * The number of connections that each client port accepts however little memory is free. It does not allow
+   * for their buffers. An idle connection to the JSON gateway takes about 75 KB.
    */
   readonly connections: number;
   /**

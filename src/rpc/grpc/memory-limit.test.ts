@@ -133,6 +133,14 @@ test("bursts of all sizes on many connections pass the smallest budget", async (
   await Promise.all(Array.from({ length: 20 }, burst));
 });
 
+test("a crowd of idle connections may all send a large message at once", async () => {
+  server.group.memory.resize(1, 2_000_000);
+  server.group.windowBytes = 1;
+  for (let i = 0; i < 50; i++) await open();
+  const replies = await Promise.all(clients.map((client) => client.unary("/t.S/Echo", LARGE)));
+  expect([replies.map(({ length }) => length), warnings]).toEqual([clients.map(() => LARGE.length), []]);
+});
+
 test("handlers that have waited go on only as fast as their responses are read", async () => {
   const client = await open();
   const replies = Array.from({ length: 30 }, () => client.unary("/t.S/Hold", SMALL));

@@ -18,7 +18,7 @@ import type { HeaderBlock } from "../http2/hpack-decoder.js";
 import { literalBlock } from "../http2/hpack-encoder.js";
 import { IncomingFrames } from "../http2/incoming-frames.js";
 import { Keepalive } from "../http2/keepalive.js";
-import { ErrorCode, Setting, STREAM_ID_MAX } from "../http2/protocol.js";
+import { DEFAULT_WINDOW_BYTES, ErrorCode, Setting, STREAM_ID_MAX } from "../http2/protocol.js";
 import { StallWatch } from "../http2/stall-watch.js";
 import type { Http2Stream } from "../http2/stream.js";
 import { commonNameOf } from "../x509/certificate-names.js";
@@ -127,7 +127,7 @@ export class ServerConnection extends Http2Connection {
       true,
     );
     this.introduce(Setting.MaxConcurrentStreams, server.options.maxConcurrentStreams);
-    if (this.memory.isContended) this.narrowWindows();
+    if (this.memory.isContended || this.isCrowded) this.narrowWindows();
     this.touch();
   }
 
@@ -255,6 +255,11 @@ export class ServerConnection extends Http2Connection {
 
   set account(account: Account) {
     this.charged = account;
+  }
+
+  /** Whether even the smallest connection windows together let in enough to make memory tight. */
+  private get isCrowded(): boolean {
+    return this.group.members.size * DEFAULT_WINDOW_BYTES > this.group.memory.waiting.limit / 2;
   }
 
   /** Changes the window of every stream (RFC 9113 §6.9.2). A narrow one lets only small messages pass. */
@@ -474,7 +479,7 @@ export class ServerConnection extends Http2Connection {
     const blocksOthers = isStalled && memory.serving.bytes > 0 && this.group.memory.serving.isFull;
     if (this.memoryWatch.isStuck(blocksOthers, isSilent ? 0 : sender.bytesSent, second))
       return this.cut("socket-stalled", "the peer holds memory that others wait for");
-    if (!memory.isContended) this.narrowWindows(false);
+    if (!memory.isContended) this.narrowWindows(this.isCrowded);
     this.bridges?.onSweep();
     const isSlow = (sender.bytesSent - this.sentAtSweep) * sweeps(BUDGETS.queueDrainMs) < sender.queuedBytes;
     this.sentAtSweep = sender.bytesSent;
