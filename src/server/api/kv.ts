@@ -274,7 +274,7 @@ export class KvService {
     const onApplied = (outcome: EntryOutcome): void => {
       const { error, revision } = outcome;
       if (error !== undefined && error !== ErrCompacted) return reply.onApplied(outcome);
-      this.tasks.compact.onceFinished(this.store.compactedRevision, () => {
+      this.tasks.compact.onceFinished(this.store.compactedRevision, call, () => {
         if (call.cancelled) return;
         if (error !== undefined) failWith(call, error);
         else this.responder.respond(call, EMPTY_BYTES, revision);

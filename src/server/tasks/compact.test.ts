@@ -58,13 +58,23 @@ test("a wait for a compaction ends when a database snapshot brings the finished 
   const store = { compactedRevision: 5, finishedCompactRevision: -1 };
   const compact = new Compact(store as unknown as Store, environmentOf(new ManualClock()));
   const finished: number[] = [];
-  for (const revision of [5, 9]) compact.onceFinished(revision, () => finished.push(revision));
+  for (const revision of [5, 9]) compact.onceFinished(revision, { cancelled: false }, () => finished.push(revision));
   compact.onApplied();
   expect(finished).toEqual([]);
   store.finishedCompactRevision = 5;
   compact.onApplied();
   expect(finished).toEqual([5]);
   compact.stop();
+});
+
+test("a cancelled request no longer awaits its compaction", () => {
+  const store = { compactedRevision: 5, finishedCompactRevision: -1 };
+  const compact = new Compact(store as unknown as Store, environmentOf(new ManualClock()));
+  const call = { cancelled: false };
+  compact.onceFinished(5, call, () => {});
+  expect(compact.isAwaited).toBe(true);
+  call.cancelled = true;
+  expect(compact.isAwaited).toBe(false);
 });
 
 test("a compaction that was under way in an installed snapshot is finished", async () => {

@@ -52,7 +52,7 @@ export class Compact implements BackgroundTask {
   /** When the last compaction finished, in Unix seconds; 0 before the first. */
   lastFinishedAt = 0;
   /** The callbacks of physical compaction requests, with the revision that each waits for. */
-  private waiting: { readonly revision: number; readonly callback: () => void }[] = [];
+  private waiting: { revision: number; call: { readonly cancelled: boolean }; callback(): void }[] = [];
   readonly pauses = new Histogram(exponentialBounds(1, 2, 13));
   readonly totals = new Histogram(exponentialBounds(100, 2, 14));
   private readonly runSlice = (): void => this.slice();
@@ -84,13 +84,13 @@ export class Compact implements BackgroundTask {
   }
 
   /** Calls back once everything below `revision` is deleted. */
-  onceFinished(revision: number, callback: () => void): void {
+  onceFinished(revision: number, call: { readonly cancelled: boolean }, callback: () => void): void {
     if (this.store.finishedCompactRevision >= revision) callback();
-    else this.waiting.push({ revision, callback });
+    else this.waiting.push({ revision, call, callback });
   }
 
   get isAwaited(): boolean {
-    return this.waiting.length > 0;
+    return this.waiting.some(({ call }) => !call.cancelled);
   }
 
   private wake(): void {
