@@ -76,6 +76,16 @@ test("unread streams hold a fixed amount together, and lose no event", () => {
   for (const stream of streams) expect(revisionsOf(read(stream))).toEqual(revisions);
 });
 
+test("a shared response is divided between the streams that still hold it", () => {
+  const { watch, put, read } = setUp();
+  const [lagging, reading, closing] = [watch(), watch(), watch()];
+  put(20, 1000);
+  expect(lagging.proportionalBytes / lagging.queuedBytes).toBeCloseTo(1 / 3, 1);
+  read(reading);
+  closing.close();
+  expect(lagging.proportionalBytes).toBe(lagging.queuedBytes);
+});
+
 test("a paused client outlasts a compaction of its queued events", () => {
   const { store, hub, watch, put, read } = setUp();
   const stream = Object.assign(watch(), { blockedSinceMs: 0 });

@@ -54,6 +54,7 @@ export class ResponseQueue {
   push(receiver: Receiver, response: Response): void {
     this.receivers.push(receiver);
     this.responses.push(response);
+    response.holders++;
     if (response !== this.last) this.bytes += response.cost;
     this.last = response;
   }
@@ -65,6 +66,16 @@ export class ResponseQueue {
 
   get firstReceiver(): Receiver | undefined {
     return this.receivers.peek();
+  }
+
+  /** Like `bytes`, but each response is divided between all queues that hold it. */
+  get proportionalBytes(): number {
+    let bytes = 0;
+    for (let i = 0; i < this.length; i++) {
+      const { cost, holders } = this.responses.peek(i)!;
+      bytes += cost / holders;
+    }
+    return Math.round(bytes);
   }
 
   /** Returns the responses that `others` lacks. */
@@ -84,6 +95,7 @@ export class ResponseQueue {
     for (let i = 0, { length } = this; i < length; i++) {
       const receiver = this.receivers.shift()!;
       const response = this.responses.shift()!;
+      response.holders--;
       if (keeps(receiver, response, i)) this.push(receiver, response);
     }
   }
@@ -93,6 +105,7 @@ export class ResponseQueue {
     this.receivers.shift();
     const gone = this.responses.shift();
     if (gone === undefined) return;
+    gone.holders--;
     if (this.first !== gone) this.bytes -= gone.cost;
     if (this.length === 0) this.last = undefined;
   }

@@ -17,6 +17,8 @@ export class Response {
   readonly size: number;
   /** The number of times that this response has been queued. */
   receivers = 0;
+  /** How many of those are still in a queue. */
+  holders = 0;
   private encoded: Uint8Array = EMPTY_BYTES;
   private encodedEvents = 0;
   /** The body of a large response, which is encoded in place. */

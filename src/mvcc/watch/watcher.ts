@@ -240,6 +240,10 @@ export class BaseStream {
     return this.queue.bytes;
   }
 
+  get proportionalBytes(): number {
+    return this.queue.proportionalBytes;
+  }
+
   queuedWithout(others: ReadonlySet<Response>): Set<Response> {
     return this.queue.without(others);
   }

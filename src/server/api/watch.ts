@@ -175,7 +175,7 @@ class WatchSession implements CallObserver, Task {
   }
 
   get backlogBytes(): number {
-    return this.stream.queuedBytes;
+    return this.stream.proportionalBytes;
   }
 
   get isDone(): boolean {
