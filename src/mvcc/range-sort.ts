@@ -50,6 +50,15 @@ export class RangeSort {
     this.add(main, sub);
   }
 
+  /** Like `addNumber`, but keeps only the element that comes first. */
+  keepFirst(sortBy: number, main: number, sub: number): void {
+    if (this.length === 0) return this.addNumber(sortBy, main, sub);
+    if (this.descending ? sortBy <= this.numbers[0] : sortBy >= this.numbers[0]) return;
+    this.numbers[0] = sortBy;
+    this.mains[0] = main;
+    this.subs[0] = sub;
+  }
+
   /** Adds an element that is sorted by value. */
   addValue(main: number, sub: number): void {
     const value = this.readValue(main, sub);

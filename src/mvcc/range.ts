@@ -272,27 +272,20 @@ export class RangeReader implements Pin, RangeSource {
     if (this.passed === this.walkLimit) this.walked();
   }
 
-  private gather(revision: KeyRevision): void {
-    const { main, sub } = revision;
-    const { sort } = this;
-    if (sort === undefined) return;
-    switch (this.req.sortTarget) {
-      case SortTarget.Version:
-        return sort.addNumber(revision.version, main, sub);
-      case SortTarget.Create:
-        return sort.addNumber(revision.created, main, sub);
-      case SortTarget.Mod:
-        return sort.addNumber(main, main, sub);
-      default:
-        return sort.addValue(main, sub);
-    }
+  private gather({ created, main, sub, version }: KeyRevision): void {
+    const { limit, sortTarget } = this.req;
+    if (sortTarget >= SortTarget.Value) return this.sort?.addValue(main, sub);
+    const sortBy = sortTarget === SortTarget.Version ? version : sortTarget === SortTarget.Create ? created : main;
+    // Each waiter for a lock asks for the oldest or the newest of all the others.
+    if (limit === 1) this.sort?.keepFirst(sortBy, main, sub);
+    else this.sort?.addNumber(sortBy, main, sub);
   }
 
   /** Moves on to sorting or counting after the scan has reached the end of the range or the limit. */
   private walked(): void {
     const { req, sort } = this;
     if (sort !== undefined) {
-      this.more = req.limit > 0 && sort.length > req.limit;
+      this.more = req.limit > 0 && this.passed > req.limit;
       sort.finish();
       this.phase = Phase.Merge;
     } else this.countRest();
