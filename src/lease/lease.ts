@@ -2,11 +2,13 @@
 // keys. Keys are stored as Latin-1 strings, which take one byte per character and sort in the same order as
 // the bytes.
 
-import { latin1Text, printable } from "#base";
+import { latin1Text, printable, runSteps, type Steps } from "#base";
 import type { LeaseId } from "#proto";
 
 /** The expiry time of a lease on a member that is not the primary. */
 export const FOREVER = Number.POSITIVE_INFINITY;
+/** How many keys one step of a listing sorts or converts. */
+const STEP_KEYS = 1024;
 
 export class Lease {
   /** Primary only: a checkpoint has been proposed and is not known to have been applied. */
@@ -72,7 +74,15 @@ export class Lease {
   }
 
   sortedKeys(): Uint8Array[] {
-    return this.keySet === undefined ? [] : Array.from(this.keySet).sort().map(bytesOf);
+    return runSteps(this.sortedKeysInSteps());
+  }
+
+  /** Returns the keys that the lease has at the first step. */
+  *sortedKeysInSteps(): Steps<Uint8Array[]> {
+    const keys: Uint8Array[] = [];
+    for (const key of yield* mergeSort(Array.from(this.keySet ?? [])))
+      if (keys.push(bytesOf(key)) % STEP_KEYS === 0) yield;
+    return keys;
   }
 
   /** Describes the lease. `nowMs` is the time on the lessor's clock. */
@@ -91,6 +101,17 @@ export class LeaseKeys {
   attach(id: LeaseId, key: Uint8Array): void {
     this.byLease.set(id, (this.byLease.get(id) ?? new Set<string>()).add(latin1Text(key)));
   }
+}
+
+function* mergeSort(keys: string[]): Steps<string[]> {
+  if (keys.length <= STEP_KEYS) return keys.sort();
+  const left = yield* mergeSort(keys.slice(0, keys.length >> 1));
+  const right = yield* mergeSort(keys.slice(left.length));
+  for (let at = 0, l = 0, r = 0; at < keys.length; at++) {
+    keys[at] = r === right.length || (l < left.length && left[l] < right[r]) ? left[l++] : right[r++];
+    if (at % STEP_KEYS === 0) yield;
+  }
+  return keys;
 }
 
 function bytesOf(text: string): Uint8Array {

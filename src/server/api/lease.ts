@@ -1,7 +1,7 @@
 // The etcdserverpb.Lease service. Grants and revocations go through the log. Renewals and TimeToLive do not:
 // only the leader tracks when leases expire, so other members forward these requests to it.
 
-import type { Clock } from "#base";
+import { type Clock, runInSlices } from "#base";
 import { costOf } from "#fairness";
 import { type Lessor, TTL_SECONDS_MAX } from "#lease";
 import { LEASE_GRANT_COST } from "#mvcc";
@@ -53,7 +53,7 @@ export class LeaseService {
     private readonly responder: Responder,
     private readonly tasks: Pick<BackgroundTasks, "leader" | "noSpace" | "revokeLeases">,
     private readonly leaderGuard: LeaderGuard,
-    clock: Clock,
+    private readonly clock: Clock,
   ) {
     const { replica } = responder;
     this.listings = new LeaseGate(LISTED_LEASE_KEYS_MAX * LEASE_KEY_COST, clock);
@@ -144,12 +144,14 @@ export class LeaseService {
     );
   }
 
-  private timeToLiveNow(id: LeaseId, withKeys: boolean): Outcome<LeaseTimeToLive> {
+  private async timeToLiveNow(id: LeaseId, withKeys: boolean): Promise<Outcome<LeaseTimeToLive>> {
     if (!this.leases.isPrimary || !this.responder.replica.isLeader) return { ok: false, error: ErrNotLeader };
     const lease = this.leases.lookup(id);
     if (lease === undefined) return { ok: false, error: ErrLeaseNotFound };
     const ttl = this.leases.timeToLive(lease, this.tasks.revokeLeases.nowAfterPause());
-    return { ok: true, value: { id, ttl, grantedTtl: lease.ttl, keys: withKeys ? lease.sortedKeys() : [] } };
+    const { applying } = this.responder.replica;
+    const keys = withKeys ? await runInSlices(lease.sortedKeysInSteps(), this.clock, applying.sliceMs) : [];
+    return { ok: true, value: { id, ttl, grantedTtl: lease.ttl, keys } };
   }
 
   list(asked: Unauthorized<UnaryCall>, message: Uint8Array): void {
