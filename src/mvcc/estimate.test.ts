@@ -53,6 +53,15 @@ test("after a large value was read, the estimates of gets and updates still read
   expect(reads).toHaveLength(1);
 });
 
+test("without a memory limit, a write gets its response even if that was underestimated", () => {
+  const { store } = filledStore({ responseBytes: 1000 });
+  const put = Object.assign(putOf("k"), { value: new Uint8Array(2000) });
+  const request = Object.assign(new TxnRequest(), { success: [put, GET] });
+  const out = new WireWriter(16);
+  expect([store.estimate(request).rejection, store.applyTxn(request, out).error]).toEqual([undefined, undefined]);
+  expect(out.length).toBeGreaterThan(2000);
+});
+
 test("etcd's flags raise the limits", () => {
   expect(writeLimits(1280).keys).toBe(10 * writeLimits(128).keys);
   expect(writeLimits(128, 10e6).responseBytes).toBeGreaterThan(3 * writeLimits(128, 1.5e6).responseBytes);

@@ -28,7 +28,9 @@ export function txnPartsMax(opsMax: number): number {
 export interface WriteLimits {
   /** The keys that ranges may visit, beyond reading the whole store twice. */
   readonly keys: number;
+  /** The estimated size of the response, and the size at which building it stops although the write goes on. */
   readonly responseBytes: number;
+  readonly builtBytes: number;
   /** Under a memory limit, the size of the response together with the values that `ignore_value` keeps. */
   readonly copyBytes: number;
   /** The size of the largest value. */
@@ -40,11 +42,13 @@ export interface WriteLimits {
 /** Returns the limits for these values of --max-txn-ops and --max-request-bytes. */
 export function writeLimits(opsMax = 0, requestBytes = 0, copyBytes = Number.POSITIVE_INFINITY): WriteLimits {
   // gRPC sends no message of 2 GiB.
-  const responseBytes = Math.min(Math.max(2 ** 29, 256 * requestBytes), 2 ** 31 - 2 ** 27);
+  const sendableBytes = 2 ** 31 - 2 ** 27;
+  const responseBytes = Math.min(Math.max(2 ** 29, 256 * requestBytes), sendableBytes);
   return {
     keys: 100_000 * Math.max(128, opsMax),
     // The estimate does not see what the transaction itself writes.
     responseBytes: Math.min(responseBytes, copyBytes + requestBytes),
+    builtBytes: Math.min(sendableBytes, copyBytes + requestBytes),
     copyBytes,
     valueBytes: requestBytes,
     // Under a low limit, a few large values between the samples would matter.

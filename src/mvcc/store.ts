@@ -99,7 +99,7 @@ export class Store implements History {
       const write = new WriteTxn(
         this.state,
         this.leases,
-        limits.responseBytes,
+        limits.builtBytes,
         new StepBudget(options.stepKeys),
       );
       return new TxnRunner(this.state, this.leases, write);

@@ -175,7 +175,7 @@ export class Session implements EventSink {
 
   /** Restarts the store with smaller limits on a single write. */
   private limitWrites(keys: number, responseBytes: number): string {
-    this.limits = { ...writeLimits(), keys, responseBytes };
+    this.limits = { ...writeLimits(), keys, responseBytes, builtBytes: responseBytes };
     this.start();
     return "";
   }
