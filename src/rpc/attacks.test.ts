@@ -476,11 +476,22 @@ test("a client that never reads its responses holds bounded memory, and is disco
   await pass((2 * BUDGETS.socketStallMs) / 1_000);
   expect(logLines).toEqual([]);
   makeMemoryTight();
-  await pass(1);
+  await pass(BUDGETS.socketStallMs / 1_000 + 1);
   await expect.poll(() => server.group.members.size).toBe(1);
   expect(server.group.counters.cuts.get("socket-stalled")).toBe(1);
   expect(logLines).toHaveLength(1);
   expect(server.group.queuedBytes).toBe(0);
+});
+
+test("a paused reader of a stream is not disconnected for the request memory of others", async () => {
+  const client = await open([4, 0x7fff_ffff]);
+  client.send(windowUpdate(0, 0x7fff_0000), headers(1, requestFields("/test.Service/Feed")));
+  client.stopReading();
+  await expect.poll(() => dispatched.length).toBe(1);
+  dispatched[0].send(Buffer.alloc(30 * MIB));
+  makeMemoryTight();
+  await pass((3 * BUDGETS.socketStallMs) / 1_000);
+  expect([dispatched[0].queuedBytes > 0, logLines]).toEqual([true, []]);
 });
 
 test("a client that reads nothing and half-closes its connection leaves no socket behind", async () => {

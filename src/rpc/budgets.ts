@@ -153,7 +153,7 @@ export const BUDGETS = {
   undecidedConnections: 4_096,
   /** How long after the end of an HTTP response a request that is still sending its body is reset. */
   bodyAfterResponseMs: 10_000,
-  /** How long a socket may accept no data while output is waiting: see `endsStalls`. */
+  /** How long a server may not read, and how long a client may stall with request memory while that is tight. */
   socketStallMs: 20_000,
   /**
    * While queuedBytesTotal is exceeded, a connection must read fast enough to empty its queue within

@@ -304,7 +304,8 @@ export class ClientConnection extends Http2Connection {
     if (this.hasRoom) this.wakeAll();
   }
 
-  protected override onSweep(second: number): void {
+  protected override onSweep(second: number, isSocketStuck: boolean): void {
+    if (isSocketStuck) return this.cut("socket-stalled", "the peer does not read");
     this.keepalive.sweep(this, second, this.receivedAt);
   }
 

@@ -290,27 +290,6 @@ test("a flood of urgent calls on many connections takes turns with another clien
   await expect.poll(() => costly).toBe(100);
 });
 
-test("connections whose calls are rejected for lack of memory are read only in their turns", async () => {
-  server.group.memory.resize(110_000, -1);
-  const holder = await open();
-  holder.send(all(7, (stream) => call(stream, Buffer.alloc(16_000), "/t.S/Hold")));
-  await expect.poll(() => held.length).toBe(7);
-  const greedy = await Promise.all(Array.from({ length: 10 }, open));
-  const rejected = vi.spyOn(server.group.overloadLog, "rejected");
-  let [before, most] = [0, 0];
-  for (const client of greedy)
-    client.send(all(40, (stream) => call(stream, Buffer.alloc(16_000), "/t.S/Hold")));
-  const { counters } = server.group;
-  while (counters.streamsOpened < 407) {
-    clock.advance(BUDGETS.sweepMs);
-    await new Promise(setImmediate);
-    most = Math.max(most, rejected.mock.calls.length - before);
-    before = rejected.mock.calls.length;
-  }
-  expect(before).toBeGreaterThan(300);
-  expect(most).toBeLessThan(100);
-});
-
 test("large messages in progress are bounded by their total size", async () => {
   const client = await open();
   client.send(all(1_000, (stream) => call(stream, Buffer.alloc(16_000), "/t.S/Hold")));

@@ -75,8 +75,6 @@ export class ServerConnection extends Http2Connection {
   readonly inbox: StreamInbox = new StreamInbox(this);
   /** True while the connection waits for a turn of the dispatcher. */
   private awaitsTurn = false;
-  /** True from a rejection until the connection's next turn. */
-  private restsAfterRejection = false;
   /** True while streams begin with a window of `smallMessageBytes`. */
   private isNarrow = false;
   /** So little that narrowing closes no window of a stream whose input is consumed. */
@@ -271,21 +269,11 @@ export class ServerConnection extends Http2Connection {
     this.touch();
   }
 
-  /**
-   * Rejects a request that has had no effect, because there is no memory for it to wait. Its client may send it
-   * again at once, and reading that takes time too, so the connection is not read before its next turn.
-   */
+  /** Rejects a request that has had no effect, because there is no memory for it to wait. */
   refuse(stream: Http2Stream): void {
-    const { group } = this;
-    group.overloadLog.rejected(this.account, "request memory");
+    this.group.overloadLog.rejected(this.account, "request memory");
     this.resetStream(stream, ErrorCode.RefusedStream);
     stream.receiveReset(ErrorCode.RefusedStream, "");
-    if (this.restsAfterRejection) return;
-    this.restsAfterRejection = true;
-    void group.dispatcher.turnFor(this.account, BUDGETS.dispatchQuantumMs).then(() => {
-      this.restsAfterRejection = false;
-      this.touch();
-    });
   }
 
   override isIdle(streamId: number): boolean {
@@ -377,7 +365,7 @@ export class ServerConnection extends Http2Connection {
    * However, if output is blocked by flow control, the client's WINDOW_UPDATE must still be read.
    */
   protected override get wantsInput(): boolean {
-    if (this.out.blocked || this.inbox.length > 0 || this.restsAfterRejection) return false;
+    if (this.out.blocked || this.inbox.length > 0) return false;
     return !this.queue.isFull || this.sender.queuedBytes > BUDGETS.parkCallsBytes;
   }
 
@@ -462,10 +450,6 @@ export class ServerConnection extends Http2Connection {
     this.server.forget(this);
   }
 
-  protected override get endsStalls(): boolean {
-    return this.group.memory.isTight;
-  }
-
   protected override onSweep(second: number): void {
     const { memory, queue, sender } = this;
     const awaitsInput = memory.reservedBytes > 0 && queue.length + queue.callsInFlight === 0;
@@ -476,7 +460,7 @@ export class ServerConnection extends Http2Connection {
     );
     const isStalled = isSilent || this.hasMuchUnread;
     memory.setStalled(isStalled);
-    const blocksOthers = isStalled && memory.serving.bytes > 0 && this.group.memory.serving.isFull;
+    const blocksOthers = isStalled && this.group.memory.isTight && memory.serving.bytes + memory.waiting.bytes > 0;
     if (this.memoryWatch.isStuck(blocksOthers, isSilent ? 0 : sender.bytesSent, second))
       return this.cut("socket-stalled", "the peer holds memory that others wait for");
     if (!memory.isContended) this.narrowWindows(this.isCrowded);

@@ -148,11 +148,8 @@ export abstract class Http2Connection {
   protected get wantsData(): boolean {
     return true;
   }
-  /** Whether a peer is disconnected that stops reading. */
-  protected get endsStalls(): boolean {
-    return true;
-  }
-  protected abstract onSweep(second: number): void;
+  /** @param isSocketStuck whether the socket has accepted none of its output for `socketStallMs` */
+  protected abstract onSweep(second: number, isSocketStuck: boolean): void;
   /** Called when the connection and all of its streams are closed. */
   protected abstract onClosed(reason: string): void;
 
@@ -466,7 +463,6 @@ export abstract class Http2Connection {
     if (!this.hasSettings && second - this.openedAt >= this.handshakeSweeps) {
       return this.connectionError(ErrorCode.SettingsTimeout, "no SETTINGS in time", "handshake-timeout");
     }
-    if (isStuck && this.endsStalls) return this.cut("socket-stalled", "the peer does not read");
-    this.onSweep(second);
+    this.onSweep(second, isStuck);
   }
 }
