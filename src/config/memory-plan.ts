@@ -3,7 +3,7 @@
 // those constants are therefore in force again.
 //
 // No load fills all queues at once, so the shares add up to more than is available. embed/memory-guard.ts
-// watches the sum. When the limit of a running member changes, only the guard and the two classes of request
+// watches the sum. When the limit of a running member changes, only the guard, the connections and the request
 // memory follow it. The other shares keep their size until a restart.
 //
 // The shares bound what piles up under load. They do not bound a single write, which is applied as a whole, nor
