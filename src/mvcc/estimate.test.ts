@@ -58,7 +58,10 @@ test("without a memory limit, a write gets its response even if that was underes
   const put = Object.assign(putOf("k"), { value: new Uint8Array(2000) });
   const request = Object.assign(new TxnRequest(), { success: [put, GET] });
   const out = new WireWriter(16);
-  expect([store.estimate(request).rejection, store.applyTxn(request, out).error]).toEqual([undefined, undefined]);
+  expect([store.estimate(request).rejection, store.applyTxn(request, out).error]).toEqual([
+    undefined,
+    undefined,
+  ]);
   expect(out.length).toBeGreaterThan(2000);
 });
 

@@ -275,7 +275,8 @@ export class RangeReader implements Pin, RangeSource {
   private gather({ created, main, sub, version }: KeyRevision): void {
     const { limit, sortTarget } = this.req;
     if (sortTarget >= SortTarget.Value) return this.sort?.addValue(main, sub);
-    const sortBy = sortTarget === SortTarget.Version ? version : sortTarget === SortTarget.Create ? created : main;
+    const sortBy =
+      sortTarget === SortTarget.Version ? version : sortTarget === SortTarget.Create ? created : main;
     // Each waiter for a lock asks for the oldest or the newest of all the others.
     if (limit === 1) this.sort?.keepFirst(sortBy, main, sub);
     else this.sort?.addNumber(sortBy, main, sub);

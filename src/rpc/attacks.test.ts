@@ -662,7 +662,7 @@ test("a client that ignores the narrowed windows is rejected once its messages e
   expect(memory.waiting.bytes).toBeLessThanOrEqual(5 * MIB);
 });
 
-test("a silent client keeps its reservation, unless memory is tight and others would wait for it", async () => {
+test("silent clients keep their reservations until memory is tight", async () => {
   const { serving } = server.group.memory;
   serving.limit = KIB;
   for (const isTight of [false, true]) {
@@ -670,7 +670,7 @@ test("a silent client keeps its reservation, unless memory is tight and others w
     (await open()).send(headers(1), data(1, message(Buffer.alloc(MIB)).subarray(0, KIB)));
     await expect.poll(() => serving.isFull).toBe(true);
     await pass(BUDGETS.socketStallMs / 1_000 + 4);
-    expect([serving.bytes, logLines.length]).toEqual([0, Number(isTight)]);
+    expect([serving.bytes, logLines.length]).toEqual([0, isTight ? 2 : 0]);
   }
 });
 

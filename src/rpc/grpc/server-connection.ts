@@ -460,7 +460,8 @@ export class ServerConnection extends Http2Connection {
     );
     const isStalled = isSilent || this.hasMuchUnread;
     memory.setStalled(isStalled);
-    const blocksOthers = isStalled && this.group.memory.isTight && memory.serving.bytes + memory.waiting.bytes > 0;
+    const blocksOthers =
+      isStalled && this.group.memory.isTight && memory.serving.bytes + memory.waiting.bytes > 0;
     if (this.memoryWatch.isStuck(blocksOthers, isSilent ? 0 : sender.bytesSent, second))
       return this.cut("socket-stalled", "the peer holds memory that others wait for");
     if (!memory.isContended) this.narrowWindows(this.isCrowded);

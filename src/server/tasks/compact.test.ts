@@ -58,7 +58,8 @@ test("a wait for a compaction ends when a database snapshot brings the finished 
   const store = { compactedRevision: 5, finishedCompactRevision: -1 };
   const compact = new Compact(store as unknown as Store, environmentOf(new ManualClock()));
   const finished: number[] = [];
-  for (const revision of [5, 9]) compact.onceFinished(revision, { cancelled: false }, () => finished.push(revision));
+  for (const revision of [5, 9])
+    compact.onceFinished(revision, { cancelled: false }, () => finished.push(revision));
   compact.onApplied();
   expect(finished).toEqual([]);
   store.finishedCompactRevision = 5;

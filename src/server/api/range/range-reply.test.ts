@@ -272,7 +272,9 @@ test("a slow response delays a physical compaction only briefly", async () => {
   const call = ask(new SlowCall());
   await until(() => call.pieces.length >= 2, "the first piece");
   await compactAll();
-  const finished = new Promise<void>((resolve) => life.server.tasks.compact.onceFinished(62, { cancelled: false }, resolve));
+  const finished = new Promise<void>((resolve) =>
+    life.server.tasks.compact.onceFinished(62, { cancelled: false }, resolve),
+  );
   const holds = () => setTimer.mock.calls.filter(([ms]) => ms === HOLD_MS);
   holds()[0][1]();
   expect(holds()).toHaveLength(1);
