@@ -3,7 +3,7 @@
 // those constants are therefore in force again.
 //
 // No load fills all queues at once, so the shares add up to more than is available. embed/memory-guard.ts
-// watches the sum. When the limit of a running member changes, only the guard, the connections and the request
+// watches the sum. When the limit of a running member changes, only the guard and the two classes of request
 // memory follow it. The other shares keep their size until a restart.
 //
 // The shares bound what piles up under load. They do not bound a single write, which is applied as a whole, nor
@@ -42,8 +42,8 @@ export interface MemoryPlan {
    */
   readonly writeCopyBytes: number;
   /**
-   * The number of connections that each client port accepts however little memory is free. It does not allow
-   * for their buffers. An idle connection to the JSON gateway takes about 75 KB.
+   * The number of connections on each client port. It does not allow for their buffers. An idle connection to
+   * the JSON gateway takes about 75 KB.
    */
   readonly connections: number;
   /**

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { SILENT } from "#base";
 import { Client, op } from "#client";
 import { planMemory, RUNTIME_BYTES } from "#config";
@@ -52,15 +52,14 @@ function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, reques
   const { counters, memory } = new RpcServer().group;
   const connections = { counters, memory, shed, windowBytes: 0 };
   const watch = { releaseUnread: () => (heap.unread = 0) };
-  const listeners = { limitClients: vi.fn() };
   const guard = new MemoryGuard(
     limit,
-    { store, watch, connections, listeners, requestBytesMax: requestMib * MIB },
+    { store, watch, connections, requestBytesMax: requestMib * MIB },
     clock,
     logger,
   );
   guard.start();
-  return { heap, store, warnings, clock, plan, guard, counters, limit, listeners, memory };
+  return { heap, store, warnings, clock, plan, guard, counters, limit, memory };
 }
 
 test("collects garbage only above the plan, and closes no connection if that is enough", () => {
@@ -117,16 +116,6 @@ test("follows a limit that is set, lowered and lifted", () => {
     [80, true, false],
     [2048, false, true],
   ]);
-});
-
-test("limits the number of connections only while little memory is free", () => {
-  const { heap, clock, listeners, plan } = guarded();
-  const limits = [0, 60, 0].map((mib) => {
-    heap.output = mib * MIB;
-    clock.advance(1000);
-    return listeners.limitClients.mock.lastCall?.[0];
-  });
-  expect(limits).toEqual([Number.POSITIVE_INFINITY, plan.connections, Number.POSITIVE_INFINITY]);
 });
 
 test("closes no connection for memory that the key index has not touched", () => {

@@ -19,8 +19,6 @@ const SAMPLE_MS_MAX = 1000;
 const RESPONSE_COPIES = 4;
 /** Memory is short above this fill. The rest of the limit is for the program's code and for the page cache. */
 const SHORT_FILL = 0.78;
-/** Above this fill, the waiting requests may need the rest, so connections are limited to the planned number. */
-const CROWDED_FILL = 0.6;
 /**
  * The part of the limit by which the use may grow between two samples or collections. Connections may always hold
  * this much together, so none is closed in vain when the keys fill the memory.
@@ -54,7 +52,6 @@ export interface GuardedMember {
     readonly untouchedIndexBytes: number;
   };
   readonly connections: Pick<ConnectionGroup, "counters" | "memory" | "shed" | "windowBytes">;
-  readonly listeners: { limitClients(connections: number): void };
   readonly watch: { releaseUnread(): void };
   readonly requestBytesMax: number;
 }
@@ -142,7 +139,6 @@ export class MemoryGuard {
     this.sampledTrafficBytes = this.trafficBytes;
     this.checkLimit();
     const { collected, fill, limitBytes, plan, usedBytes } = this;
-    this.member.listeners.limitClients(fill > CROWDED_FILL ? plan.connections : Number.POSITIVE_INFINITY);
     collected.fill = Math.min(collected.fill, fill);
     collected.usedBytes = Math.min(collected.usedBytes, usedBytes);
     const roomBytes = Math.min(
@@ -184,13 +180,15 @@ export class MemoryGuard {
     const { connections, requestBytesMax } = this.member;
     this.limitBytes = limitBytes;
     this.plan = planMemory(limitBytes, requestBytesMax);
-    this.member.listeners.limitClients(Number.POSITIVE_INFINITY);
     connections.memory.resize(this.plan.requestBytes, this.plan.waitingRequestBytes);
     connections.windowBytes = this.plan.requestBytes / 2;
     const fields = { "limit-bytes": limitBytes, "request-bytes-max": connections.memory.serving.limit };
     if (this.timer !== undefined)
       return this.logger.info("the memory limit has changed; caches keep their size until a restart", fields);
-    this.logger.info("sized caches and queues for the memory limit", fields);
+    this.logger.info("sized caches and queues for the memory limit", {
+      ...fields,
+      "connections-max": this.plan.connections,
+    });
   }
 
   private checkLimit(): void {

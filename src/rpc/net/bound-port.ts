@@ -24,7 +24,7 @@ export class BoundPort {
   private readonly early = new Set<Socket>();
   private onConnection: (socket: Socket) => void = (socket) => this.hold(socket);
 
-  private constructor(private readonly connectionsMax: number) {
+  private constructor() {
     this.server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 });
     this.server.on("connection", (socket: Socket) => this.onConnection(socket));
     this.server.on("connection", yieldToConnections);
@@ -39,13 +39,13 @@ export class BoundPort {
     logger: Logger = SILENT,
     connectionsMax = Number.POSITIVE_INFINITY,
   ): Promise<BoundPort> {
-    const bound = new BoundPort(connectionsMax);
+    const bound = new BoundPort();
     bound.server.maxConnections = connectionsMax;
     const log = new LimitedLog(logger, NODE_CLOCK);
     bound.server.on("drop", (peer) =>
       log.warn("closed a new connection, because the port has reached its limit", () => ({
         "remote-addr": peer?.remoteAddress,
-        "connections-max": bound.server.maxConnections,
+        "connections-max": connectionsMax,
         remedy:
           "find the client that leaks connections with `ss -tn`, or raise the memory or open files limit",
       })),
@@ -59,11 +59,6 @@ export class BoundPort {
   get port(): number {
     const address = this.server.address();
     return address !== null && typeof address === "object" ? address.port : 0;
-  }
-
-  /** Lowers the limit that the port was bound with, until the next call. Open connections stay open. */
-  limitTo(connections: number): void {
-    this.server.maxConnections = Math.min(connections, this.connectionsMax);
   }
 
   /** Passes every connection to `onConnection`, beginning with those that were held. */
