@@ -38,6 +38,12 @@ test.each([
   expect(cost).toBeGreaterThanOrEqual(KEYS);
 });
 
+test("under a memory limit, the estimate does not read a whole range either", () => {
+  const { store, reads } = filledStore(writeLimits(128, 1.5e6, 16e6));
+  expect(store.estimate(LIST).bytes).toBeGreaterThan(10 * KEYS);
+  expect(reads.length).toBeLessThan(KEYS / 4);
+});
+
 test("one large value among the samples does not count for its neighbors", () => {
   const { store } = filledStore({});
   store.applyPut(Object.assign(putOf("k0"), { value: new Uint8Array(1e6) }), undefined);

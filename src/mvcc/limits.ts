@@ -51,7 +51,7 @@ export function writeLimits(opsMax = 0, requestBytes = 0, copyBytes = Number.POS
     builtBytes: Math.min(sendableBytes, copyBytes + requestBytes),
     copyBytes,
     valueBytes: requestBytes,
-    // Under a low limit, a few large values between the samples would matter.
-    samples: copyBytes < responseBytes ? 100_000 : 128,
+    // Under a low limit, a few large values between the samples would matter. The estimate is not sliced.
+    samples: copyBytes < responseBytes ? 512 : 128,
   };
 }
