@@ -12,11 +12,10 @@ import { pathOf } from "#client";
 import { StatusCode } from "#proto";
 import {
   type CallMetadata,
-  type ClientConnection,
+  ClientConnection,
   ConnectionGroup,
   commonNameOf,
   connectInProcess,
-  dial,
   MESSAGE_BYTES_MAX,
   parseTimeout,
   type Relay,
@@ -51,6 +50,15 @@ const INVALID_REQUESTS = { client: "invalid JSON requests" };
 /** These headers stop a browser from interpreting the response. */
 const PLAIN_TEXT = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
 
+const LINK_OPTIONS = {
+  authority: "gateway",
+  scheme: "http",
+  maxReceiveBytes: MESSAGE_BYTES_MAX,
+  maxSendBytes: MESSAGE_BYTES_MAX,
+  keepaliveTimeMs: 0,
+  keepaliveTimeoutMs: 0,
+} as const;
+
 /** The two ends of an in-process connection, and the HTTP connection that it serves. */
 class Link implements Relay {
   /** The size of the responses that are being converted or sent. */
@@ -79,8 +87,6 @@ class Link implements Relay {
 export class JsonGateway {
   private readonly group = new ConnectionGroup(NODE_CLOCK, SILENT);
   private readonly links = new WeakMap<Socket, Link>();
-  /** Pipelined requests arrive while their link is still being made, and must share it. */
-  private readonly connecting = new WeakMap<Socket, Promise<Link>>();
 
   /**
    * @param certificatesNameUsers returns true if client certificates currently identify users. The gateway
@@ -121,7 +127,7 @@ export class JsonGateway {
 
   private async unary(method: DescMethod, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const options = callOptionsOf(request);
-    const link = await this.linkOf(request);
+    const link = this.linkOf(request);
     const { connection, served } = link;
     const message = await this.oneMessage(method.input, request, served);
     const reply = await connection.unary(pathOf(method), message, options);
@@ -137,7 +143,7 @@ export class JsonGateway {
 
   private async stream(method: DescMethod, request: IncomingMessage, response: ServerResponse) {
     const options = callOptionsOf(request);
-    const link = await this.linkOf(request);
+    const link = this.linkOf(request);
     const { connection, served } = link;
     const messages =
       method.methodKind === "server_streaming"
@@ -203,25 +209,18 @@ export class JsonGateway {
   }
 
   /** Returns the in-process RPC connection for an HTTP connection, creating it if necessary. */
-  private async linkOf({ socket }: IncomingMessage): Promise<Link> {
+  private linkOf({ socket }: IncomingMessage): Link {
     const known = this.links.get(socket);
-    if (known?.connection.usable === true) return known;
-    const link =
-      this.connecting.get(socket) ?? this.connect(socket).finally(() => this.connecting.delete(socket));
-    this.connecting.set(socket, link);
-    return link;
+    return known?.connection.usable === true ? known : this.connect(socket);
   }
 
-  private async connect(socket: Socket): Promise<Link> {
+  /** Calls need not wait for the server's SETTINGS, which would cost every new connection three iterations. */
+  private connect(socket: Socket): Link {
     const { remoteAddress, remotePort } = socket;
     const origin = { via: "gateway", commonName: commonNameOf(socket) ?? "" };
     const near = connectInProcess(this.rpc, { remoteAddress, remotePort, origin });
-    const connection = await dial({
-      address: { path: "gateway" },
-      group: this.group,
-      openSocket: () => near,
-      maxReceiveBytes: MESSAGE_BYTES_MAX,
-    });
+    const connection = new ClientConnection(near, this.group, LINK_OPTIONS);
+    connection.onMaxStreams(this.rpc.options.maxConcurrentStreams);
     const link = new Link(connection, near.served, socket);
     near.served.relay = link;
     if (socket.destroyed) connection.close();
@@ -232,7 +231,7 @@ export class JsonGateway {
 
   /** Separate from `connect`, so that the listener does not keep a replaced link in memory. */
   private closeLinkWith(socket: Socket): void {
-    socket.once("close", () => this.links.get(socket)?.connection.close());
+    socket.once("close", () => this.links.get(socket)?.connection.destroy("the client has left"));
   }
 }
 

@@ -46,6 +46,8 @@ export async function* jsonObjects(
   const bodyBytes = Math.min(declaredBytes || served.maxReceiveBytes, bytesMax);
   const end = new ObjectEnd(Math.max(PARTS_MAX, Math.floor(bytesMax / 20)));
   // Most bodies arrive with their headers, and setting up a stream's iterator takes longer than parsing them.
+  // Node passes them on only after the request's listener has returned.
+  await Promise.resolve();
   const hasArrived = declaredBytes > 0 && body.readableLength === declaredBytes;
   try {
     for await (const chunk of hasArrived

@@ -25,8 +25,6 @@ export interface ConnectOptions extends Partial<Omit<ClientConnectionOptions, "s
   readonly connectTimeoutMs?: number | undefined;
   /** Aborts the attempt to connect. It has no effect once the connection is established. */
   readonly signal?: AbortSignal | undefined;
-  /** Lets many connections share their timers and flushes. It replaces `logger`. */
-  readonly group?: ConnectionGroup | undefined;
   readonly clock?: Clock | undefined;
   readonly logger?: Logger | undefined;
 }
@@ -68,7 +66,7 @@ export function dial(options: ConnectOptions): Promise<ClientConnection> {
 }
 
 function startHttp2(socket: Socket, options: ConnectOptions, clock: Clock): ClientConnection {
-  return new ClientConnection(socket, options.group ?? new ConnectionGroup(clock, options.logger ?? SILENT), {
+  return new ClientConnection(socket, new ConnectionGroup(clock, options.logger ?? SILENT), {
     authority: authorityOf(options.address),
     scheme: options.tls === undefined ? "http" : "https",
     maxReceiveBytes: options.maxReceiveBytes ?? DEFAULTS.maxReceiveBytes,
