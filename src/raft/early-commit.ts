@@ -6,7 +6,7 @@
 
 import { utf8 } from "#base";
 import { MessageType, RaftMessage } from "#proto";
-import { ProgressState } from "./progress.js";
+import { type Progress, ProgressState } from "./progress.js";
 import type { Raft } from "./raft.js";
 import { Role } from "./role.js";
 
@@ -25,7 +25,7 @@ export function visibleIndex({ role, log, announced }: Raft): number {
 export function announce(raft: Raft, index: number): void {
   if (!raft.config.earlyCommit || index <= raft.log.committed || !mayAnnounce(raft)) return;
   for (const member of raft.tracker.members) {
-    if (member.isLearner || !member.wantsAnnouncements) continue;
+    if (member.isLearner || member.id === raft.id) continue;
     const m = new RaftMessage(MessageType.Heartbeat, member.id);
     m.index = index;
     raft.announced = index;
@@ -39,8 +39,15 @@ function mayAnnounce(raft: Raft): boolean {
   if (voters.isJoint || voters.incoming.size !== 3 || !voters.has(raft.id)) return false;
   if (raft.pendingConfIndex > raft.log.applied) return false;
   if (raft.uncommittedBytes > UNCOMMITTED_BYTES_MAX) return false;
-  // With one follower down, reads would wait for the disk of the other one.
-  return members.every(({ isLearner, state }) => isLearner || state === ProgressState.Replicate);
+  return members.every((one) => one.id === raft.id || one.isLearner || takesPart(one));
+}
+
+/**
+ * With one follower down, reads would wait for the disk of the other one. One that cannot commit early would be a
+ * round trip behind the other one's clients, and a Go member would reject their new tokens meanwhile.
+ */
+function takesPart({ state, wantsAnnouncements }: Progress): boolean {
+  return wantsAnnouncements && state === ProgressState.Replicate;
 }
 
 /** Handles an announcement on a follower. It gets no response. */

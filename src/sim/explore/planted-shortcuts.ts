@@ -25,10 +25,7 @@ const ASKS_FORMER_LEADER: readonly Patch[] = [
 ];
 
 /** Harmless by itself. Without it, only followers that have accepted an append get announcements. */
-const ANNOUNCES_TO_ALL: readonly Patch[] = [
-  { file: EARLY, find: "!member.wantsAnnouncements", replace: "member.id === raft.id" },
-  { file: EARLY, find: "state === ProgressState.Replicate", replace: "true" },
-];
+const ANNOUNCES_TO_ALL: readonly Patch[] = [{ file: EARLY, find: "takesPart(one)", replace: "true" }];
 
 export const PLANTED_IN_SHORTCUTS = [
   {

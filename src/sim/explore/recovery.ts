@@ -120,8 +120,14 @@ export class Recovery {
     };
     if (isKnown(state)) return true;
     const { state: end, isServing } = recover(this.cluster, state, undefined, isKnown);
-    // Members that have lost data may have refused to start in the meantime.
-    const mayLack = this.cluster.all(end).some(({ machine }) => machine.hasForgotten);
+    // Members that have lost data may have refused to start in the meantime, and a pending removal may have
+    // left too few voters.
+    const mayLack = this.cluster
+      .all(end)
+      .some(
+        ({ machine, voters }, place) =>
+          machine.hasForgotten || voters[0].length < this.cluster.local(state, place).voters[0].length,
+      );
     if (!isServing && !(mayLack && !hasMajority(this.cluster, end))) return false;
     for (let i = 0; i < passed.length; i += 2) this.known.add(passed[i], passed[i + 1]);
     return true;

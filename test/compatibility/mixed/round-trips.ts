@@ -17,27 +17,22 @@ const ROUNDS = Number(process.env.ROUNDS ?? 10);
 export async function expectShortcutsBeside(other: ProcessKind): Promise<void> {
   const cluster = await TestCluster.start(["process", "process", other], ["--election-timeout=3000"]);
   onTestFinished(() => cluster.destroy());
-  const taken = await shortcutsUnder(cluster, 0, true);
+  const none = { reads: 0, commits: 0 };
+  expect(await shortcutsUnder(cluster, 2), "with the other one as the leader").toEqual(none);
+  const taken = await shortcutsUnder(cluster, 0);
   expect(taken.reads, "with the other one as a follower").toBeGreaterThan(0);
-  expect(await shortcutsUnder(cluster, 2), "with the other one as the leader").toEqual({
-    reads: 0,
-    commits: 0,
-  });
-  await shortcutsUnder(cluster, 0, true);
-  // The leader stays, so it still believes that this member wants announcements.
+  expect(taken.commits, "with the other one as a follower").toBe(0);
   await cluster.exchange(1, other, "kill");
-  expect(await shortcutsUnder(cluster, 0), "after a rollback").toEqual({ reads: 0, commits: 0 });
+  expect(await shortcutsUnder(cluster, 0), "after a rollback").toEqual(none);
+  for (const index of [1, 2]) await cluster.exchange(index, "process");
+  // On loopback the commit index may arrive before the fsync ends.
+  let commits = 0;
+  for (let i = 0; i < 10 && commits === 0; i++) ({ commits } = await shortcutsUnder(cluster, 0));
+  expect(commits, "after the upgrade").toBeGreaterThan(0);
 }
 
-/**
- * Makes a member the leader, uses all members at once, and returns the shortcuts that this took.
- * @param untilEarlyCommit goes on until there was one, because on loopback the commit index may arrive first
- */
-async function shortcutsUnder(
-  cluster: TestCluster,
-  leader: number,
-  untilEarlyCommit = false,
-): Promise<Shortcuts> {
+/** Makes a member the leader, uses all members at once, and returns the shortcuts that this took. */
+async function shortcutsUnder(cluster: TestCluster, leader: number): Promise<Shortcuts> {
   const clients = cluster.endpoints.map((endpoint) => new TestClient(endpoint));
   onTestFinished(() => {
     for (const client of clients) client.close();
@@ -53,12 +48,9 @@ async function shortcutsUnder(
     return all.reduce((a, b) => ({ reads: a.reads + b.reads, commits: a.commits + b.commits }));
   };
   const before = await total();
-  for (;;) {
-    await Promise.all(clients.map((writer, i) => writeAndRead(writer, clients, utf8(`k${i}`))));
-    const { reads, commits } = await total();
-    if (!untilEarlyCommit || commits > before.commits)
-      return { reads: reads - before.reads, commits: commits - before.commits };
-  }
+  await Promise.all(clients.map((writer, i) => writeAndRead(writer, clients, utf8(`k${i}`))));
+  const { reads, commits } = await total();
+  return { reads: reads - before.reads, commits: commits - before.commits };
 }
 
 async function writeAndRead(
