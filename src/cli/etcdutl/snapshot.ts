@@ -166,7 +166,7 @@ async function restore(context: Context): Promise<undefined> {
     bumpRevision,
     autoBump,
     onBump: (amount: number): void => {
-      if (autoBump) bump.push("--bump-revision", String(amount), "--mark-compacted");
+      if (amount > 0) bump.push("--bump-revision", String(amount), "--mark-compacted");
     },
     identities: await loadIdentities(flags.list("identity")),
     point,
@@ -176,7 +176,8 @@ async function restore(context: Context): Promise<undefined> {
   const restored = await restoreBackup(options, await context.logger());
   if (restored !== undefined)
     context.streams.out(summaryOf({ ...restored, pinned: [...restored.pinned, ...bump] }, point));
-  if (autoBump) context.streams.out(`For the other members, replace --auto-bump with: ${bump.join(" ")}\n`);
+  else if (autoBump)
+    context.streams.out(`For the other members, replace --auto-bump with: ${bump.join(" ")}\n`);
 }
 
 function restorePointOf({ flags }: Context): RestorePoint {

@@ -527,16 +527,17 @@ describe("at a location with several clusters", () => {
     expect((await bump(10)).stderr).toContain(
       "have seen revision 14: restore every member with --bump-revision 21",
     );
-    expect((await bump(21)).code).toBe(0);
+    expect(await bump(21)).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining("--bump-revision 21 --mark-compacted ..."),
+    });
   });
 
   const bumpBy = (amount: number): string[] => [`--bump-revision=${amount}`, "--mark-compacted"];
 
   async function autoBump(...source: string[]): Promise<number> {
     const { stdout, stderr } = await restore(...source, "--auto-bump");
-    const amount = Number(
-      /replace --auto-bump with: --bump-revision (\d+) --mark-compacted/.exec(stdout)?.[1],
-    );
+    const amount = Number(/--bump-revision (\d+) --mark-compacted/.exec(stdout)?.[1]);
     for (const log of [stderr, (await restore(...source, ...bumpBy(amount))).stderr])
       expect(log).toMatch(new RegExp(`"new-latest-revision": ?${3 + amount}\\b`));
     return amount;
