@@ -13,10 +13,10 @@ test.each([
   ["two later decisions", "-a@0 -b@100 -c@101", undefined, "bc", true],
   ["a namespace, and a later decision", "+a@0 -b@35 -a@40 -c@900", undefined, "c", true],
   ["a wrong write whose key is deleted much later", "+a@0 -b@899 -a@900", undefined, "ba", true],
-  ["a slow finalizer, and a later decision", "+a@0 -b@5 -a@900 -c@999", undefined, "c", true],
+  ["a later decision before the first key goes", "+a@0 -b@5 -c@900 -a@901", undefined, "ca", true],
   ["a wrong write", "+a@0 -b@1", undefined, "b", false],
   ["unknown times", "-a -b -c", undefined, "", true],
-  ["an unknown time, and a known pause", "-a -b@0 -c@900", undefined, "c", true],
+  ["a decision after a restart", "-a -b -c@0", undefined, "c", true],
   ["a given end", "-a@0 -b@900 -c@901", 3, "c", false],
 ])("%s", async (_, history, given, conflicts, mayContinue) => {
   const changes = history.split(" ").map((word, i) => ({

@@ -1,6 +1,6 @@
 // Decides from the history where a mistake ends. Unless the operator names its end, it is the first revision that
 // changed the selected keys. A deletion often takes many revisions, so if that revision began one, it continues
-// until the deletions are known to have paused. Only their times tell a later decision from a loop or a controller.
+// until the deletions pause. Only their times tell a later decision from a loop or a controller.
 
 import type { Change, Gap } from "./cluster-history.js";
 import { type Facts, mapKeyOf } from "./plan.js";
@@ -26,7 +26,6 @@ export async function mistakeOf(
   const firstKeys = new Set<string>();
   /** Whether one of `firstKeys` was deleted. Kubernetes, for example, first marks an object as terminating. */
   let isDeletion = false;
-  let hasPromptDeletion = false;
   /** The time of the last deletion, or else of the first change. */
   let lastMs: number | undefined;
   let pausedAfter = Number.POSITIVE_INFINITY;
@@ -48,11 +47,8 @@ export async function mistakeOf(
       continue;
     }
     deletedAt.set(name, change.revision);
-    // A deletion that is under way may wait for a slow finalizer, as long as the marked object exists.
-    const isUnderWay = hasPromptDeletion && firstKeys.size > 0 && !isDeletion;
-    if (!isUnderWay && isPause(lastMs, change.timeMs))
+    if (isPause(lastMs, change.timeMs))
       pausedAfter = Math.min(pausedAfter, change.revision - 1);
-    hasPromptDeletion ||= change.revision <= pausedAfter;
     isDeletion ||= firstKeys.has(name);
     lastMs = change.timeMs;
   }
@@ -68,6 +64,7 @@ export async function mistakeOf(
   return { until, deletedAt, deletionsUntil: mayContinue ? pausedAfter : until, mayContinue, gaps };
 }
 
+/** Times begin anew after a restart or a gap, which count as pauses. The Go etcd has none, and so shows no pause. */
 function isPause(earlierMs: number | undefined, laterMs: number | undefined): boolean {
-  return earlierMs !== undefined && laterMs !== undefined && laterMs - earlierMs > PAUSE_MS;
+  return laterMs !== undefined && (earlierMs === undefined || laterMs - earlierMs > PAUSE_MS);
 }
