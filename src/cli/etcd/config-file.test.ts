@@ -52,7 +52,8 @@ describe("a configuration file", () => {
     ["1", 3600, true],
     ["3600", 3600, true],
     ["86400", 86_400, true],
-    ["86400000", 86_400, true],
+    ["900000", 3600, true],
+    ["604800000", 3600, true],
     ["1000000000", 1, false],
     ["50ms", 0.05, false],
   ])("reads backup-interval: %s as %d seconds", (given, seconds, warns) => {

@@ -34,8 +34,8 @@ const UNITS_NS: Readonly<Record<string, number | undefined>> = {
   "auth-token-ttl": 1e9,
 };
 
-/** The least bare number that is read in each unit. A still smaller one may mean minutes or hours, and gives an hour. */
-const BACKUP_INTERVAL = { nsMin: 1e8, msMin: 1e6, secondsMin: 3600 };
+/** A bare number below `nsMin` is read as seconds if that gives an hour to a week. Any other gives an hour. */
+const BACKUP_INTERVAL = { nsMin: 1e9, secondsMin: 3600, secondsMax: 7 * 86_400 };
 
 /**
  * Returns a flag's key in the file, where `a.b` means `b` in the mapping `a`. It is empty if there is none.
@@ -106,7 +106,7 @@ export class ConfigFile {
     if (entry === undefined || !["number", "bigint"].includes(typeof entry.value)) return undefined;
     const given = Number(entry.value);
     if (given <= 0 || given >= BACKUP_INTERVAL.nsMin) return undefined;
-    const seconds = given < BACKUP_INTERVAL.msMin ? given : given / 1000;
+    const seconds = given <= BACKUP_INTERVAL.secondsMax ? given : 0;
     const corrected = { ...entry, value: `${Math.max(seconds, BACKUP_INTERVAL.secondsMin)}s` };
     this.entries.set("backup-interval", corrected);
     return corrected;
