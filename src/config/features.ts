@@ -19,7 +19,7 @@ export const FEATURE_GATES: Readonly<Record<string, boolean>> = Object.freeze({
 /** Those, and the gates that etcd lacks. raft/DESIGN.md explains EarlyCommit. */
 export const ALL_GATES: Readonly<Record<string, boolean>> = Object.freeze({
   ...FEATURE_GATES,
-  EarlyCommit: true,
+  EarlyCommit: false,
 });
 
 interface Gated {
@@ -53,7 +53,9 @@ export function featureList(config: Gated): { name: string; stage: string; enabl
 export function featureEnabled(config: Gated, gate: string): boolean {
   const explicit = config.featureGates[gate];
   if (explicit !== undefined) return explicit;
-  const isBeta = ALL_GATES[gate] === true;
+  // AllAlpha and AllBeta stand for etcd's gates.
+  if (!(gate in FEATURE_GATES)) return ALL_GATES[gate] === true;
+  const isBeta = FEATURE_GATES[gate] === true;
   const byStage = config.featureGates[isBeta ? "AllBeta" : "AllAlpha"];
   return byStage ?? (ON_HERE.has(gate) || isBeta);
 }

@@ -10,11 +10,16 @@ import type { SeedReport } from "./seed-worker.js";
 
 /**
  * The V8 flags of a worker process. The workers already use all cores, so parallel garbage collection only
- * costs time, and a larger young generation makes it rarer. Together they give a fifth more seeds per hour.
+ * costs time, and larger generations make it rarer. Together they give a fifth more seeds per hour.
  * The parent's flags are not inherited, because a test runner's would make `#raft` resolve to the TypeScript
  * sources.
  */
-const WORKER_FLAGS = ["--single-threaded-gc", "--min-semi-space-size=64", "--max-semi-space-size=64"];
+const WORKER_FLAGS = [
+  "--single-threaded-gc",
+  "--initial-old-space-size=400",
+  "--min-semi-space-size=64",
+  "--max-semi-space-size=64",
+];
 
 export interface CampaignOptions {
   /** Continues these totals. Seeds before `totals.next` are included already. */

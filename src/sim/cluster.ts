@@ -131,6 +131,7 @@ export function configOf(plan: Plan, place: number): EtcdConfig {
     watchProgressNotifyIntervalMs: plan.watchProgressIntervalMs,
     featureGates: {
       LeaseCheckpoint: plan.leaseCheckpoints,
+      EarlyCommit: plan.seed % 4 !== 3,
       CompactHashCheck: false,
       InitialCorruptCheck: false,
     },

@@ -47,8 +47,7 @@ export async function mistakeOf(
       continue;
     }
     deletedAt.set(name, change.revision);
-    if (isPause(lastMs, change.timeMs))
-      pausedAfter = Math.min(pausedAfter, change.revision - 1);
+    if (isPause(lastMs, change.timeMs)) pausedAfter = Math.min(pausedAfter, change.revision - 1);
     isDeletion ||= firstKeys.has(name);
     lastMs = change.timeMs;
   }

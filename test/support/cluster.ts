@@ -75,13 +75,18 @@ export class TestCluster {
    * Stops a member and starts one of another kind in its place, on its data and with a new client port.
    * @param end SIGTERM or SIGKILL
    */
-  async exchange(index: number, kind: ProcessKind, end: "stop" | "kill" = "stop"): Promise<ProcessMember> {
+  async exchange(
+    index: number,
+    kind: ProcessKind,
+    end: "stop" | "kill" = "stop",
+    flags: readonly string[] = [],
+  ): Promise<ProcessMember> {
     const old = this.members[index];
     await old[end]();
     const member = newMember(kind, this.#flags, old.dataDir, { ...old.place, clientPort: undefined });
     this.#retired.push(old);
     this.members[index] = member;
-    return member.start();
+    return member.start(flags);
   }
 
   /**

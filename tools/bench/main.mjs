@@ -61,6 +61,7 @@ const USAGE = `usage: npm run bench -- [options]
   --other HOST:PORT     compare with this running endpoint instead of starting the reference
   --other-pid N         its process, for memory and CPU time
   --ours FILE           the program to measure (default bin/etcd of this checkout)
+  --feature-gates LIST  for that program, as in EarlyCommit=true
   --dir FOLDER          where the members' data goes (default .cache in the current folder)
   --ports N             take ports from N on (default: any free ones)
   --cpu-prof FOLDER     have our member write a CPU profile whenever it exits (slows it a little)
@@ -145,6 +146,7 @@ function options() {
       other: string,
       "other-pid": string,
       ours: string,
+      "feature-gates": string,
       dir: string,
       ports: string,
       "cpu-prof": string,
@@ -202,7 +204,8 @@ function endpoints(given) {
     given.ours ?? join(root, profile === undefined ? "bin/etcd" : "dist/cli/etcd/main.js"),
   );
   const node = profile === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${resolve(profile)}`];
-  const ours = new Endpoint("ours", [process.execPath, ...node, program]);
+  const gates = given["feature-gates"] === undefined ? [] : [`--feature-gates=${given["feature-gates"]}`];
+  const ours = new Endpoint("ours", [process.execPath, ...node, program, ...gates]);
   if (given.other !== undefined) {
     const pid = given["other-pid"];
     return new Pair(ours, Endpoint.given("other", given.other, pid === undefined ? undefined : count(pid)));
