@@ -98,7 +98,7 @@ export const SUITES = {
     shows:
       "The chart installs, upgrades, resizes, rolls back, replaces lost volumes, recovers from lost quorum and adopts Bitnami's, and loses no write.",
     needs: `root, ${GO_ETCD}, scripts/kubernetes, scripts/helm`,
-    takes: "17 minutes; 3 minutes with --short",
+    takes: "19 minutes; 3 minutes with --short",
     prepare: RELEASE,
     command: "node test/ecosystem/helm/run.mjs",
     short: "--short",

@@ -14,7 +14,7 @@ import { createNetwork } from "./network.js";
 import { leftovers, outages, repairs, rollouts } from "./outages.js";
 import { rejections } from "./rejections.js";
 import { type Cluster, GO_IMAGE, IMAGE, NEXT_IMAGE } from "./release.js";
-import { adoption, lifecycle, password, recovery, released, retirement } from "./scenarios.js";
+import { adoption, lifecycle, password, recovery, released, retirement, shrinking } from "./scenarios.js";
 import { startKubelet } from "./scheduled-pods.js";
 import { startProvisioner } from "./volumes.js";
 
@@ -26,6 +26,7 @@ const SCENARIOS = {
   leftovers,
   lifecycle,
   retirement,
+  shrinking,
   recovery,
   password,
   adoption,

@@ -24,9 +24,7 @@ export async function rejections(cluster: Cluster): Promise<void> {
   await passwordAfterRestore(cluster);
   console.log("ok        a restore gets its own Job for the password");
   await narrowRole(cluster);
-  console.log(
-    "ok        a role without pods and Jobs takes a rollout back, and a shrink that pauses the cluster warns",
-  );
+  console.log("ok        a role without pods and Jobs takes a rollout back");
 }
 
 /** The pods are never scheduled, so this reports their readiness. */
@@ -46,9 +44,7 @@ async function narrowRole(cluster: Cluster): Promise<void> {
     release.run(`kubectl patch pod etcd-{0..4} --subresource status --type merge -p '${patch}'`),
   );
   await untilReady(5);
-  const shrink = `${UPGRADE} --dry-run=server --set replicas=3`;
-  assert.match(await release.run(shrink), /only just a quorum.*\n.*retiringPods=2/);
-  assert.doesNotMatch(await release.run(`${shrink},retiringPods=2`), /only just a quorum/);
+  await release.run(`${UPGRADE} --dry-run=server --set replicas=3`);
 
   // Version 0.1.0 of the chart did not set this annotation.
   await release.run("kubectl annotate statefulset etcd etcd-ts/pod-checksum-");

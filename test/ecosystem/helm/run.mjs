@@ -21,6 +21,7 @@ const SCENARIOS = [
   "leftovers",
   "lifecycle",
   "retirement",
+  "shrinking",
   "recovery",
   "password",
   "adoption",

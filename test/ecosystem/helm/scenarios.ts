@@ -50,12 +50,50 @@ export async function lifecycle(cluster: Cluster): Promise<void> {
   const [resize] = release.steps("Resize", 3);
   await release.stage("3 to 5", 5, () => release.run(resize, { REPLICAS: "5" }));
   await release.stage("5 to 3 in one step", 3, async () => {
-    assert.match(await release.run(`${UPGRADE} --set replicas=3`), /only just a quorum/);
+    await release.run(`${UPGRADE} --set replicas=3`);
     await release.rejects(resize, /stopping 3 of 5 members/, { REPLICAS: "2" });
     await release.run(resize, { REPLICAS: "3" });
     assert.equal((await release.members()).length, 3, "the commands have returned before the members left");
+    await checkShrink(release, 5);
   });
   await release.uninstall();
+}
+
+/** Four members with a password become three, by a user who may not run Jobs. */
+export async function shrinking(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "shrink", "etcd");
+  await release.createNamespace();
+  await release.stage("install four, and enable authentication", 4, async () => {
+    await release.install("replicas=4,rolloutCheck=false");
+    await release.etcdctl("etcd-0", "user add root:sesame");
+    await release.etcdctl("etcd-0", "auth enable");
+  });
+  await createDeployer(release);
+  await release.stage("4 to 3 in one step", 3, async () => {
+    await release.run(`${UPGRADE} --set replicas=3 --kube-as-user=deployer`);
+    await release.run("kubectl rollout status statefulset etcd");
+    await checkShrink(release, 4);
+  });
+  await release.uninstall();
+}
+
+/** Checks that three pods remain, and that three members, which are the quorum, ran throughout the stage. */
+async function checkShrink(release: Release, formerSize: number): Promise<void> {
+  await eventually("the pods to stop", async () => assert.equal((await release.pods()).length, 3));
+  const events = release.events.filter(({ pod }) => /^etcd-\d$/.test(pod));
+  let running = formerSize;
+  for (const { reason } of events) {
+    running += reason === "Started" ? 1 : -1;
+    assert(running >= 3, `the quorum was lost: ${JSON.stringify(events)}`);
+  }
+  assert.equal(running, 3);
+}
+
+/** Creates a user who may manage only the objects of version 0.1.0 of the chart. */
+async function createDeployer(release: Release): Promise<void> {
+  const kinds = "statefulsets,services,secrets,serviceaccounts,poddisruptionbudgets,networkpolicies";
+  await release.run(`kubectl create role deployer --verb='*' --resource=${kinds}`);
+  await release.run("kubectl create rolebinding deployer --role=deployer --user=deployer");
 }
 
 /** Shrinking with retiringPods, and growing again on the volumes of the removed members. */
@@ -246,9 +284,7 @@ export async function released(cluster: Cluster): Promise<void> {
     release.install("replicas=3", "old/contrib/helm/etcd"),
   );
   const [members, secrets] = [await release.members(), await release.run(SECRETS)];
-  const kinds = "statefulsets,services,secrets,serviceaccounts,poddisruptionbudgets,networkpolicies";
-  await release.run(`kubectl create role deployer --verb='*' --resource=${kinds}`);
-  await release.run("kubectl create rolebinding deployer --role=deployer --user=deployer");
+  await createDeployer(release);
   await release.stage("upgrade to this chart, by a user who may manage only the old chart's objects", 3, () =>
     release.run(`${UPGRADE} --kube-as-user=deployer && kubectl rollout status statefulset etcd`),
   );

@@ -2,6 +2,7 @@
 
 {{- define "etcd-ts.memberPod" -}}
 {{- $clientScheme := include "etcd-ts.scheme" .Values.tls.client -}}
+{{- $hasSpareVoter := gt (int .Values.replicas) 3 -}}
 metadata:
   labels: {{ merge (include "etcd-ts.selector" . | fromYaml) (.Values.podLabels | default dict) | toJson }}
   {{- with .Values.podAnnotations }}
@@ -10,6 +11,9 @@ metadata:
 spec:
   serviceAccountName: {{ include "etcd-ts.name" . }}
   {{- include "etcd-ts.pod" . | nindent 2 }}
+  {{- if $hasSpareVoter }}
+  terminationGracePeriodSeconds: 300
+  {{- end }}
   {{- with .Values.affinity }}
   affinity: {{ toJson . }}
   {{- end }}
@@ -130,6 +134,19 @@ spec:
         periodSeconds: 10
         timeoutSeconds: 10
         failureThreshold: 6
+      {{- if $hasSpareVoter }}
+        terminationGracePeriodSeconds: 30
+      # When the cluster shrinks, one surplus member keeps voting until the others have restarted.
+      lifecycle:
+        preStop:
+          exec:
+            command:
+              - etcdctl
+              - check
+              - stop
+              - http://{{ include "etcd-ts.name" . }}-%d.{{ include "etcd-ts.domain" . }}.:2381
+              - {{ int .Values.replicas | quote }}
+      {{- end }}
       # New pods count as ready until the old ones list them, or the rollout that tells the old ones would not begin.
       # A pod whose disk hangs is not ready, so that a drain or a rollout stops no other member.
       readinessProbe:

@@ -1,7 +1,9 @@
-// `etcdctl check rollout`, which the Helm chart runs before a shrink, a rollback or a sync of Argo CD. It reads
-// only the members' metrics ports, so it needs no credentials. It must not get flags: an image of an earlier
-// release rejects those, whereas it prints the help for an unknown subcommand and lets the rollout proceed.
+// The Helm chart's commands. It runs `etcdctl check rollout` before a shrink, a rollback or a sync of Argo CD, and
+// `etcdctl check stop` as a preStop hook. They read only the members' metrics ports, so they need no credentials.
+// They must not get flags: an image of an earlier release rejects those, whereas it prints the help for an unknown
+// subcommand and lets the rollout proceed.
 
+import { setTimeout as pause } from "node:timers/promises";
 import { errorText } from "#base";
 import { fetchPage } from "#client";
 import { metricsIn, samplesOf } from "#diagnosis";
@@ -9,17 +11,25 @@ import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import type { Context, CtlCommand } from "../context.js";
 import { stepTimeoutMs } from "../doctor/facts.js";
 import { objectionTo, ROLLOUT_KINDS } from "../rollout.js";
+import { SpareVoter } from "../spare-voter.js";
 
 /** The StatefulSet may have more pods now than afterwards, but no cluster has more members than this. */
 const PODS_MAX = 16;
 /** The CORRUPT alarm makes all members unready, although they have a quorum. */
 const READINESS = "/readyz?exclude=data_corruption&include=disk";
 const USAGE = `check rollout needs a metrics URL with %d for a pod's number, the number of pods, one of ${ROLLOUT_KINDS.join(", ")}, and for a forced one the survivor's number`;
+const STOP_USAGE =
+  "check stop needs a metrics URL with %d for a pod's number, the number of members, and the variable POD_NAME";
+const STOP_PAUSE_MS = 500;
+/** The address of a deleted pod may not respond, and a round that waits long for it would miss a restart. */
+const STOP_PROBE_MS = 2000;
 
 export const CHECK_ROLLOUT: CtlCommand = {
   args: "<metrics URL> <pods> <kind> [survivor]",
   run: checkRollout,
 };
+
+export const CHECK_STOP: CtlCommand = { args: "<metrics URL> <members>", run: checkStop };
 
 interface Probe {
   /** Why the member is not ready. Undefined if it is. */
@@ -27,6 +37,7 @@ interface Probe {
   /** The number of members that it knows, including learners, but not standbys, which have no pod. */
   readonly members: number;
   readonly isLearner: boolean;
+  readonly startedAt?: number;
 }
 
 async function checkRollout(context: Context): Promise<undefined> {
@@ -50,6 +61,24 @@ async function checkRollout(context: Context): Promise<undefined> {
   );
 }
 
+/** Resolves when the member of this pod may stop. */
+async function checkStop(context: Context): Promise<undefined> {
+  const [pattern, count] = context.exactly(2, STOP_USAGE);
+  const { env } = context.host;
+  if (!pattern.includes("%d") || !/^[1-9]\d?$/.test(count) || !env.POD_NAME) throw badArgs(STOP_USAGE);
+  const voter = new SpareVoter(Number(count));
+  if (!env.POD_NAME.endsWith(`-${voter.pod}`)) return;
+  const urls = Array.from({ length: Number(count) }, (_, pod) => pattern.replace("%d", String(pod)));
+  const startMs = performance.now();
+  for (;;) {
+    const probes = await Promise.all(urls.map((url) => probe(url, STOP_PROBE_MS)));
+    const ready = [...probes.keys()].filter((pod) => probes[pod].failure === undefined);
+    if (voter.mayStop({ elapsedMs: performance.now() - startMs, ready, firstPodStart: probes[0].startedAt }))
+      return;
+    await pause(STOP_PAUSE_MS);
+  }
+}
+
 async function probe(url: string, timeoutMs: number): Promise<Probe> {
   const [page, readiness] = await Promise.allSettled(
     ["/metrics", READINESS].map((path) => fetchPage(url, path, undefined, timeoutMs)),
@@ -61,5 +90,6 @@ async function probe(url: string, timeoutMs: number): Promise<Probe> {
     members:
       samplesOf(member, "etcd_network_known_peers").length - samplesOf(member, "etcd_server_standby").length,
     isLearner: samplesOf(member, "etcd_server_is_learner").some(({ value }) => value === 1),
+    startedAt: samplesOf(member, "process_start_time_seconds")[0]?.value,
   };
 }

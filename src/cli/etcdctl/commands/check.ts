@@ -63,6 +63,12 @@ export const CHECK: CtlCommand = {
       hidden: true,
       load: async () => (await import("./check-rollout.js")).CHECK_ROLLOUT,
     },
+    {
+      name: "stop",
+      short: "Waits until a rollout no longer needs the member of this pod",
+      hidden: true,
+      load: async () => (await import("./check-rollout.js")).CHECK_STOP,
+    },
   ],
 };
 

@@ -19,6 +19,8 @@ export interface RunningContainer {
   /** Resolves to the exit code, or to the name of the signal. */
   readonly exited: Promise<number | string>;
   kill(signal: NodeJS.Signals): void;
+  /** Runs another process in the container, with the same log. Resolves to its exit code. */
+  exec(argv: readonly string[]): Promise<number | null>;
 }
 
 export async function startContainer(
@@ -56,7 +58,18 @@ export async function startContainer(
       if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
     }
   };
-  return { exit: exit.signal, exited, kill };
+  const exec = async (argv: readonly string[]): Promise<number | null> => {
+    const enter = `-t ${pid} -n -m -p -r -w -S ${wanted.uid} -G ${wanted.gid}`.split(" ");
+    const output = openSync(logFile, "a");
+    const env = Object.fromEntries(wanted.env);
+    const entered = spawn("/usr/bin/nsenter", [...enter, ...argv], {
+      env,
+      stdio: ["ignore", output, output],
+    });
+    closeSync(output);
+    return (await once(entered, "exit"))[0];
+  };
+  return { exit: exit.signal, exited, kill, exec };
 }
 
 function scriptOf(wanted: ContainerProcess, { rootfs }: Image, { etcFiles }: Sandbox): string {

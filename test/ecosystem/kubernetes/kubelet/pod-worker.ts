@@ -112,7 +112,10 @@ export class PodWorker {
   private terminate(): void {
     const { container } = this;
     const graceMs = 1000 * (this.pod.spec.terminationGracePeriodSeconds ?? 30);
-    container?.kill("SIGTERM");
+    const hook = containerOf(this.pod).lifecycle?.preStop?.exec;
+    if (hook === undefined) container?.kill("SIGTERM");
+    // The kubelet also stops a container whose hook has failed.
+    else void container?.exec(hook.command).then(() => container.kill("SIGTERM"));
     setTimeout(() => container?.kill("SIGKILL"), graceMs).unref();
   }
 

@@ -29,6 +29,7 @@ export interface Container {
   readonly ports?: readonly { readonly name?: string; readonly containerPort: number }[];
   readonly volumeMounts?: readonly VolumeMount[];
   readonly securityContext?: SecurityContext;
+  readonly lifecycle?: { readonly preStop?: { readonly exec?: { readonly command: readonly string[] } } };
   readonly startupProbe?: Probe;
   readonly readinessProbe?: Probe;
   readonly livenessProbe?: Probe;
@@ -143,7 +144,9 @@ export function processOf(
   sandbox: Sandbox,
   container = containerOf(pod),
 ): ContainerProcess {
-  for (const field of ["envFrom", "lifecycle"]) if (field in container) unsupported(field);
+  if ("envFrom" in container) unsupported("envFrom");
+  for (const [name, hook] of Object.entries(container.lifecycle ?? {}))
+    if (name !== "preStop" || hook.exec === undefined) unsupported(`this ${name} hook`);
   const variables = new Map<string, string>();
   const expand = (text: string): string =>
     text.replace(/\$\$|\$\(([^)]+)\)/g, (all, name) => (all === "$$" ? "$" : (variables.get(name) ?? all)));
