@@ -3,9 +3,10 @@
 import { execFileSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { expect, test } from "vitest";
+import { have } from "../../../test/support/needs.js";
 import { commonNameIn } from "./certificate-names.js";
 
-test.each([
+test.runIf(have("openssl")).each([
   ["/O=system:masters/CN=kube-apiserver", "kube-apiserver"],
   ["/CN=first/CN=last/O=team", "last"],
   ["/O=CN=root", ""],
