@@ -116,7 +116,9 @@ test("a revision from a snapshot's own history keeps its keys attached to leases
   expect(restored.stderr).toContain("only the keys are restored to this revision");
   expect(await contentOf(restored)).toMatchObject({ revision: 2, keys: ["lock= 2 2 1 7"], leases: [7n] });
   const newest = await restore(recording.location, "--bump-revision", "1000", "--mark-compacted");
-  expect(newest.stdout).toContain(`snapshot restore ${recording.location}/${recording.backups[0]} ...`);
+  expect(newest.stdout).toContain(
+    `snapshot restore ${recording.location}/${recording.backups[0]} --bump-revision 1000 --mark-compacted ...`,
+  );
   expect(await contentOf(newest)).toMatchObject({ revision: 1003, keys: [] });
 });
 
