@@ -38,7 +38,7 @@ function familiesOf(text: string): Map<string, Family> {
 
 /** Samples that tell how much clients have asked for, and so are the same after the same work. */
 const WORK =
-  /^etcd_(?:mvcc_(?:put|delete)_total|debugging_mvcc_total_put_size_in_bytes|server_(?:slow_)?read_indexes\w+|server_request_duration_seconds_count\{.*type="(?!Cluster)\w+"\}) \d+$/gm;
+  /^etcd_(?:mvcc_(?:put|delete)_total|debugging_mvcc_total_put_size_in_bytes|server_(?:slow_)?read_indexes(?:_failed)?_total|server_request_duration_seconds_count\{.*type="(?!Cluster)\w+"\}) \d+$/gm;
 
 async function scrape(target: TargetName): Promise<{ families: Map<string, Family>; work: string[] }> {
   const member = newMember(target, ["--metrics", "extensive"]);
