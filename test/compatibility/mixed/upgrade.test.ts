@@ -131,7 +131,7 @@ test.runIf(have("mount"))("before an upgrade, doctor finds the hung disk of an i
   const disk = mkdtempSync(join(root, "disk-"));
   execFileSync("mkfs.ext4", ["-q", `${disk}.img`, "400M"], { stdio: "ignore" });
   execFileSync("mount", ["-o", "loop", `${disk}.img`, disk]);
-  onTestFinished(() => void execFileSync("umount", [disk]));
+  onTestFinished(() => void execFileSync("umount", ["--lazy", disk]));
   const places = await newPlaces(["m0", "m1", "m2"]);
   await using hung = newMember(released, [], join(disk, "data"), places[0]);
   await using second = newMember(released, [], undefined, places[1]);

@@ -252,6 +252,6 @@ plantInTurn(FAULTS, {
       "none",
       cluster.diskOf(2),
     ]);
-    cluster.onEnd(() => execFileSync("umount", [cluster.diskOf(2)]));
+    cluster.onEnd(() => execFileSync("umount", ["--lazy", cluster.diskOf(2)]));
   },
 });

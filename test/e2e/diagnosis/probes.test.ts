@@ -40,7 +40,7 @@ function mountDisk(cluster: DiagnosedCluster): void {
   const image = cluster.file("disk.img");
   execFileSync("mkfs.ext4", ["-q", image, DISK_SIZE], { stdio: "ignore" });
   execFileSync("mount", ["-o", "loop", image, cluster.diskOf(2)]);
-  cluster.onEnd(() => execFileSync("umount", [cluster.diskOf(2)]));
+  cluster.onEnd(() => execFileSync("umount", ["--lazy", cluster.diskOf(2)]));
 }
 
 /** Runs `check` while the disk of member m2 is frozen under a write. */

@@ -85,7 +85,7 @@ test.skipIf(!have("mount"))(
     } finally {
       for (const member of members) member.client.close();
       await Promise.all(members.map(({ etcd }) => etcd.stop("SIGKILL")));
-      execFileSync("umount", [directory]);
+      execFileSync("umount", ["--lazy", directory]);
     }
   },
 );
@@ -117,7 +117,7 @@ test.skipIf(!have("mount"))("health checks fail while the disks of a quorum hang
     await proxy.close();
     client.close();
     await etcd.stop("SIGKILL");
-    execFileSync("umount", [directory]);
+    execFileSync("umount", ["--lazy", directory]);
   }
 });
 
@@ -150,7 +150,7 @@ test.skipIf(!have("mount"))(
     } finally {
       client.close();
       await Promise.all(processes.map((etcd) => etcd.stop("SIGKILL")));
-      execFileSync("umount", [directory]);
+      execFileSync("umount", ["--lazy", directory]);
     }
   },
 );

@@ -1,6 +1,6 @@
 // Tests the lifecycle of the `etcd` process: how it starts, when it refuses to, and how it exits.
 
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
@@ -108,7 +108,8 @@ describe.skipIf(!have("mount"))("a full disk", () => {
 
   afterEach(async () => {
     for (const member of members) await member.destroy();
-    spawnSync("umount", [disk]);
+    // The `fallocate` of a killed member may still have a WAL segment open.
+    execFileSync("umount", ["--lazy", disk]);
   });
 
   function mount(options: string): void {
