@@ -33,12 +33,23 @@ export function announce(raft: Raft, index: number): void {
   }
 }
 
+/**
+ * Suspends announcements for an election timeout whenever a follower has taken over a tick to acknowledge an
+ * entry. Reads would otherwise wait for the other follower, however far away or slow it is.
+ */
+export function tickAnnouncements(raft: Raft): void {
+  if (!raft.config.earlyCommit) return;
+  const isLate = raft.tracker.members.some(({ isLearner, match }) => !isLearner && match < raft.dueIndex);
+  raft.suspendedTicks = isLate ? raft.config.electionTicks : Math.max(0, raft.suspendedTicks - 1);
+  raft.dueIndex = raft.log.durableIndex;
+}
+
 function mayAnnounce(raft: Raft): boolean {
   const { configuration, members } = raft.tracker;
   const { voters } = configuration;
   if (voters.isJoint || voters.incoming.size !== 3 || !voters.has(raft.id)) return false;
   if (raft.pendingConfIndex > raft.log.applied) return false;
-  if (raft.uncommittedBytes > UNCOMMITTED_BYTES_MAX) return false;
+  if (raft.suspendedTicks > 0 || raft.uncommittedBytes > UNCOMMITTED_BYTES_MAX) return false;
   return members.every((one) => one.id === raft.id || one.isLearner || takesPart(one));
 }
 
