@@ -19,7 +19,7 @@ export const FEATURE_GATES: Readonly<Record<string, boolean>> = Object.freeze({
 /** Those, and the gates that etcd lacks. raft/DESIGN.md explains EarlyCommit. */
 export const ALL_GATES: Readonly<Record<string, boolean>> = Object.freeze({
   ...FEATURE_GATES,
-  EarlyCommit: false,
+  EarlyCommit: true,
 });
 
 interface Gated {

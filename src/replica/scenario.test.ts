@@ -95,7 +95,7 @@ class Member {
       activeSince: () => 0,
     };
     const failure = { report: (error: unknown) => this.say(`fails: ${String(error)}`) };
-    const environment = environmentOf(this.clock, { featureGates: { EarlyCommit: true } }, { failure });
+    const environment = environmentOf(this.clock, {}, { failure });
     this.replica = new Replica(origin, state, links, environment);
     this.replica.driver.schedule();
   }

@@ -61,7 +61,7 @@ const USAGE = `usage: npm run bench -- [options]
   --other HOST:PORT     compare with this running endpoint instead of starting the reference
   --other-pid N         its process, for memory and CPU time
   --ours FILE           the program to measure (default bin/etcd of this checkout)
-  --feature-gates LIST  for that program, as in EarlyCommit=true
+  --feature-gates LIST  for that program, as in EarlyCommit=false
   --dir FOLDER          where the members' data goes (default .cache in the current folder)
   --ports N             take ports from N on (default: any free ones)
   --cpu-prof FOLDER     have our member write a CPU profile whenever it exits (slows it a little)

@@ -17,11 +17,6 @@ const ROUNDS = Number(process.env.ROUNDS ?? 10);
 export async function expectShortcutsBeside(other: ProcessKind): Promise<void> {
   const cluster = await TestCluster.start(["process", "process", other], ["--election-timeout=3000"]);
   onTestFinished(() => cluster.destroy());
-  const enableGate = async (indexes: readonly number[]): Promise<void> => {
-    for (const index of indexes)
-      await cluster.exchange(index, "process", "stop", ["--feature-gates=EarlyCommit=true"]);
-  };
-  await enableGate([0, 1]);
   const none = { reads: 0, commits: 0 };
   expect(await shortcutsUnder(cluster, 2), "with the other one as the leader").toEqual(none);
   const taken = await shortcutsUnder(cluster, 0);
@@ -29,11 +24,10 @@ export async function expectShortcutsBeside(other: ProcessKind): Promise<void> {
   expect(taken.commits, "with the other one as a follower").toBe(0);
   await cluster.exchange(1, other, "kill");
   expect(await shortcutsUnder(cluster, 0), "after a rollback").toEqual(none);
-  await enableGate([1, 2]);
-  // On loopback the commit index may arrive before the fsync ends.
-  let commits = 0;
-  for (let i = 0; i < 10 && commits === 0; i++) ({ commits } = await shortcutsUnder(cluster, 0));
-  expect(commits, "after the upgrade").toBeGreaterThan(0);
+  for (const index of [1, 2]) await cluster.exchange(index, "process", "stop");
+  // The commit index may arrive before the fsync ends, and a late follower suspends the announcements.
+  const commits = async (): Promise<number> => (await shortcutsUnder(cluster, 0)).commits;
+  await expect.poll(commits, { timeout: 60_000, message: "after the upgrade" }).toBeGreaterThan(0);
 }
 
 /** Makes a member the leader, uses all members at once, and returns the shortcuts that this took. */

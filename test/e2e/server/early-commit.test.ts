@@ -15,9 +15,7 @@ import { runOurUtl } from "../cli/in-process.js";
 const { Auth, KV, Lease } = rpcpb;
 const key = utf8("key");
 
-const GATE = ["--feature-gates=EarlyCommit=true"];
-
-async function start(flags: readonly string[] = GATE, isOnDisk = false) {
+async function start(flags: readonly string[] = [], isOnDisk = false) {
   const root = mkdtempSync(join(tmpdir(), "etcd-test-early-"));
   const members = (await newPlaces(["a", "b", "c"])).map((place) =>
     newMember(
@@ -47,6 +45,8 @@ async function start(flags: readonly string[] = GATE, isOnDisk = false) {
     for (const client of clients) client.close();
   });
   const { node } = members[2].etcd.member.driver;
+  // The dropped responses must not suspend the announcements.
+  Object.defineProperty(node["raft"], "suspendedTicks", { get: () => 0, set: () => {} });
   await until(() => node.status().members.every(({ match }) => match === node.last.index));
 
   /** Makes a call while the leader lacks the commit of `write`. It learns of it once the call waits for it. */
@@ -116,7 +116,7 @@ test("reads go on while no follower can persist what the leader has announced", 
 test.each(["--force-new-cluster", "recover"])(
   "%s on the leader keeps a write that it never committed",
   async (way) => {
-    const { clients, members, node, lost } = await start(GATE, true);
+    const { clients, members, node, lost } = await start([], true);
     lost.add(MessageType.AppResp);
     await clients[0].must(KV.method.put, { key });
     for (const member of members) await member.stop();
@@ -131,7 +131,7 @@ test.each(["--force-new-cluster", "recover"])(
 );
 
 test("without the gate, only reads take the shortcut", async () => {
-  const { clients, members } = await start([]);
+  const { clients, members } = await start(["--feature-gates=EarlyCommit=false"]);
   for (let i = 0; i < 20; i++) await clients[0].must(KV.method.put, { key });
   await clients[0].must(KV.method.range, { key });
   expect((await shortcutsOf(members[0].clientUrl)).commits).toBe(0);

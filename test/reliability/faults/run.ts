@@ -102,9 +102,7 @@ async function run(
 ): Promise<RunReport> {
   const snapshotCount = pick(random, [50, 100, 1000, 10_000]);
   const hasDisks = planned.some(({ needsDisk }) => needsDisk);
-  // Early commits are for members with a distance between them.
-  const gates = delayMs > 0 && kind !== "reference" ? ["--feature-gates=EarlyCommit=true"] : [];
-  const cluster = new FaultCluster(kind, [...flagsOf(kind, snapshotCount), ...gates], folder, hasDisks);
+  const cluster = new FaultCluster(kind, flagsOf(kind, snapshotCount), folder, hasDisks);
   const history = historyOf(plan);
   cluster.network.baseDelayMs = delayMs;
   const stopCounting = countShortcuts(() => cluster.running.map(({ process }) => process.clientUrl));
