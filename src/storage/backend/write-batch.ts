@@ -24,7 +24,7 @@ export class WriteBatch {
   count = 0;
   bytes = 0;
   /** Appended revisions, in ascending order. */
-  readonly appended = new ChangeList(REVISION_KEY, true);
+  appended = new ChangeList(REVISION_KEY, true);
   /** Deleted revisions, which may have been appended by any batch. */
   readonly deleted = new ChangeList(REVISION_KEY);
   /** Records of the small buckets by `latin1Text`. */
@@ -80,7 +80,8 @@ export class WriteBatch {
 
   /** Takes over the records of a batch from `splitAfter`, without copying their bytes. */
   join(rest: WriteBatch): void {
-    this.appended.addAll(rest.appended, rest.appended.count);
+    if (this.appended.count === 0) this.appended = rest.appended;
+    else this.appended.addAll(rest.appended, rest.appended.count);
     this.memory.adopt(rest.memory);
     this.count += rest.count;
     this.bytes += rest.bytes;
