@@ -31,11 +31,12 @@ export function bucketsOf(root: number, read: (page: number) => TreePage): Bucke
     );
     return children.flatMap((child) => bucketsOf(child, read));
   }
+  const copy = bytes.slice();
   return Array.from({ length: count }, (_, i) => {
     const element = PAGE_HEADER + i * ELEMENT;
     const key = element + view.getUint32(element + 4, true);
     const value = key + view.getUint32(element + 8, true);
-    const header = bytes.slice(value, value + view.getUint32(element + 12, true));
+    const header = copy.subarray(value, value + view.getUint32(element + 12, true));
     return bucketAt(utf8Text(bytes.subarray(key, value)), header);
   });
 }
@@ -51,7 +52,7 @@ export function bucketElement(name: Uint8Array, root: number | Uint8Array, seque
 
 function bucketAt(name: string, header: Uint8Array): Bucket {
   const page = readUint64LE(viewOf(header), 0);
-  const inPlace = header.slice(BUCKET_HEADER);
+  const inPlace = header.subarray(BUCKET_HEADER);
   const root = page === 0 ? { bytes: inPlace, view: viewOf(inPlace) } : page;
-  return { name, root, sequence: header.slice(8, BUCKET_HEADER) };
+  return { name, root, sequence: header.subarray(8, BUCKET_HEADER) };
 }
