@@ -141,3 +141,11 @@ test.each([true, false])(
     expect(sent).toEqual(has ? [append, announcement] : [append, announcement, update]);
   },
 );
+
+test("an announcement is not held for one follower while the other one gets it", () => {
+  const { sent, updates } = afterWrites();
+  sent.length = 0;
+  const both = [OTHER, 3n].map((to) => message(MessageType.Heartbeat, { to, index: 21 }));
+  updates.send(both);
+  expect(sent).toEqual(expect.arrayContaining(both));
+});

@@ -98,7 +98,7 @@ export class CommitUpdates {
     const outgoing: RaftMessage[] = [];
     for (const message of messages) {
       if (message.type === MessageType.App) this.sendAppend(message, outgoing);
-      else if (message.type === MessageType.Heartbeat && message.index > 0) this.announce(message, outgoing);
+      else if (isAnnouncement(message)) this.announce(message, outgoing);
       else if (message.type !== MessageType.AppResp || !this.isRedundantAck(message)) {
         const follower = this.followers.get(message.to);
         if (follower !== undefined && message.type === MessageType.ReadIndexResp)
@@ -107,7 +107,7 @@ export class CommitUpdates {
         outgoing.push(message);
       }
     }
-    if (outgoing.length > 0) this.links.send(outgoing);
+    this.transmit(outgoing);
   }
 
   /** Sends all held updates and forgets the followers. To be called before the set of members changes. */
@@ -115,7 +115,7 @@ export class CommitUpdates {
     const outgoing: RaftMessage[] = [];
     for (const follower of this.followers.values()) follower.release(outgoing);
     this.followers.clear();
-    if (outgoing.length > 0) this.links.send(outgoing);
+    this.transmit(outgoing);
   }
 
   stop(): void {
@@ -133,6 +133,14 @@ export class CommitUpdates {
     this.commitAtLastAck = this.leaderCommit;
     const isRepeated = !ack.reject && lastAck?.term === ack.term && lastAck.index === ack.index;
     return isRepeated && this.commitAtLastAck > commitAtLastAck;
+  }
+
+  /** Both followers get an announcement together, or one would lag a round trip behind the other one's clients. */
+  private transmit(outgoing: RaftMessage[]): void {
+    if (outgoing.some(isAnnouncement))
+      for (const follower of this.followers.values())
+        if (follower.heldAnnouncement !== undefined) follower.release(outgoing);
+    if (outgoing.length > 0) this.links.send(outgoing);
   }
 
   private announce(announcement: RaftMessage, outgoing: RaftMessage[]): void {
@@ -190,6 +198,10 @@ export class CommitUpdates {
     this.timer = Number.isFinite(nextDueMs)
       ? this.clock.setTimer(Math.max(1, nextDueMs - nowMs), this.releaseDue)
       : undefined;
-    if (outgoing.length > 0) this.links.send(outgoing);
+    this.transmit(outgoing);
   };
+}
+
+function isAnnouncement({ type, index }: RaftMessage): boolean {
+  return type === MessageType.Heartbeat && index > 0;
 }
