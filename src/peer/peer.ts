@@ -62,7 +62,7 @@ export class Peer {
     this.pipeline = new Pipeline(urls, parts, onPosted);
     this.proposals = new Pipeline(urls, parts, onPosted, PROPOSAL_QUEUE_MAX);
     this.snapshots = new SnapshotSender(urls, statistics, parts);
-    this.prober = new Prober(urls, parts, statistics);
+    this.prober = new Prober(urls, parts, statistics, (ms) => parts.host.onDistance?.(this.id, ms));
     this.readers = (isMember ? STREAM_KINDS : []).map(
       (kind) => new StreamReader(kind, this.id, urls, this, parts),
     );

@@ -112,6 +112,8 @@ export interface PeerHost {
   onGone(id: MemberId): void;
   /** Reports that a message to a member was lost. */
   onUnreachable(id: MemberId): void;
+  /** Reports the shortest recent round trip to a member. */
+  onDistance?(id: MemberId, distanceMs: number): void;
   onSnapshotSent(to: MemberId, delivered: boolean): void;
   /**
    * Reports that a peer says that the local member has been removed from the cluster, so it must stop.

@@ -1,4 +1,4 @@
-// Tests how a probe estimates the clock offset of another member.
+// Tests how a probe estimates the clock offset and the distance of another member.
 
 import { expect, test } from "vitest";
 import { SILENT, utf8 } from "#base";
@@ -26,7 +26,12 @@ async function probe(roundTripMs: number, aheadMs: number, share: number) {
   }
   const logger = { ...SILENT, warn: (message: string) => warnings.push(message) };
   const urls = new PeerUrls(["http://127.0.0.1:1"]);
-  const prober = new Prober(urls, { client: new PlayedClient(), clock, logger }, new PeerStatistics(0));
+  const prober = new Prober(
+    urls,
+    { client: new PlayedClient(), clock, logger },
+    new PeerStatistics(0),
+    () => {},
+  );
   await prober.probe();
   const { minMs, maxMs } = prober.clockOffset!;
   return { warnings, seenAheadMs: [minMs, maxMs].map((ms) => clock.now() + ms - clock.wallTime()) };
@@ -47,3 +52,20 @@ test.each([
     });
   },
 );
+
+test("the distance ignores a slow probe, and follows a lasting change", async () => {
+  const clock = new ManualClock();
+  const roundTripsMs = [90, 30, 500, ...Array(40).fill(60)];
+  const client = new PeerHttpClient();
+  client.exchange = async () => {
+    clock.advance(roundTripsMs.shift());
+    return { status: 200, clusterId: "", body: utf8(""), text: "" };
+  };
+  const seen = new Set<number>();
+  const urls = new PeerUrls(["http://127.0.0.1:1"]);
+  const prober = new Prober(urls, { client, clock, logger: SILENT }, new PeerStatistics(0), (ms) =>
+    seen.add(ms),
+  );
+  while (roundTripsMs.length > 0) await prober.probe();
+  expect([...seen]).toEqual([90, 30, 60]);
+});

@@ -1,5 +1,5 @@
 // Probes a peer periodically to measure the round-trip time and to read its clock. It logs a warning if the peer
-// does not respond or its clock has drifted from ours. Raft does not depend on the results.
+// does not respond or its clock has drifted from ours. The safety of Raft does not depend on the results.
 
 import { type Clock, utf8Text } from "#base";
 import { POST_MS_MAX } from "./limits.js";
@@ -9,6 +9,8 @@ import type { PeerStatistics } from "./statistics.js";
 
 /** One warning is logged per this many failed probes, which is about every 30 s. */
 const FAILURES_PER_WARNING = 9;
+/** The distance is the shortest of this many round trips, because handshakes and load lengthen the others. */
+const ROUND_TRIPS_KEPT = 32;
 /** A larger clock drift makes it hard to compare log lines and leases across members. */
 const CLOCK_DRIFT_MS_MAX = 1000;
 
@@ -28,11 +30,13 @@ export class Prober {
   private isRunning = false;
   /** The number of consecutive failed probes. */
   private failures = 0;
+  private readonly roundTripsMs: number[] = [];
 
   constructor(
     private readonly urls: PeerUrls,
     private readonly parts: Pick<PeerParts, "client" | "clock" | "logger">,
     private readonly statistics: PeerStatistics,
+    private readonly onDistance: (distanceMs: number) => void,
   ) {}
 
   /** Measures one round trip, unless the previous probe is still in flight. */
@@ -49,6 +53,8 @@ export class Prober {
     this.failures = 0;
     const roundTripMs = this.parts.clock.now() - began;
     this.statistics.roundTripSeconds.observe(roundTripMs / 1000);
+    if (this.roundTripsMs.push(roundTripMs) > ROUND_TRIPS_KEPT) this.roundTripsMs.shift();
+    this.onDistance(Math.min(...this.roundTripsMs));
     this.checkClock(url, utf8Text(response.body), roundTripMs);
   }
 

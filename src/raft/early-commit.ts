@@ -15,6 +15,8 @@ export const WANTS_ANNOUNCEMENTS: Uint8Array = utf8("E");
 
 /** Reads wait for what is announced, so nothing is announced while more than this is on its way. */
 const UNCOMMITTED_BYTES_MAX = 1024 * 1024;
+/** Distances that differ by no more than this are alike, as those between the zones of a region are. */
+const DISTANCE_SLACK_MS = 5;
 
 /** The highest index that a client may have seen on any member, as far as this member has made that possible. */
 export function visibleIndex({ role, log, announced }: Raft): number {
@@ -33,24 +35,21 @@ export function announce(raft: Raft, index: number): void {
   }
 }
 
-/**
- * Suspends announcements for an election timeout whenever a follower has taken over a tick to acknowledge an
- * entry. Reads would otherwise wait for the other follower, however far away or slow it is.
- */
-export function tickAnnouncements(raft: Raft): void {
-  if (!raft.config.earlyCommit) return;
-  const isLate = raft.tracker.members.some(({ isLearner, match }) => !isLearner && match < raft.dueIndex);
-  raft.suspendedTicks = isLate ? raft.config.electionTicks : Math.max(0, raft.suspendedTicks - 1);
-  raft.dueIndex = raft.log.durableIndex;
-}
-
 function mayAnnounce(raft: Raft): boolean {
   const { configuration, members } = raft.tracker;
   const { voters } = configuration;
   if (voters.isJoint || voters.incoming.size !== 3 || !voters.has(raft.id)) return false;
   if (raft.pendingConfIndex > raft.log.applied) return false;
-  if (raft.suspendedTicks > 0 || raft.uncommittedBytes > UNCOMMITTED_BYTES_MAX) return false;
-  return members.every((one) => one.id === raft.id || one.isLearner || takesPart(one));
+  if (raft.uncommittedBytes > UNCOMMITTED_BYTES_MAX) return false;
+  const followers = members.filter(({ id, isLearner }) => id !== raft.id && !isLearner);
+  return (
+    followers.every((one) => takesPart(one)) && areAlike(followers[0].distanceMs, followers[1].distanceMs)
+  );
+}
+
+/** Beside one follower's slow disk, reads wait for the other follower. It may be up to twice as far away. */
+function areAlike(aMs: number, bMs: number): boolean {
+  return Math.abs(aMs - bMs) <= Math.max(DISTANCE_SLACK_MS, Math.min(aMs, bMs));
 }
 
 /**

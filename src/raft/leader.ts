@@ -4,7 +4,7 @@
 
 import { MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { tickLeaderContact } from "./contact.js";
-import { announce, tickAnnouncements } from "./early-commit.js";
+import { announce } from "./early-commit.js";
 import { describeMember } from "./messages.js";
 import { type Progress, ProgressState } from "./progress.js";
 import { handleProposal } from "./proposal.js";
@@ -16,7 +16,6 @@ import { StepResult } from "./role.js";
 
 export function tickLeader(raft: Raft): void {
   tickLeaderContact(raft);
-  tickAnnouncements(raft);
   if (++raft.electionElapsed >= raft.config.electionTicks) {
     raft.electionElapsed = 0;
     // Abort a leadership transfer that has not completed within an election timeout.

@@ -40,6 +40,8 @@ export class Progress {
   wantsAnnouncements = false;
   /** The tick of the last heartbeat at which the member had only committed entries on disk. */
   echoedTick = 0;
+  /** The round trip to this member, if the driver reports it. It affects only speed, and outlasts the term. */
+  distanceMs = 0;
 
   constructor(
     readonly id: MemberId,

@@ -83,9 +83,6 @@ export class Raft {
   received = 0;
   /** The durable index that this term's leader has announced (early-commit.ts). */
   announced = 0;
-  /** Leader only: its durable index at the last tick, and for how many ticks it announces nothing. */
-  dueIndex = 0;
-  suspendedTicks = 0;
 
   readonly shortcuts: Shortcuts = { reads: 0, commits: 0 };
 
@@ -174,8 +171,6 @@ export class Raft {
     this.tracker.resetProgress(this.id, this.log.lastIndex);
     this.received = 0;
     this.announced = 0;
-    this.dueIndex = 0;
-    this.suspendedTicks = 0;
     this.openReads = [];
     this.pendingConfIndex = 0;
     this.uncommittedBytes = 0;

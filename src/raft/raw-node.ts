@@ -187,6 +187,12 @@ export class RawNode {
     step(this.raft, new RaftMessage(MessageType.Unreachable, NO_MEMBER, id));
   }
 
+  /** Reports the network's round trip to this member. `earlyCommit` pauses while those of the followers differ much. */
+  reportDistance(id: MemberId, distanceMs: number): void {
+    const member = this.raft.tracker.progress.get(id);
+    if (member !== undefined) member.distanceMs = distanceMs;
+  }
+
   /** Reports the end of a snapshot transfer. Every `Snap` message needs one report. */
   reportSnapshot(id: MemberId, sent: boolean): void {
     const m = new RaftMessage(MessageType.SnapStatus, NO_MEMBER, id);

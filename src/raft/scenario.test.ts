@@ -9,7 +9,7 @@
 //   member 1 [terms=1,1,2|keep=N] [term=T] [vote=V] [commit=C] [voters=..] [learners=..] [empty]
 //       (re)creates a member with that log, or with the first N entries of its current one
 //   campaign 1 | tick 1 [N] | propose 1 a b | change 1 v4 l5 r2 [implicit|explicit] [v1] | leave 1
-//   read 1 ctx | transfer 1 2 | forget 2 | unreachable 1 2 | snapshot-status 1 2 ok|failed
+//   read 1 ctx | transfer 1 2 | forget 2 | unreachable 1 2 | distance 1 2 MS | snapshot-status 1 2 ok|failed
 //   abstain 1 | take-part 1 TERM INDEX TERM-OF-ENTRY
 //       no elections until another member has reported what is committed
 //   timeout 2 N          its election timeouts are N ticks over the minimum from the next draw on
@@ -192,6 +192,8 @@ class World implements ScenarioSession {
         return node.takePart(Number(words[0]), { index: Number(words[1]), term: Number(words[2]) });
       case "unreachable":
         return node.reportUnreachable(idOf(words[0]));
+      case "distance":
+        return node.reportDistance(idOf(words[0]), Number(words[1]));
       case "snapshot-status":
         return node.reportSnapshot(idOf(words[0]), words[1] === "ok");
       case "timeout":

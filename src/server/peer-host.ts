@@ -56,6 +56,7 @@ export function createPeerHost(
     },
     onGone: (id) => replica.onGone(id),
     onUnreachable: (id) => replica.onUnreachable(id),
+    onDistance: (id, distanceMs) => replica.driver.node.reportDistance(id, distanceMs),
     onSnapshotSent: (to, delivered) => replica.onSnapshotSent(to, delivered),
     onRemoved: (isCertain) => (isCertain ? tasks.removal.onReported() : failure.report(new RemovedError())),
     onPanic: (panic) => failure.report(panic),

@@ -25,7 +25,7 @@ export async function expectShortcutsBeside(other: ProcessKind): Promise<void> {
   await cluster.exchange(1, other, "kill");
   expect(await shortcutsUnder(cluster, 0), "after a rollback").toEqual(none);
   for (const index of [1, 2]) await cluster.exchange(index, "process", "stop");
-  // The commit index may arrive before the fsync ends, and a late follower suspends the announcements.
+  // The commit index may arrive before the fsync ends, and the first probes may show unlike distances.
   const commits = async (): Promise<number> => (await shortcutsUnder(cluster, 0)).commits;
   await expect.poll(commits, { timeout: 60_000, message: "after the upgrade" }).toBeGreaterThan(0);
 }

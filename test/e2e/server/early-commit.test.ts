@@ -33,7 +33,10 @@ async function start(flags: readonly string[] = [], isOnDisk = false) {
   ) {
     return lost.has(m.type) ? StepResult.Ok : step.call(this, m);
   });
+  // On a busy machine, the first probes would show unlike distances.
+  const distances = vi.spyOn(RawNode.prototype, "reportDistance").mockReturnValue();
   onTestFinished(async () => {
+    distances.mockRestore();
     steps.mockRestore();
     for (const member of members) await member.destroy();
     rmSync(root, { recursive: true });
@@ -45,8 +48,6 @@ async function start(flags: readonly string[] = [], isOnDisk = false) {
     for (const client of clients) client.close();
   });
   const { node } = members[2].etcd.member.driver;
-  // The dropped responses must not suspend the announcements.
-  Object.defineProperty(node["raft"], "suspendedTicks", { get: () => 0, set: () => {} });
   await until(() => node.status().members.every(({ match }) => match === node.last.index));
 
   /** Makes a call while the leader lacks the commit of `write`. It learns of it once the call waits for it. */
@@ -62,11 +63,11 @@ async function start(flags: readonly string[] = [], isOnDisk = false) {
     lost.clear();
     return result;
   }
-  return { members, clients, node, lost, after };
+  return { members, clients, node, lost, after, distances };
 }
 
 test("the leader's responses reflect what a follower has acknowledged", async () => {
-  const { clients, members, after } = await start();
+  const { clients, members, after, distances } = await start();
   const [follower, , leader] = clients;
   const grant = (ID: bigint) => () => follower.must(Lease.method.leaseGrant, { ID, TTL: 600n });
   const revoke = (ID: bigint) => () => follower.must(Lease.method.leaseRevoke, { ID });
@@ -101,6 +102,7 @@ test("the leader's responses reflect what a follower has acknowledged", async ()
     ({ token }) => leader.unary(KV.method.range, { key, serializable: true }, { metadata: { token } }),
   );
   expect(withToken).toHaveProperty("response");
+  await until(() => distances.mock.calls.some(([, ms]) => ms > 0), "the probes reach Raft");
 });
 
 test("reads go on while no follower can persist what the leader has announced", async () => {
