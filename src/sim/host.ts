@@ -263,6 +263,7 @@ export class Host {
     life.startedMs = this.parts.world.now;
     life.appliedIndex = server.replica.appliedIndex;
     recorder.started(life);
+    recorder.countShortcuts(life);
     server.start({ flush: () => {} });
     server.ready().then(
       () => {

@@ -122,12 +122,16 @@ export class Recorder {
     this.memberEvent(life, "snapshot installed", String(index));
   }
 
+  /** Adds the counters of a new process to `shortcuts`. */
+  countShortcuts({ server }: Life): void {
+    if (server !== undefined) this.counters.push(server.replica.driver.node.shortcuts);
+  }
+
   /** Records that a member has read its log and takes part. */
   started(life: Life): void {
     const driver = life.server?.replica.driver;
     if (driver === undefined) return;
     this.logs.set(life.memberId, driver.storage);
-    this.counters.push(driver.node.shortcuts);
     life.configurations = [driver.node.configuration];
   }
 
