@@ -70,8 +70,8 @@ export function valueOfRecord(record: Uint8Array): Uint8Array {
 }
 
 /** Returns a view of the key in a record. */
-export function keyOfRecord(record: Uint8Array): Uint8Array {
-  return fieldOfRecord(record, TAG_KEY);
+export function keyOfRecord(record: Uint8Array, start = 0, end = record.length): Uint8Array {
+  return fieldOfRecord(record, TAG_KEY, start, end);
 }
 
 /** Returns the create revision in a record, or 0 for a tombstone. */
@@ -85,8 +85,8 @@ export function createRevisionOfRecord(record: Uint8Array): number {
   return 0;
 }
 
-function fieldOfRecord(record: Uint8Array, wanted: number): Uint8Array {
-  reader.reset(record, 0, record.length);
+function fieldOfRecord(record: Uint8Array, wanted: number, start = 0, end = record.length): Uint8Array {
+  reader.reset(record, start, end);
   while (!reader.done) {
     const tag = reader.tag();
     if (tag === wanted) return reader.bytes();

@@ -27,25 +27,11 @@ import { exclusiveEndOf, readStored } from "./range.js";
 import { RecordWriter, valueOfRecord } from "./record.js";
 import type { StoreState } from "./state.js";
 import type { StepBudget } from "./step-budget.js";
-import { type EventBatch, eventBytes, type StoreEvent } from "./watch/events.js";
+import { type EventBatch, eventBytes, SharedEvent } from "./watch/events.js";
 
 const TAG_PUT_PREV_KV = 0x12;
 const TAG_DELETED = 0x10;
 const TAG_DELETE_PREV_KVS = 0x1a;
-
-/** A change as it is passed to watchers. The key is sliced out of the shared record on demand. */
-class RecordEvent implements StoreEvent {
-  constructor(
-    readonly type: EventType,
-    readonly kv: Uint8Array,
-    private readonly keyLength: number,
-  ) {}
-
-  get key(): Uint8Array {
-    const at = this.keyLength < 0x80 ? 2 : this.keyLength < 0x4000 ? 3 : this.keyLength < 0x200000 ? 4 : 5;
-    return this.kv.subarray(at, at + this.keyLength);
-  }
-}
 
 export class WriteTxn {
   /** The main revision being built. */
@@ -56,7 +42,7 @@ export class WriteTxn {
   sink: EventSink | undefined = undefined;
   /** The length of the output buffer beyond which the response is too large. */
   private responseEnd = 0;
-  private events: StoreEvent[] = [];
+  private events: SharedEvent[] = [];
   /** How many more bytes of events the sink accepts for this revision. */
   private eventBytesLeft = 0;
   private readonly records = new RecordWriter();
@@ -150,7 +136,7 @@ export class WriteTxn {
     this.budget.addBytes(record.length);
     counters.puts++;
     counters.putBytes += req.key.length + value.length;
-    this.publish(EventType.Put, record, req.key.length);
+    this.publish(EventType.Put, record);
     if (oldLease === lease) return;
     if (oldLease !== NO_LEASE) this.leases.detach(oldLease, req.key);
     if (lease !== NO_LEASE) this.leases.attach(lease, req.key);
@@ -228,14 +214,15 @@ export class WriteTxn {
     backend.appendRevision(this.main, sub, true, record);
     this.state.logSpace += backend.spaceOf(record.length);
     this.budget.addBytes(record.length);
-    this.publish(EventType.Delete, record, index.entries.keyLength(ref));
+    this.publish(EventType.Delete, record);
     if (lease !== NO_LEASE) this.leases.detach(lease, index.entries.keyView(ref));
   }
 
-  private publish(type: EventType, record: Uint8Array, keyLength: number): void {
+  private publish(type: EventType, record: Uint8Array): void {
     // The first watcher may arrive between two steps, and must not take the later events for the whole revision.
     this.eventBytesLeft = this.sink?.wantsEvents === true ? this.eventBytesLeft - eventBytes(record) : -1;
-    if (this.eventBytesLeft >= 0) this.events.push(new RecordEvent(type, Buffer.from(record), keyLength));
+    if (this.eventBytesLeft >= 0)
+      this.events.push(new SharedEvent(this.main, type === EventType.Delete, record));
   }
 
   private newestRecord(ref: number): Uint8Array {

@@ -216,7 +216,7 @@ export class CatchUp {
     }
     this.recordsLeft--;
     this.bytesLeft -= kv.length;
-    const groups = this.groupsOf(kv);
+    const groups = this.groupsOf(keyOfRecord(kv));
     if (groups.length === 0) return true;
     this.groupsFound += groups.length;
     this.stepRecordsLeft -= Math.floor(groups.length / MATCHES_PER_RECORD);
@@ -227,16 +227,16 @@ export class CatchUp {
         if (this.concerns(main, tombstone, watcher)) this.endAsTooLarge(watcher, main);
       return true;
     }
-    this.events.push(new SharedEvent(main, tombstone, Buffer.from(kv)));
+    this.events.push(new SharedEvent(main, tombstone, kv));
     return true;
   }
 
-  /** Returns the groups that watch a record's key. The list is valid until the next call. */
-  private groupsOf(kv: Uint8Array): readonly WatcherGroup[] {
+  /** Returns the groups that watch a key. The list is valid until the next call. */
+  private groupsOf(key: Uint8Array): readonly WatcherGroup[] {
     const { groups } = this;
     // Setting the length to 0 would call into V8's runtime, and free the array's memory each time.
     while (groups.length > 0) groups.pop();
-    this.index.collect(keyOfRecord(kv), groups);
+    this.index.collect(key, groups);
     return groups;
   }
 
@@ -288,7 +288,7 @@ export class CatchUp {
         began = { i, visits, prevBytes };
         yield;
       }
-      for (const group of this.groupsOf(event.kv)) {
+      for (const group of this.groupsOf(event.key)) {
         const touched = this.touched.length;
         visits += group.watchers.length;
         // Canceling a watcher changes its group.

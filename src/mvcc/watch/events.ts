@@ -1,26 +1,17 @@
 // The events that the store passes to the watch hub, which delivers them to watchers: one batch per revision,
-// with that revision's changes in sub revision order. The hub holds references to their buffers for as long
-// as a slow watcher needs them, so the store must not reuse those buffers.
+// with that revision's changes in sub revision order.
 //
-// Inside the hub each event becomes one `SharedEvent`, which all interested watchers reference. Only the
+// Each change is one `SharedEvent`, which all interested watchers reference. Only the
 // response header and the watch ID differ between them. The KeyValue is sent as the backend stores it, with
 // one exception: a stored tombstone contains only the key, but clients expect the revision of the delete too.
 // `mod_revision` is therefore appended when the event is encoded. That is valid protobuf, and even canonical,
 // because field 3 follows field 1.
 
-import { varintSize, type WireWriter } from "#base";
+import { BytePages, copyInto, EMPTY_BYTES, varintSize, type WireWriter } from "#base";
 import { EventType } from "#proto";
 import { createRevisionOfRecord, keyOfRecord } from "../record.js";
 import type { History } from "./history.js";
 import { EVENT_OVERHEAD_BYTES } from "./limits.js";
-
-/** One change of a key. */
-export interface StoreEvent {
-  readonly type: EventType;
-  readonly key: Uint8Array;
-  /** The encoded mvccpb.KeyValue as stored in the revision log. For a delete it contains only the key. */
-  readonly kv: Uint8Array;
-}
 
 /**
  * All changes of one revision, in sub revision order. `events` is empty if `wantsEvents` was false at the
@@ -28,7 +19,7 @@ export interface StoreEvent {
  */
 export interface EventBatch {
   readonly revision: number;
-  readonly events: readonly StoreEvent[];
+  readonly events: readonly SharedEvent[];
   /** Set if `events` lacks some changes, because they were too many to hold in memory. */
   readonly isPartial?: boolean;
 }
@@ -44,33 +35,66 @@ const TAG_EVENT_KV = 0x12;
 const TAG_EVENT_PREV_KV = 0x1a;
 const TAG_KV_MOD_REVISION = 0x18;
 
-/** An event on its way to clients: encoded once, shared by all its watchers. */
+const pages = new BytePages();
+
+/** Copies a record, and returns its offset in `pages.buf`. */
+function keep(record: Uint8Array): number {
+  const start = pages.reserve(record.length);
+  copyInto(pages.buf, start, record, 0, record.length);
+  return start;
+}
+
+/**
+ * One change of a key, shared by all its watchers. It refers to its records by offset, because the garbage
+ * collector's pauses grow with the number of objects, and a revision can have millions of events.
+ */
 export class SharedEvent {
-  /** The encoded KeyValue before this revision. It is looked up only if a watcher asks for it. */
-  prevKv: Uint8Array | undefined = undefined;
-  private prevKnown = false;
+  private readonly page: Uint8Array;
+  private readonly start: number;
+  private readonly length: number;
   private readonly kvSize: number;
-  /** Kept here, so that summing up a large revision need not visit a million buffers. */
+  /** The encoded KeyValue before this revision. It is looked up only if a watcher asks for it. */
+  private prevPage: Uint8Array | undefined = undefined;
+  private prevStart = 0;
   private prevSize = 0;
 
+  /** @param kv is copied */
   constructor(
     readonly revision: number,
     readonly isDelete: boolean,
-    readonly kv: Uint8Array,
+    kv: Uint8Array,
   ) {
+    this.start = keep(kv);
+    this.page = pages.buf;
+    this.length = kv.length;
     this.kvSize = kv.length + (isDelete ? 1 + varintSize(revision) : 0);
+  }
+
+  get type(): EventType {
+    return this.isDelete ? EventType.Delete : EventType.Put;
+  }
+
+  /** The encoded mvccpb.KeyValue as stored in the revision log. For a delete it contains only the key. */
+  get kv(): Uint8Array {
+    return this.page.subarray(this.start, this.start + this.length);
+  }
+
+  get key(): Uint8Array {
+    return keyOfRecord(this.page, this.start, this.start + this.length);
   }
 
   /** Looks up the previous value, unless that has already been done. Returns the bytes that it has copied. */
   resolvePrev(history: History): number {
-    if (this.prevKnown) return 0;
-    this.prevKnown = true;
+    if (this.prevPage !== undefined) return 0;
+    this.prevPage = EMPTY_BYTES;
     // If a transaction deletes a key and recreates it, the put has no previous value, although the key
     // existed at the previous revision.
-    if (createRevisionOfRecord(this.kv) === this.revision) return 0;
-    const prev = history.previousKv(keyOfRecord(this.kv), this.revision);
-    if (prev !== undefined) this.prevKv = Buffer.from(prev);
-    this.prevSize = prev?.length ?? 0;
+    if (!this.isDelete && createRevisionOfRecord(this.kv) === this.revision) return 0;
+    const prev = history.previousKv(this.key, this.revision);
+    if (prev === undefined) return 0;
+    this.prevStart = keep(prev);
+    this.prevPage = pages.buf;
+    this.prevSize = prev.length;
     return this.prevSize;
   }
 
@@ -96,9 +120,11 @@ export class SharedEvent {
     out.field(TAG_EVENTS, this.eventSize(withPrev));
     if (this.isDelete) out.field(TAG_EVENT_TYPE, EventType.Delete);
     out.field(TAG_EVENT_KV, this.kvSize);
-    out.raw(this.kv);
+    out.rawRange(this.page, this.start, this.start + this.length);
     if (this.isDelete) out.field(TAG_KV_MOD_REVISION, this.revision);
-    if (withPrev && this.prevKv !== undefined) out.bytesField(TAG_EVENT_PREV_KV, this.prevKv);
+    if (!withPrev || this.prevSize === 0) return;
+    out.field(TAG_EVENT_PREV_KV, this.prevSize);
+    out.rawRange(this.prevPage!, this.prevStart, this.prevStart + this.prevSize);
   }
 }
 

@@ -8,15 +8,15 @@
 // settings get different variants of a response. A watcher whose start revision falls among the gathered
 // events gets a response of its own.
 
-import { EventType } from "#proto";
 import type { CatchUp } from "./catch-up.js";
-import { type EventBatch, SharedEvent, segmentsOf } from "./events.js";
+import { type EventBatch, type SharedEvent, segmentsOf } from "./events.js";
 import type { History } from "./history.js";
 import {
   FAN_OUT_MATCHES,
   FAN_OUT_MATCHES_PER_EVENT,
   FAN_OUT_STEP_EVENTS,
   GATHERED_BYTES_MAX,
+  SMALL_REVISION_EVENTS,
 } from "./limits.js";
 import { eventResponse, type Response } from "./response.js";
 import { VARIANTS, type Watcher, type WatcherGroup } from "./watcher.js";
@@ -83,19 +83,18 @@ export class FanOut {
    * @returns the index at which to continue, or undefined if their previous values are too large, or if too
    *   many groups watch them
    */
-  gather({ revision, events: changes }: EventBatch, start: number): number | undefined {
+  gather({ events: changes }: EventBatch, start: number): number | undefined {
     const { index, found, groups } = this;
     if (start === 0) this.prevBytes = this.matches = 0;
     const matchesMax = FAN_OUT_MATCHES + FAN_OUT_MATCHES_PER_EVENT * changes.length;
-    const end = Math.min(changes.length, start + FAN_OUT_STEP_EVENTS);
+    const end = isLarge(changes) ? Math.min(changes.length, start + FAN_OUT_STEP_EVENTS) : changes.length;
     const bytesMax = this.bytes + GATHERED_BYTES_MAX;
     for (let i = start; i < end; i++) {
       if (this.bytes > bytesMax) return i;
-      const { type, key, kv } = changes[i];
-      found.length = 0;
-      index.collect(key, found);
+      const event = changes[i];
+      while (found.length > 0) found.pop();
+      index.collect(event.key, found);
       if (found.length === 0) continue;
-      const event = new SharedEvent(revision, type === EventType.Delete, kv);
       for (let j = 0; j < found.length; j++) {
         const group = found[j];
         // Look it up now, because a compaction in the same event-loop iteration could remove the previous
@@ -179,7 +178,7 @@ export class FanOut {
 
 /** Whether a revision must be gathered alone, between two flushes. */
 export function isLarge(changes: EventBatch["events"]): boolean {
-  return changes.length > FAN_OUT_STEP_EVENTS;
+  return changes.length > SMALL_REVISION_EVENTS;
 }
 
 /** Builds a response with the events that pass the watcher's filters, or returns null if none does. */

@@ -1,7 +1,7 @@
 // The watch subsystem, which turns applied revisions into responses on watch streams. Start reading at
 // hub.ts.
 
-export type { EventBatch, StoreEvent } from "./events.js";
+export type { EventBatch } from "./events.js";
 export type { History, RecordVisitor } from "./history.js";
 export { WatchHub, type WatchHubOptions } from "./hub.js";
 export { CATCH_UP_RECORDS, SCRATCH_BYTES_MAX } from "./limits.js";

@@ -1,9 +1,8 @@
 // Helpers for testing the delivery of watch events: a minimal model store (a list of records and a map), and
 // a WatchResponse decoder that shares no code with the encoder under test.
 
-import { hexOf, printable, utf8, WireReader, WireWriter } from "#base";
-import { EventType } from "#proto";
-import type { EventBatch, StoreEvent } from "./events.js";
+import { hexOf, printable, WireReader, WireWriter } from "#base";
+import { type EventBatch, SharedEvent } from "./events.js";
 import type { History, RecordVisitor } from "./history.js";
 import type { WatchStream } from "./stream.js";
 
@@ -39,7 +38,7 @@ export class ModelStore implements History {
   /** Applies changes as one revision. Deleting a key that does not exist has no effect. */
   apply(changes: readonly Change[]): EventBatch | undefined {
     const main = this.currentRevision + 1;
-    const events: StoreEvent[] = [];
+    const events: SharedEvent[] = [];
     for (const { key, value } of changes) {
       const prev = this.state.get(key);
       if (value === undefined && prev === undefined) continue;
@@ -51,7 +50,7 @@ export class ModelStore implements History {
       else this.state.set(key, kv);
       const bytes = encodeKv(key, kv);
       this.log.push({ main, sub: events.length, key, kv, prev, bytes });
-      events.push({ type: kv === undefined ? EventType.Delete : EventType.Put, key: utf8(key), kv: bytes });
+      events.push(new SharedEvent(main, kv === undefined, bytes));
     }
     if (events.length === 0) return undefined;
     this.currentRevision = main;
