@@ -16,7 +16,6 @@ import {
   FAN_OUT_MATCHES_PER_EVENT,
   FAN_OUT_STEP_EVENTS,
   GATHERED_BYTES_MAX,
-  SMALL_REVISION_EVENTS,
 } from "./limits.js";
 import { eventResponse, type Response } from "./response.js";
 import { VARIANTS, type Watcher, type WatcherGroup } from "./watcher.js";
@@ -87,7 +86,7 @@ export class FanOut {
     const { index, found, groups } = this;
     if (start === 0) this.prevBytes = this.matches = 0;
     const matchesMax = FAN_OUT_MATCHES + FAN_OUT_MATCHES_PER_EVENT * changes.length;
-    const end = isLarge(changes) ? Math.min(changes.length, start + FAN_OUT_STEP_EVENTS) : changes.length;
+    const end = Math.min(changes.length, start + FAN_OUT_STEP_EVENTS);
     const bytesMax = this.bytes + GATHERED_BYTES_MAX;
     for (let i = start; i < end; i++) {
       if (this.bytes > bytesMax) return i;
@@ -178,7 +177,7 @@ export class FanOut {
 
 /** Whether a revision must be gathered alone, between two flushes. */
 export function isLarge(changes: EventBatch["events"]): boolean {
-  return changes.length > SMALL_REVISION_EVENTS;
+  return changes.length > FAN_OUT_STEP_EVENTS;
 }
 
 /** Builds a response with the events that pass the watcher's filters, or returns null if none does. */

@@ -5,8 +5,8 @@ import { SeededRandom, utf8 } from "#base";
 import { WatchHub } from "./hub.js";
 import {
   ENCODE_STEP_BYTES,
+  FAN_OUT_STEP_EVENTS,
   QUEUE_BYTES_MAX,
-  SMALL_REVISION_EVENTS,
   UNREAD_MS,
   UNREAD_QUEUES,
 } from "./limits.js";
@@ -109,7 +109,7 @@ test("many paused clients with the same events all outlast a compaction", () => 
 
 test("a large revision is gathered and encoded in steps, and no watcher sees a part of it", () => {
   const { store, hub, watch, read } = setUp();
-  const length = 3 * SMALL_REVISION_EVENTS;
+  const length = 3 * FAN_OUT_STEP_EVENTS;
   const live = watch();
   const batch = store.apply(Array.from({ length }, (_, i) => ({ key: `k${i}`, value: "v".repeat(40) })))!;
   const latecomers: WatchStream[] = [];
@@ -130,7 +130,7 @@ test("a large revision is gathered and encoded in steps, and no watcher sees a p
 
 test("a revision that is abandoned for a snapshot reaches its watchers once, from history", () => {
   const { store, hub, watch, read } = setUp();
-  const length = SMALL_REVISION_EVENTS + 1;
+  const length = FAN_OUT_STEP_EVENTS + 1;
   const live = watch();
   const steps = hub.onEventsInSteps(
     store.apply(Array.from({ length }, (_, i) => ({ key: `k${i}`, value: "" })))!,
@@ -144,7 +144,7 @@ test("a revision that is abandoned for a snapshot reaches its watchers once, fro
 
 test("large revisions between small ones respect the filters and previous values of each watcher", () => {
   const { store, hub, watch, read } = setUp();
-  const length = SMALL_REVISION_EVENTS + 1;
+  const length = FAN_OUT_STEP_EVENTS + 1;
   const all = (value?: string) => Array.from({ length }, (_, i) => ({ key: `k${i}`, value }));
   // Two watchers of each kind share a body, whose size must be exact.
   const streams = [{ prevKv: true }, { noPut: true }, { noDelete: true }].map(

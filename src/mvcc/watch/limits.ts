@@ -70,11 +70,9 @@ export const EVENT_OVERHEAD_BYTES = 184;
 
 /**
  * One step of the fan-out of a large revision ends after this many events, or GATHERED_BYTES_MAX. While V8 marks
- * the heap, it adds up to 30 ms for what they allocate.
+ * the heap, it adds up to 5 ms for what about a hundred events allocate.
  */
-export const FAN_OUT_STEP_EVENTS = 64;
-/** A revision with more events is large. */
-export const SMALL_REVISION_EVENTS = 256;
+export const FAN_OUT_STEP_EVENTS = 256;
 /** A response above this size is encoded in steps of this size. */
 export const ENCODE_STEP_BYTES = 256 * 1024;
 /** A buffer in which responses are encoded is released after an event that has made it larger than this. */

@@ -81,3 +81,16 @@ test("lookups stay fast with many ranges and keys, in any insertion order", () =
   for (let n = 0; n < count; n++) index.collect(keyOf(n), groups);
   expect(groups.length).toBe(2 * count);
 });
+
+test("a key stays watched when another key with the same hash loses its watcher", () => {
+  const index = new WatcherIndex(random);
+  // Among 8000 keys, about 30 pairs share a hash.
+  const keys = Array.from({ length: 8000 }, () => Uint8Array.from({ length: 8 }, () => random.below(256)));
+  const watchers = keys.map((key, id) => watcherOf(id, key, new Uint8Array(0)));
+  for (const watcher of watchers) index.add(watcher);
+  for (const [id, watcher] of watchers.entries()) {
+    expect(found(index, keys[id])).toEqual([BigInt(id)]);
+    index.remove(watcher);
+    expect(found(index, keys[id])).toEqual([]);
+  }
+});
