@@ -50,6 +50,7 @@ export async function measureLongRequests(pair, report, { keys }, directory) {
       ours: ours[part][field],
       other: other[part][field],
       target,
+      isShown: true,
     });
   };
   row("transactions", "the slowest one", "ms", "slowestMs");
