@@ -105,7 +105,6 @@ export const STEPS = [
   short("recipes", SPARE),
   check("exploration", SPARE, "node tools/explore.mjs"),
 
-  check("kubernetes-storage", 1.5, `${APPLICATIONS} kubernetes/storage`, { when: 1 }),
   check("patroni", 0.5, `${APPLICATIONS} patroni/patroni`, { when: 2 }),
   whole("languages", 1.5, { when: 2 }),
   whole("takeover", 1, { when: 2 }),
@@ -124,6 +123,8 @@ export const STEPS = [
   short("failover", ALONE),
   short("memory", ALONE),
   short("honest", ALONE, { needs: ["etcd-3.7"] }),
+  // Its TestCompact gives a new member 100 ms for each compaction.
+  check("kubernetes-storage", ALONE, `${APPLICATIONS} kubernetes/storage`, { when: 1 }),
 
   check("all-applications", ALONE, `${against("3.7")}; ${APPLICATIONS}`, {
     when: "release",
