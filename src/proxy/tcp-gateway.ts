@@ -10,10 +10,12 @@ import { lookup } from "node:dns/promises";
 import { type AddressInfo, createConnection, createServer, type Server, type Socket } from "node:net";
 import { formatDuration, type Logger, NODE_CLOCK, SILENT, splitAddresses, type Timer } from "#base";
 import { type DiscoveredEndpoint, discoverEndpoints, type Pem, verifiedEndpoints } from "#client";
-import { ADDRESSES, listenOn } from "#rpc";
+import { ADDRESSES, listenOn, withTcpKeepalive } from "#rpc";
 import { MemberCheck } from "./member-check.js";
 
 const RETRY_DELAY_MS = 60_000;
+/** As in etcd. Linux would try to reach a machine without power for over two minutes. */
+const DIAL_TIMEOUT_MS = 30_000;
 /** The interval between health checks of each member. */
 const CHECK_MS = 2000;
 /** The retry delay that etcd uses if it is configured as 0. */
@@ -124,10 +126,11 @@ class Remote {
         allowHalfOpen: true,
         noDelay: true,
       });
+      socket.setTimeout(DIAL_TIMEOUT_MS, () => socket.destroy(new Error("the connection attempt timed out")));
       socket.once("error", resolve);
       socket.once("connect", () => {
         socket.removeListener("error", resolve);
-        resolve(socket);
+        resolve(socket.setTimeout(0));
       });
     });
     // Node throws synchronously for an invalid port, such as 99999.
@@ -207,7 +210,7 @@ class TcpGateway implements Gateway {
   }
 
   private track(socket: Socket): void {
-    this.sockets.add(socket);
+    this.sockets.add(withTcpKeepalive(socket));
     // A reset on one side closes the other through its "close" handler.
     socket.on("error", () => socket.destroy());
     socket.once("close", () => this.sockets.delete(socket));

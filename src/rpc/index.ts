@@ -33,6 +33,7 @@ export { type ConnectOptions, dial, type ServerAddress } from "./net/dial.js";
 export { BoundedHttpServer } from "./net/http-server.js";
 export { type ListenerOptions, RpcListener } from "./net/listener.js";
 export { TLS_EXPECTED } from "./net/rejection.js";
+export { withTcpKeepalive } from "./net/tcp-keepalive.js";
 export { type DialOptions, dialTls } from "./tls/dial-tls.js";
 export { checkTlsInternals } from "./tls/internals-check.js";
 export { handshakeInMemory } from "./tls/memory-handshake.js";

@@ -6,6 +6,7 @@ import { lookup } from "node:dns/promises";
 import { createServer, isIP, type ListenOptions, type Server, type Socket } from "node:net";
 import { errorCode, LimitedLog, type Logger, NODE_CLOCK, SILENT, yieldToConnections } from "#base";
 import { BUDGETS } from "../budgets.js";
+import { withTcpKeepalive } from "./tcp-keepalive.js";
 
 export type ListenAddress =
   | {
@@ -25,8 +26,8 @@ export class BoundPort {
   private onConnection: (socket: Socket) => void = (socket) => this.hold(socket);
 
   private constructor() {
-    this.server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 });
-    this.server.on("connection", (socket: Socket) => this.onConnection(socket));
+    this.server = createServer({ noDelay: true });
+    this.server.on("connection", (socket: Socket) => this.onConnection(withTcpKeepalive(socket)));
     this.server.on("connection", yieldToConnections);
   }
 

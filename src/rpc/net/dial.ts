@@ -11,6 +11,7 @@ import { unavailable } from "../grpc/call-status.js";
 import { ClientConnection, type ClientConnectionOptions } from "../grpc/client-connection.js";
 import { ConnectionGroup } from "../http2/connection-group.js";
 import { type DialOptions, dialTls } from "../tls/dial-tls.js";
+import { withTcpKeepalive } from "./tcp-keepalive.js";
 
 export type ServerAddress = { readonly host: string; readonly port: number } | { readonly path: string };
 
@@ -80,8 +81,8 @@ function startHttp2(socket: Socket, options: ConnectOptions, clock: Clock): Clie
 export function openSocket({ address, tls, openSocket }: ConnectOptions): Socket {
   if (openSocket !== undefined) return openSocket();
   const options = { ...address, ...ADDRESSES.socketOptions };
-  if (tls === undefined) return connectPlain({ ...options, noDelay: true, keepAlive: true });
-  return dialTls({ ...options, ...tls, ALPNProtocols: ["h2"] });
+  if (tls === undefined) return withTcpKeepalive(connectPlain({ ...options, noDelay: true }));
+  return withTcpKeepalive(dialTls({ ...options, ...tls, ALPNProtocols: ["h2"] }));
 }
 
 /**
