@@ -29,6 +29,27 @@ test("raised flags admit a JSON transaction of 30 000 keys, and one range may re
   expect(responses).toMatchObject([{ count: 120_000 }, { kvs: [{ version: 2 }] }]);
 }, 200_000);
 
+test("a response of 6 MB is served although every sample of it is a large value", async () => {
+  const listen = { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [] };
+  const etcd = await Etcd.start({ ...listen, logLevel: "error" }, { memory: true });
+  onTestFinished(() => etcd.stop());
+  const { kv } = etcd.client();
+  for (let shard = 1000; shard < 1256; shard++) {
+    const slots = Array.from({ length: 127 }, (_, i) => op.put(`s/${shard}/slot/${i}`, "free"));
+    await kv.txn({ success: [op.put(`s/${shard}/config`, "c".repeat(20_000)), ...slots] }, LONG);
+  }
+  const list = op.get("s/", { prefix: true });
+  for (const success of [[list], [list, op.put("k", "v")]])
+    expect((await kv.txn({ success }, LONG)).responses[0]).toHaveProperty("kvs.length", 32_768);
+  for (let i = 0; i < 6; i++) await kv.put(`large/${i}`, new Uint8Array(1e6), LONG);
+  const large = op.get("large/", { prefix: true });
+  await expect(kv.txn({ success: Array(100).fill(large) }, LONG)).rejects.toThrow(/larger than max/);
+  expect(await kv.delete("s/", { prefix: true, prevKv: true, ...LONG })).toHaveProperty(
+    "prevKvs.length",
+    32_768,
+  );
+});
+
 test("an idle follower queues no burst of ranges, and proposes writes with ranges at once", async () => {
   await using cluster = await Etcd.cluster(3, { memory: true, settings: { electionTimeoutMs: 5000 } });
   const client = cluster.client({ endpoints: [cluster.endpoints[((await cluster.leader()) + 1) % 3]] });

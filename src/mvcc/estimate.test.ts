@@ -1,7 +1,8 @@
 // Tests what requests are charged, which are rejected, and how few records an estimate reads.
 
+import fc from "fast-check";
 import { expect, test, vi } from "vitest";
-import { utf8, WireWriter } from "#base";
+import { runSteps, utf8, WireWriter } from "#base";
 import { Compare, CompareTarget, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from "#proto";
 import { DELETE_COST, type WriteLimits, writeLimits } from "./limits.js";
 import { Store } from "./store.js";
@@ -186,6 +187,43 @@ test("under a memory limit, small values do not hide the large ones that follow 
   const list = Object.assign(new RangeRequest(), LIST, { key: utf8("k0") });
   const request = Object.assign(new TxnRequest(), { success: [list] });
   expect(store.estimate(request).rejection?.name).toBe("TooLargeForMemory");
+});
+
+test("after a count, a request is rejected exactly if its response exceeds the limit", () => {
+  const request = fc.oneof(
+    fc
+      .record({
+        limit: fc.nat(40),
+        sortOrder: fc.constantFrom(0, 1, 2),
+        sortTarget: fc.constantFrom(0, 3, 4),
+      })
+      .map(listOf),
+    fc.constant(
+      Object.assign(new DeleteRangeRequest(), { key: LIST.key, rangeEnd: LIST.rangeEnd, prevKv: true }),
+    ),
+  );
+  const limit = fc.integer({ min: 1000, max: 200_000 });
+  fc.assert(
+    fc.property(fc.integer({ min: 1, max: 16 }), limit, request, (period, responseBytes, op) => {
+      const limits = { ...writeLimits(), responseBytes };
+      const store = new Store(new TestBackend(), { leases: new TestLeases(), limits });
+      for (let i = 0; i < 512; i++)
+        store.applyPut(
+          Object.assign(putOf(`k${1000 + i}`), { value: new Uint8Array(i % period ? 1 : 900) }),
+          undefined,
+        );
+      const txn = Object.assign(new TxnRequest(), { success: [op] });
+      const guess = store.estimate(txn);
+      expect(guess.needsCount).toBe(guess.rejection !== undefined);
+      const { needsCount, rejection } = store.estimate(txn, runSteps(store.countResponse(txn)));
+      const out = new WireWriter(16);
+      store.applyTxn(txn, out);
+      expect(needsCount).toBe(false);
+      // The count leaves out the few bytes of headers around the records.
+      if (rejection === undefined) expect(out.length).toBeLessThan(responseBytes + 32);
+      else expect(out.length).toBeGreaterThan(responseBytes);
+    }),
+  );
 });
 
 function storeWithLargeValue(copyBytes?: number) {

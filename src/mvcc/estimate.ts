@@ -3,10 +3,12 @@
 //
 // The estimate is far cheaper than the request: keys are counted by the leaves of the index, and the size of a
 // range comes from evenly spaced samples. It covers both branches of each transaction, at this member's latest
-// revision. If the response turns out too large after all, `WriteTxn` stops building it.
+// revision. If the response turns out too large after all, `WriteTxn` stops building it. If it only looks too
+// large, response-size.ts has to confirm that.
 
+import type { Steps } from "#base";
 import {
-  type Compare,
+  Compare,
   CompareTarget,
   DeleteRangeRequest,
   ErrTooManyOps,
@@ -23,6 +25,7 @@ import { KeyCursor } from "./keys/cursor.js";
 import { LEAF_KEYS_MAX } from "./keys/order.js";
 import { DELETE_COST, PUT_COST, RECORD_COST, type WriteLimits } from "./limits.js";
 import { exclusiveEndOf, hasRevisionFilters, passes, readStored } from "./range.js";
+import { responseSize } from "./response-size.js";
 import type { StoreState } from "./state.js";
 
 /** The store reuses one instance, so it is valid only until the next estimate. */
@@ -33,6 +36,8 @@ export interface Estimate {
   readonly bytes: number;
   /** The limit that the request exceeds. */
   readonly rejection: RpcError | undefined;
+  /** Whether the rejection rests on a guess. If so, estimate again with the result of `Store.countResponse`. */
+  readonly needsCount: boolean;
   /** Whether writes that this member has yet to apply could make it too large for the memory of all members. */
   readonly needsCatchUp: boolean;
 }
@@ -57,6 +62,7 @@ export class Estimator implements Estimate {
   cost = 0;
   bytes = 0;
   rejection: RpcError | undefined = undefined;
+  needsCount = false;
   needsCatchUp = false;
   /** See `Store.limitCopiesBy`. */
   copyRoom = (_neededBytes: number): number => Number.POSITIVE_INFINITY;
@@ -70,6 +76,9 @@ export class Estimator implements Estimate {
   private values = 0;
   private keptValues = 0;
   private keptBytes = 0;
+  /** Whether the size of the response is known, and whether a range has been sampled for it. */
+  private isCounted = false;
+  private isSampled = false;
 
   constructor(
     private readonly state: StoreState,
@@ -78,21 +87,32 @@ export class Estimator implements Estimate {
     this.cursor = new KeyCursor(state.index);
   }
 
-  of(req: RequestOp, isExact = false): Estimate {
+  of(req: RequestOp, countedBytes: number | undefined, isExact = false): Estimate {
     const { copyBytes, keys, samples, valueBytes } = this.limits;
     this.isExact = isExact;
+    this.isCounted = countedBytes !== undefined;
+    this.isSampled = false;
     this.cost = this.bytes = this.values = this.keptValues = this.keptBytes = 0;
     // However large the store is, each branch may read all of it.
     this.visitsLeft = keys + 2 * RECORD_COST * this.state.index.keys;
     this.samplesLeft = samples;
-    const responseBytes = this.responseOf(req);
+    const responseBytes = this.responseOf(req) + (countedBytes ?? 0);
     const mayExceed =
       responseBytes + this.values * valueBytes > Math.min(copyBytes, this.limits.responseBytes);
-    if (!isExact && (this.keptValues > 0 || (this.values > 1 && mayExceed))) return this.of(req, true);
+    if (!isExact && (this.keptValues > 0 || (this.values > 1 && mayExceed)))
+      return this.of(req, countedBytes, true);
     this.bytes += responseBytes + this.keptBytes;
     this.needsCatchUp = this.keptValues * valueBytes > copyBytes;
     this.rejection = this.visitsLeft < 0 ? ErrTooManyOps : this.sizeRejection(responseBytes);
+    const isGuess = !this.isCounted && (this.isSampled || !isExact);
+    this.needsCount = isGuess && this.visitsLeft >= 0 && this.rejection !== undefined;
     return this;
+  }
+
+  *count(req: RequestOp): Steps<number> {
+    // A request that visits too many keys is not worth counting.
+    if (this.of(req, 0).rejection === ErrTooManyOps) return 0;
+    return yield* responseSize(this.state, req, this.limits.responseBytes);
   }
 
   private sizeRejection(bytes: number): RpcError | undefined {
@@ -105,7 +125,7 @@ export class Estimator implements Estimate {
     return bytes > responseBytes ? messageTooLarge(bytes, responseBytes) : undefined;
   }
 
-  /** Adds the work of an operation, and returns the size of its response. */
+  /** Adds the work of an operation, and returns the size of its response, or 0 if that has been counted. */
   private responseOf(op: RequestOp): number {
     if (op instanceof TxnRequest) {
       for (const one of op.compare) this.bytes += this.read(one, one.target === CompareTarget.Value);
@@ -116,9 +136,10 @@ export class Estimator implements Estimate {
     if (op === undefined) return 0;
     this.cost += PUT_COST;
     if (op.ignoreValue) this.keptValues++;
-    const bytes = op.prevKv || op.ignoreValue ? this.recordBytes(op.key, this.state.currentRevision) : 0;
+    const isReturned = op.prevKv && !this.isCounted;
+    const bytes = isReturned || op.ignoreValue ? this.recordBytes(op.key, this.state.currentRevision) : 0;
     if (op.ignoreValue) this.keptBytes += bytes;
-    return op.prevKv ? bytes : 0;
+    return isReturned ? bytes : 0;
   }
 
   private responseOfAll(ops: readonly RequestOp[]): number {
@@ -138,15 +159,16 @@ export class Estimator implements Estimate {
     const at =
       get !== undefined && get.revision > 0 ? Math.min(get.revision, currentRevision) : currentRevision;
     if (at < compactedRevision || this.visitsLeft < 0) return 0;
-    if (op.rangeEnd.length === 0) return hasRecords && !get?.keysOnly ? this.recordBytes(op.key, at) : 0;
-    const count = this.count(op, at);
+    const isSized = hasRecords && (!this.isCounted || op instanceof Compare);
+    if (op.rangeEnd.length === 0) return isSized && !get?.keysOnly ? this.recordBytes(op.key, at) : 0;
+    const count = this.countKeys(op, at);
     if (op instanceof DeleteRangeRequest) this.cost += count * DELETE_COST;
     if (!hasRecords) return 0;
     const returned = get !== undefined && get.limit > 0 ? Math.min(get.limit, count) : count;
     const stopsAtLimit = get?.sortTarget === SortTarget.Key && !hasRevisionFilters(get);
     this.visit((RECORD_COST - 1) * (stopsAtLimit ? returned : count));
     if (get?.sortTarget === SortTarget.Value) this.bytes += this.sample(op, at, count, undefined);
-    return this.sample(op, at, returned, get);
+    return isSized ? this.sample(op, at, returned, get) : 0;
   }
 
   private visit(keys: number): void {
@@ -155,7 +177,7 @@ export class Estimator implements Estimate {
   }
 
   /** Visits a range, and returns the number of its keys. At a past revision, any deleted key may be one. */
-  private count(op: Ranged, at: number): number {
+  private countKeys(op: Ranged, at: number): number {
     const isPast = at < this.state.currentRevision;
     const cursor = this.seek(op, this.state.currentRevision);
     let [live, covered] = [0, 0];
@@ -171,6 +193,7 @@ export class Estimator implements Estimate {
   /** Returns the size of the first `count` records of a range, as `get` filters and returns them. */
   private sample(op: Ranged, at: number, count: number, get: RangeRequest | undefined): number {
     if (this.visitsLeft < 0) return 0;
+    this.isSampled = true;
     const cursor = this.seek(op, at);
     const { revision } = cursor;
     // Each range leaves half of the samples to the later ones.
@@ -181,7 +204,7 @@ export class Estimator implements Estimate {
       if (i++ % stride !== 0) bytes += typical;
       else {
         const length = get?.keysOnly ? cursor.visitedKey.length + BARE_KEY_BYTES : this.readFound();
-        // One large value must not count for all its neighbors, or a valid request would be rejected.
+        // One large value must not count for all its neighbors.
         typical = Math.min(length, last);
         last = length;
         bytes += length;

@@ -205,9 +205,15 @@ export class Store implements History {
   /**
    * Returns what a request would cost now, and whether it exceeds a limit. If a response turns out too large
    * although its estimate was not, the write takes effect and its client gets an error.
+   * @param countedBytes the result of `countResponse`, which replaces the samples
    */
-  estimate(req: RequestOp): Estimate {
-    return this.estimator.of(req);
+  estimate(req: RequestOp, countedBytes?: number): Estimate {
+    return this.estimator.of(req, countedBytes);
+  }
+
+  /** Counts the size of a response, up to its limit. A caller that abandons the steps must call `return`. */
+  countResponse(req: RequestOp): Steps<number> {
+    return this.estimator.count(req);
   }
 
   /** @param room returns how much a write may copy at the moment, if that is less than `WriteLimits.copyBytes` */

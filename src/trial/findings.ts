@@ -1,6 +1,7 @@
 // Recognizes the uses of a cluster that behave differently in etcd-ts, as far as its log, its state and its
 // version show them. docs/differences.md and docs/limits.md describe each. This file is pure.
 
+import { runSteps } from "#base";
 import { parseVersion } from "#cluster";
 import { txnCost } from "#mvcc";
 import {
@@ -59,7 +60,9 @@ export function findingInEntry(entry: Entry, kind: string, state: State): Findin
   if (kind !== "Txn" && kind !== "DeleteRange") return undefined;
   const write = writeIn(entry);
   if (!(write instanceof TxnRequest || write instanceof DeleteRangeRequest)) return undefined;
-  if (state.store.estimate(write).rejection !== undefined) return TOO_LARGE;
+  const { store } = state;
+  const countedBytes = store.estimate(write).needsCount ? runSteps(store.countResponse(write)) : undefined;
+  if (store.estimate(write, countedBytes).rejection !== undefined) return TOO_LARGE;
   return write instanceof TxnRequest ? findingInTxn(entry, write, state) : undefined;
 }
 

@@ -49,7 +49,7 @@ import {
   type RangeRequest,
   rpcpb,
   StatusCode,
-  type TxnRequest,
+  TxnRequest,
   withRangeGuards,
 } from "#proto";
 import { OutcomeCallbacks } from "#replica";
@@ -68,7 +68,17 @@ import { type Responder, WriteReply } from "./responder.js";
 /** Stored in a call's `context` to mark a read-only transaction for the metrics. */
 export const READONLY_TXN = "ReadonlyTxn";
 
-type Handler = (call: Unauthorized<UnaryCall>, message: Uint8Array, isCurrent: boolean) => void;
+/** What has been found out for a call since it arrived. */
+interface Known {
+  /** Whether this member has caught up. It may lack the grant of a permission until then. */
+  readonly isCurrent: boolean;
+  /** The size of the response, if it has been counted. */
+  readonly countedBytes: number | undefined;
+}
+
+const ON_ARRIVAL: Known = { isCurrent: false, countedBytes: undefined };
+
+type Handler = (call: Unauthorized<UnaryCall>, message: Uint8Array, known: Known) => void;
 
 const beginStream = (_call: unknown, reply: StreamReply): void => reply.begin();
 
@@ -166,48 +176,45 @@ export class KvService {
     this.responder.authorizer.propose(call, Operation.Put, body, new WriteReply(call, this.responder), cost);
   };
 
-  /** @param isCurrent whether this member has caught up since the call arrived */
-  deleteRange(call: Unauthorized<UnaryCall>, message: Uint8Array, isCurrent = false): void {
+  deleteRange(call: Unauthorized<UnaryCall>, message: Uint8Array, known = ON_ARRIVAL): void {
     const request = decodeDeleteRangeRequest(message, 0, message.length);
     const rejection = checkDelete(request);
     if (rejection !== undefined) return failWith(call, rejection);
-    const estimate = this.admit(call, message, request, isCurrent ? undefined : this.deleteRange);
+    const estimate = this.admit(call, message, request, known, this.deleteRange);
     if (estimate === undefined) return;
     const body = canonicalDeleteRange(message, request);
     const reply = new WriteReply(call, this.responder);
     this.responder.authorizer.propose(call, Operation.DeleteRange, body, reply, workOf(estimate, message));
   }
 
-  /** @param isCurrent whether this member has caught up since the call arrived */
-  txn(call: Unauthorized<UnaryCall>, message: Uint8Array, isCurrent = false): void {
+  txn(call: Unauthorized<UnaryCall>, message: Uint8Array, known = ON_ARRIVAL): void {
     const { maxTxnOps } = this.environment.config;
     const request = decodeTxnRequest(message, 0, message.length, txnPartsMax(maxTxnOps));
     if (request === undefined) return failWith(call, ErrTooManyOps);
     const rejection = this.tasks.noSpace.rejection(txnCost(request), checkTxn(request, maxTxnOps));
     if (rejection !== undefined) return failWith(call, rejection);
-    if (isTxnReadOnly(request)) return this.readTxn(call, message, request, isCurrent);
-    const estimate = this.admit(call, message, request, isCurrent ? undefined : this.txn);
-    if (estimate !== undefined) this.proposeTxn(call, message, request, estimate);
+    if (isTxnReadOnly(request)) return this.readTxn(call, message, request, known.isCurrent);
+    const estimate = this.admit(call, message, request, known, this.txn);
+    if (estimate !== undefined) this.proposeTxn(call, message, request, estimate, known);
   }
 
-  /**
-   * Returns the estimate of a write that may be proposed. Otherwise the call has failed, or will be handled again.
-   * @param again set unless this member has caught up. It may lack the grant of a permission until then.
-   */
+  /** Returns the estimate of a write that may be proposed. Otherwise the call has failed, or goes to `again` later. */
   private admit(
     call: Unauthorized<UnaryCall>,
     message: Uint8Array,
     request: TxnRequest | DeleteRangeRequest,
-    again: Handler | undefined,
+    known: Known,
+    again: Handler,
   ): Estimate | undefined {
     const { authorizer } = this.responder;
     // Every member authorizes the entry, but the estimate of a range already reads keys.
     const isChecked = authorizer.auth.enabled && !isFlat(request);
     const denial = isChecked ? authorizer.requestRejection(call, request) : undefined;
-    const estimate = denial === undefined ? this.store.estimate(request) : undefined;
+    const estimate = denial === undefined ? this.store.estimate(request, known.countedBytes) : undefined;
     const rejection = denial ?? estimate?.rejection;
-    if (again !== undefined && (estimate?.needsCatchUp ?? true)) this.catchUp(call, message, again);
+    if (!known.isCurrent && (estimate?.needsCatchUp ?? true)) this.catchUp(call, message, again);
     else if (rejection === undefined) return estimate;
+    else if (estimate?.needsCount) this.count(call, copyBytes(message), request, known, again);
     else failWith(call, authorizer.requestRejection(call, request) ?? rejection);
     return undefined;
   }
@@ -215,7 +222,23 @@ export class KvService {
   /** Handles the call again in its client's turn, after a linearizable read. */
   private catchUp(call: Unauthorized<UnaryCall>, message: Uint8Array, again: Handler): void {
     this.responder.read(call, copyBytes(message), (_call, kept) =>
-      this.responder.scheduler.resume(call, () => again.call(this, call, kept, true)),
+      this.responder.scheduler.resume(call, () =>
+        again.call(this, call, kept, { ...ON_ARRIVAL, isCurrent: true }),
+      ),
+    );
+  }
+
+  /** Handles the call again once its response has been counted. */
+  private count(
+    call: Unauthorized<UnaryCall>,
+    kept: Uint8Array,
+    request: TxnRequest | DeleteRangeRequest,
+    known: Known,
+    again: Handler,
+  ): void {
+    const decode = request instanceof TxnRequest ? decodeTxnRequest : decodeDeleteRangeRequest;
+    this.txnReplies.count(call, decode(kept, 0, kept.length), (countedBytes) =>
+      again.call(this, call, kept, { ...known, countedBytes }),
     );
   }
 
@@ -224,6 +247,7 @@ export class KvService {
     message: Uint8Array,
     request: TxnRequest,
     estimate: Estimate,
+    { countedBytes }: Known,
   ): void {
     const { responder } = this;
     const { enabled } = responder.authorizer.auth;
@@ -233,7 +257,11 @@ export class KvService {
     const isGuarded = needsRangeGuards(request, enabled) && this.members.mayBeBefore37;
     const reply = isGuarded ? new GuardedTxnReply(call, responder) : new WriteReply(call, responder);
     // Every member copies the values that are kept, and does so again at each start if that has killed it.
-    if (estimate.needsCatchUp) reply.recheck = () => this.store.estimate(request).rejection;
+    if (estimate.needsCatchUp)
+      reply.recheck = () => {
+        const { needsCount, rejection } = this.store.estimate(request, countedBytes);
+        return needsCount ? this.store.estimate(request, 0).rejection : rejection;
+      };
     let body: Uint8Array;
     if (isGuarded) body = withRangeGuards(request);
     else if (isChanged) body = encodedTxn(request, message.length);

@@ -1,14 +1,14 @@
 // Serves the transactions that only read. A short one runs at once. Long ones run in slices, and take turns at a
-// gate, because each builds its whole response in memory.
+// gate, because each builds its whole response in memory. A response that looks too large is counted there too.
 
 import { copyBytes, type Steps, WireWriter } from "#base";
 import { Gate, WINDOW_MAX } from "#fairness";
 import { RECORD_COST } from "#mvcc";
-import { decodeTxnRequest, type RpcError, type TxnRequest } from "#proto";
+import { decodeTxnRequest, type RequestOp, type RpcError, type TxnRequest } from "#proto";
 import { auditOf } from "../../audit/audited-call.js";
 import { accountOf } from "../../clients/session.js";
 import { KEY_COST, RANGE_SLICE_KEYS } from "../../limits.js";
-import { failWith, type UnaryCall } from "../call.js";
+import { failWith, type UnaryCall, type Unauthorized } from "../call.js";
 import type { Responder } from "../responder.js";
 import type { Ranges } from "./ranges.js";
 
@@ -23,19 +23,35 @@ export class TxnReplies {
   }
 
   /** @param message the encoded request. Both may be views of the client's bytes. */
-  serve(call: UnaryCall, request: TxnRequest, message: Uint8Array): void {
+  serve(call: UnaryCall, request: TxnRequest, message: Uint8Array, countedBytes?: number): void {
     const { store } = this.ranges;
-    const { bytes, cost, rejection } = store.estimate(request);
+    const { bytes, cost, needsCount, rejection } = store.estimate(request, countedBytes);
+    if (needsCount) return this.serveOnceCounted(call, copyBytes(message));
     if (rejection !== undefined) return failWith(call, rejection);
-    if (cost > RANGE_SLICE_KEYS * RECORD_COST || bytes > WINDOW_MAX)
-      return this.serveInSlices(call, copyBytes(message), Math.max(cost * KEY_COST, bytes));
+    // After a count, the permissions are checked again, which `execute` does.
+    if (countedBytes !== undefined || cost > RANGE_SLICE_KEYS * RECORD_COST || bytes > WINDOW_MAX)
+      return this.runInSlices(call, this.execute(call, copyBytes(message)), Math.max(cost * KEY_COST, bytes));
     if (hasSucceeded(call, store.applyTxn(request, this.responder.begin()).error)) this.responder.reply(call);
   }
 
-  private serveInSlices(call: UnaryCall, message: Uint8Array, cost: number): void {
+  private serveOnceCounted(call: UnaryCall, kept: Uint8Array): void {
+    const request = decodeTxnRequest(kept)!;
+    this.count(call, request, (bytes) => this.serve(call, request, kept, bytes));
+  }
+
+  /** Counts the response of a read or a write, and continues in the client's turn unless the call was cancelled. */
+  count(call: Unauthorized<UnaryCall>, request: RequestOp, then: (bytes: number) => void): void {
+    const { ranges, responder } = this;
+    function* steps(): Steps {
+      const bytes = yield* ranges.store.countResponse(request);
+      responder.scheduler.resume(call, () => then(bytes));
+    }
+    this.runInSlices(call, steps(), ranges.wholeBytes);
+  }
+
+  private runInSlices(call: Unauthorized<UnaryCall>, steps: Steps, cost: number): void {
     const { building, clock } = this.ranges;
     const account = accountOf(call);
-    const steps = this.execute(call, message);
     const step = (): boolean => {
       const beganMs = clock.now();
       const { done } = call.cancelled ? steps.return() : steps.next();
