@@ -26,6 +26,7 @@ import { DAY_MS } from "./signer.js";
 import { holderOf } from "./verification.js";
 import { type NewFile, writeFiles } from "./write-files.js";
 
+export const AUTHORITY_DAYS = 3650;
 export const CERTIFICATE_DAYS = 365;
 const VALID_NAME = /^[^\s./-][^/\0]{0,63}$/;
 const CA_FILE_NAME = /^(ca|authority|authority-old)(\.peer)?$/;

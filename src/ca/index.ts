@@ -1,5 +1,7 @@
 // The ca module is the certificate authority behind `etcdctl certificates`. It keeps CAs, certificates and
 // keys as files in a directory, and issues, renews and rotates them. Start reading at directory.ts.
 
-export { CERTIFICATE_DAYS, CertificateDirectory, type Found } from "./directory.js";
+export { AUTHORITY_DAYS, CERTIFICATE_DAYS, CertificateDirectory, type Found } from "./directory.js";
 export { hostsOf } from "./hosts.js";
+export { missingHost } from "./verification.js";
+export { type NewFile, writeFiles } from "./write-files.js";

@@ -1,6 +1,6 @@
-// The commands of etcdutl, which work on files without a running member: defrag, hashkv, migrate, recover
-// and snapshot. This file has their flags and output. The work is done in #offline and #backup, which are loaded
-// on demand.
+// The commands of etcdutl, which work on files without a running member: defrag, hashkv, migrate, recover,
+// setup and snapshot. This file has their flags and output. The work is done in #offline and #backup, which are
+// loaded on demand.
 
 import { systemErrorText } from "#base";
 import { API_VERSION, ETCD_VERSION } from "#proto";
@@ -77,6 +77,11 @@ export const ROOT: Command<Context> = {
       name: "recover",
       short: "Makes a stopped member a cluster of one, after the quorum is lost",
       load: async () => (await import("./recover.js")).RECOVER,
+    },
+    {
+      name: "setup",
+      short: "Writes the certificates and settings of a production cluster",
+      load: async () => (await import("./setup/command.js")).SETUP,
     },
     { name: "help", args: "[command]", short: "Explains a command and its flags" },
   ],

@@ -2,14 +2,13 @@
 // as files in a directory. It never contacts a member. This file defines the subcommands, and
 // ca/directory.ts implements them.
 
-import { CERTIFICATE_DAYS, CertificateDirectory, type Found, hostsOf } from "#ca";
+import { AUTHORITY_DAYS, CERTIFICATE_DAYS, CertificateDirectory, type Found, hostsOf } from "#ca";
 import type { Holder } from "#certificates";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { type Flag, flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 
-const AUTHORITY_DAYS = 3650;
 /** Keeps the year within four digits, which is all that many verifiers can parse. */
 const DAYS_MAX = 36_500;
 

@@ -1,0 +1,172 @@
+// The directory that `etcdutl setup` writes. It has a subdirectory for each machine, and "admin", which is also
+// a directory of `etcdctl certificates`.
+//
+// The machines' certificates are copies of those in "admin", so a repeated command distributes renewed ones.
+// admin/setup.sha256 has the checksums of what was last written, which tell an outdated file from an edited one.
+
+import { createHash, randomBytes } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { badArgs, utf16Text } from "#base";
+import {
+  AUTHORITY_DAYS,
+  CERTIFICATE_DAYS,
+  CertificateDirectory,
+  missingHost,
+  type NewFile,
+  writeFiles,
+} from "#ca";
+import { allOrNothing } from "#storage";
+import { shellWord } from "#text";
+import { certificateFiles, installScript } from "./install-script.js";
+import type { Machine } from "./request.js";
+import type { Member } from "./settings.js";
+
+export const CLIENT_VARIABLES = "admin/etcdctl.env";
+export const ROOT_PASSWORD = "admin/root-password";
+const CHECKSUMS = "admin/setup.sha256";
+
+export class SetupDirectory {
+  private readonly certificates: CertificateDirectory;
+
+  constructor(
+    private readonly root: string,
+    private readonly warn: (message: string) => void,
+  ) {
+    this.certificates = new CertificateDirectory(this.path("admin"), warn);
+  }
+
+  path(file: string): string {
+    return join(this.root, file);
+  }
+
+  /**
+   * Returns the text of the existing settings files, by the member's name.
+   * @throws ExitError if they have lost their CAs, or if an earlier member is not among `machines`
+   */
+  readSettings(machines: readonly Machine[]): Map<string, string> {
+    const names = this.list("").filter((name) => this.has(`${name}/etcd.env`));
+    if (names.length > 0 && !this.has("admin/ca.pem"))
+      throw badArgs(
+        `${this.path("admin/ca.pem")} is missing, and ${names[0]} would reject new CAs: put the directory back, or use another --dir`,
+      );
+    const certified = this.list("admin").flatMap(
+      (file) => /^(?!authority(?:-old)?\.peer)(.+)\.peer\.key$/.exec(file)?.[1] ?? [],
+    );
+    const omitted = [...names, ...certified].find((name) => !machines.some((one) => one.name === name));
+    if (omitted !== undefined)
+      throw badArgs(
+        `${omitted} is missing from the command, which must name all machines. To remove it from the cluster, delete ${this.path(omitted)} and ${this.path(`admin/${omitted}.*`)} first. For another cluster, use --dir`,
+      );
+    return new Map(
+      names.map((name) => {
+        const bytes = this.read(`${name}/etcd.env`);
+        // systemd reads neither UTF-16 nor a byte order mark.
+        return [name, utf16Text(bytes) ?? new TextDecoder().decode(bytes)];
+      }),
+    );
+  }
+
+  /** Writes what is missing or outdated, and returns the members whose directories have changed. */
+  async write(members: readonly Member[]): Promise<Member[]> {
+    this.requireMatchingCertificates(members);
+    const names = members.map(({ name }) => name);
+    const directories = ["", "admin", ...names];
+    const issued = names.flatMap((name) =>
+      certificateFiles(name).filter((file) => file.startsWith(`${name}.`)),
+    );
+    const absent = [...directories, ...issued.map((file) => `admin/${file}`)].filter((one) => !this.has(one));
+    return allOrNothing(
+      absent.map((one) => this.path(one)),
+      async () => {
+        for (const directory of directories)
+          mkdirSync(this.path(directory), { recursive: true, mode: 0o700 });
+        await this.issueMissing(members);
+        const files = this.withoutEdited(this.derivedFiles(members));
+        for (const { name, settings } of members) files.set(`${name}/etcd.env`, Buffer.from(settings));
+        if (!this.has(CHECKSUMS) && !this.has(ROOT_PASSWORD))
+          files.set(ROOT_PASSWORD, Buffer.from(`${randomBytes(24).toString("hex")}\n`));
+        const changed = [...files].filter(
+          ([file, bytes]) => !this.has(file) || !this.read(file).equals(bytes),
+        );
+        await writeFiles(changed.map(([file, bytes]) => this.newFile(file, bytes)));
+        return members.filter(({ name }) => changed.some(([file]) => file.startsWith(`${name}/`)));
+      },
+    );
+  }
+
+  private requireMatchingCertificates(members: readonly Member[]): void {
+    if (!this.has("admin/ca.pem")) return;
+    const command = `etcdctl certificates --dir ${shellWord(this.path("admin"))}`;
+    if (!this.has("admin/ca.peer.pem"))
+      throw badArgs(`${this.path("admin")} has no peer CA: see "${command} authority --help"`);
+    const found = this.certificates.list();
+    for (const { name, hosts } of members.filter((one) => this.has(`admin/${one.name}.pem`))) {
+      const certificate = found.find((one) => one.name === name)?.certificate;
+      const missing = certificate === undefined ? hosts[0] : missingHost(certificate, hosts);
+      if (missing !== undefined)
+        throw badArgs(
+          `the certificate of ${name} is not valid for ${missing}. To replace it, run: ${command} member --overwrite ${name} ${hosts.map(shellWord).join(" ")}`,
+        );
+    }
+  }
+
+  private async issueMissing(members: readonly Member[]): Promise<void> {
+    if (!this.has("admin/ca.pem")) await this.certificates.createCas(AUTHORITY_DAYS);
+    for (const { name, hosts } of [{ name: "root", hosts: [] }, ...members]) {
+      const holder = { commonName: name, hosts, isClient: hosts.length === 0 };
+      if (!this.has(`admin/${name}.pem`))
+        await this.certificates.issue(name, holder, CERTIFICATE_DAYS, false);
+    }
+  }
+
+  private derivedFiles(members: readonly Member[]): Map<string, Buffer> {
+    const endpoints = members.flatMap((one) =>
+      one.isStandby ? [] : one.variables["ETCD_ADVERTISE_CLIENT_URLS"],
+    );
+    const absolute = (file: string): string => shellWord(resolve(this.root, "admin", file));
+    const variables = `# Makes etcdctl connect as the user root. Load this file with the shell's "." command.
+export ETCDCTL_ENDPOINTS=${shellWord(endpoints.join())}
+export ETCDCTL_CACERT=${absolute("ca.pem")}
+export ETCDCTL_CERT=${absolute("root.pem")}
+export ETCDCTL_KEY=${absolute("root.key")}
+`;
+    const files = new Map<string, Buffer>([[CLIENT_VARIABLES, Buffer.from(variables)]]);
+    for (const { name } of members) {
+      for (const file of certificateFiles(name)) files.set(`${name}/${file}`, this.read(`admin/${file}`));
+      files.set(`${name}/install.sh`, Buffer.from(installScript(name)));
+    }
+    return files;
+  }
+
+  /** Leaves out the files that the operator has edited, and adds the checksums. */
+  private withoutEdited(files: ReadonlyMap<string, Buffer>): Map<string, Buffer> {
+    const lineOf = (file: string, bytes: Buffer): string =>
+      `${createHash("sha256").update(bytes).digest("hex")}  ${file}`;
+    const lines = [...files].map(([file, bytes]) => lineOf(file, bytes));
+    const known = [...lines, ...(this.has(CHECKSUMS) ? this.read(CHECKSUMS).toString().split(/\r?\n/) : [])];
+    const kept = new Map(files);
+    for (const file of files.keys()) {
+      if (!this.has(file) || known.includes(lineOf(file, this.read(file)))) continue;
+      this.warn(`${this.path(file)} was edited, so it is kept as it is. Delete it to get a current one`);
+      kept.delete(file);
+    }
+    return kept.set(CHECKSUMS, Buffer.from(`${lines.join("\n")}\n`));
+  }
+
+  private newFile(file: string, bytes: Buffer): NewFile {
+    return { path: this.path(file), text: bytes.toString("latin1"), isSecret: !/\.(pem|sh)$/.test(file) };
+  }
+
+  private has(file: string): boolean {
+    return existsSync(this.path(file));
+  }
+
+  private read(file: string): Buffer {
+    return readFileSync(this.path(file));
+  }
+
+  private list(directory: string): string[] {
+    return this.has(directory) ? readdirSync(this.path(directory)) : [];
+  }
+}

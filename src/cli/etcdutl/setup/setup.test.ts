@@ -1,0 +1,184 @@
+// Tests the files and errors of `etcdutl setup`. test/packaging/walkthrough installs and runs the result.
+
+import { execFileSync } from "node:child_process";
+import { X509Certificate } from "node:crypto";
+import {
+  appendFileSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { CertificateDirectory } from "#ca";
+import { environmentFile, type Variables } from "../../etcdctl/takeover/unit-syntax.js";
+import { runEtcdutl } from "../run.js";
+// Loading the command on demand would count towards the timeout of the first test.
+import "./command.js";
+
+const ONE = "m1=10.0.0.1 --backups /backup";
+let root = "";
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), "etcd-setup-"));
+});
+afterEach(() => {
+  vi.unstubAllEnvs();
+  rmSync(root, { recursive: true });
+});
+
+const path = (file: string): string => join(root, "Zoë's cluster", file);
+const read = (file: string): string => readFileSync(path(file), "utf8");
+const settings = (name: string): Variables => environmentFile(read(`${name}/etcd.env`));
+
+function contents(): Record<string, string> {
+  const files = readdirSync(path(""), { recursive: true, encoding: "utf8" });
+  return Object.fromEntries(files.map((file) => [file, statSync(path(file)).isFile() ? read(file) : ""]));
+}
+
+async function setup(line: string): Promise<{ code: number; out: string; err: string }> {
+  const out: unknown[] = [];
+  const err: string[] = [];
+  const code = await runEtcdutl(["setup", "--dir", path(""), ...line.split(" ")], {
+    out: (text) => void out.push(text),
+    err: (text) => void err.push(text),
+  });
+  return { code, out: out.join(""), err: err.join("") };
+}
+
+test("takes IP addresses, host names, a pasted list and a standby", async () => {
+  const { out, ...rest } = await setup(
+    "m1=https://10.0.0.1:2380,m2=DB2.example.com,lb.example.com m3=2001:0db8::3 --standby s1=[fd00:1::1] --backups /backup/",
+  );
+  expect(rest).toEqual({ code: 0, err: "" });
+  const list = "m1=https://10.0.0.1:2380,m2=https://db2.example.com:2380,m3=https://[2001:db8::3]:2380";
+  expect(settings("m2")).toMatchObject({
+    ETCD_INITIAL_CLUSTER: list,
+    ETCD_LISTEN_PEER_URLS: "https://0.0.0.0:2380",
+    ETCD_BACKUP_DIR: "/backup",
+  });
+  expect(settings("s1")["ETCD_INITIAL_CLUSTER"]).toBe(`${list},s1=https://[fd00:1::1]:2380`);
+  expect(settings("s1")).not.toHaveProperty("ETCD_AUTO_JOIN");
+  expect(new X509Certificate(read("m2/m2.pem")).checkHost("lb.example.com")).toBeDefined();
+  expect(out).toContain("etcdctl member add s1 --standby --peer-urls 'https://[fd00:1::1]:2380'");
+  const script = `${/^ {2}\. .*/m.exec(out)?.[0]}; echo "$ETCDCTL_ENDPOINTS"; cat "$ETCDCTL_KEY"`;
+  expect(execFileSync("sh", ["-ec", script], { encoding: "utf8" })).toBe(
+    `https://10.0.0.1:2379,https://db2.example.com:2379,https://[2001:db8::3]:2379\n${read("admin/root.key")}`,
+  );
+});
+
+test("a machine gets only its own keys, and other users can read no secret", async () => {
+  await setup(ONE);
+  expect(readdirSync(path("m1")).filter((file) => read(`m1/${file}`).includes("PRIVATE KEY"))).toEqual([
+    "m1.key",
+    "m1.peer.key",
+  ]);
+  for (const file of ["admin", "admin/root-password", "m1", "m1/m1.key", "m1/etcd.env"])
+    expect(statSync(path(file)).mode & 0o077, file).toBe(0);
+});
+
+test("--env passes any value to the members", async () => {
+  const secret = "a $b \"c\" 'd' \\e,`f`";
+  vi.stubEnv("AWS_SECRET_ACCESS_KEY", secret);
+  expect((await setup("m1=a --backups s3://b/p")).err).toContain("AWS_REGION");
+  await setup("m1=a --env AWS_SECRET_ACCESS_KEY --env ETCD_AUTO_COMPACTION_RETENTION=8h");
+  expect(settings("m1")).toMatchObject({
+    ETCD_BACKUP_URL: "s3://b/p",
+    AWS_SECRET_ACCESS_KEY: secret,
+    ETCD_AUTO_COMPACTION_RETENTION: "8h",
+  });
+});
+
+test.each([
+  ["LF", "", "\n", "utf8"],
+  ["a BOM and CRLF", "\ufeff", "\r\n", "utf8"],
+  ["UTF-16", "\ufeff", "\r\n", "utf16le"],
+] as const)(
+  "a further member keeps the CAs, and edits that were saved with %s",
+  async (_, bom, newline, encoding) => {
+    await setup(ONE);
+    const edited = `${read("m1/etcd.env")}# Größer\nETCD_QUOTA_BACKEND_BYTES = "8000000000"`
+      .replaceAll(":2380", ":2390")
+      .replaceAll("\n", newline);
+    writeFileSync(path("m1/etcd.env"), bom + edited, encoding);
+    for (const file of ["m1/install.sh", "m1/ca.pem", "admin/etcdctl.env"])
+      appendFileSync(path(file), "# mine\n");
+    const { "admin/setup.sha256": _checksums, ...before } = contents();
+
+    const { out, err } = await setup("m1=10.0.0.1 m2=10.0.0.2");
+    const list = "m1=https://10.0.0.1:2390,m2=https://10.0.0.2:2380";
+    expect(contents()).toMatchObject({ ...before, "m1/etcd.env": edited.replace(/m1=\S+/, list) });
+    expect(settings("m2")).toMatchObject({
+      ETCD_INITIAL_CLUSTER: list,
+      ETCD_INITIAL_CLUSTER_TOKEN: settings("m1")["ETCD_INITIAL_CLUSTER_TOKEN"],
+      ETCD_KEY_FILE: "/etc/etcd/m2.key",
+      ETCD_QUOTA_BACKEND_BYTES: "8000000000",
+      ETCD_BACKUP_DIR: "/backup",
+    });
+    expect(out.match(/\w+\/install.sh|auth enable/g)).toEqual(["m2/install.sh", "m1/install.sh"]);
+    expect(err.match(/was edited/g)).toHaveLength(3);
+  },
+);
+
+test("a repeated command changes nothing until the certificates are renewed", async () => {
+  await setup(ONE);
+  const before = contents();
+  expect((await setup(ONE)).out).toContain("up to date");
+  expect(contents()).toEqual(before);
+  await new CertificateDirectory(path("admin"), expect.unreachable).renew([], undefined);
+  expect((await setup(ONE)).out).toContain("m1/install.sh");
+  expect(read("m1/m1.peer.pem")).toBe(read("admin/m1.peer.pem"));
+});
+
+test.each([
+  ["--backups /backup", "1 to 7 members"],
+  ["a=a b=b c=c d=d e=e f=f g=g h=h", "1 to 7 members"],
+  ["10.0.0.1", "not NAME=ADDRESS"],
+  ["m1=,", "not NAME=ADDRESS"],
+  ["../m1=a", "not a valid name"],
+  ["root=a", "reserved"],
+  ["m1=a M1=b", "given twice"],
+  ["m1=fd00::1 --standby s1=fd00:0::1", "both have the address"],
+  ["m1=localhost m2=b", "loopback"],
+  ["m1=10.0.0.256", "neither an IP address nor a host name"],
+  ["m1=0.0.0.0", "listen address"],
+  ["m1=*.example.com", "wildcard"],
+  ["m1=a:4001", "write m1=a"],
+  ["m1=http://a:2380", "write m1=a"],
+  ["m1=a --standby s1=b --standby s2=c", "one machine"],
+  ["m1=a", "--backups is required"],
+  ["m1=a --backups backups", "absolute path"],
+  ["m1=a --backups gs://bucket", "absolute path"],
+  ["m1=a --backups /home/me", "cannot keep backups"],
+  ["m1=a --backups s3://key:secret@bucket", "must not contain a key"],
+  [`${ONE} --env ETCD_QUOTA=1`, "not a setting"],
+  [`${ONE} --env ETCD_NAME=x`, "cannot set"],
+  [`${ONE} --env NOT_EXPORTED`, "has no value"],
+  [`${ONE} --env ETCD_BACKUP_KEEP=many`, "would reject"],
+])("%s is rejected, and writes nothing", async (line, message) => {
+  expect(await setup(line)).toEqual({ code: 128, out: "", err: expect.stringContaining(message) });
+  expect(existsSync(path(""))).toBe(false);
+});
+
+test.each([
+  ["m2=10.0.0.2", "m1 is missing", []],
+  ["m2=10.0.0.2", "m1 is missing", ["m1"]],
+  ["m1=10.0.0.9", "another address", []],
+  ["m1=10.0.0.1,lb", "not valid for lb", []],
+  ["m1=10.0.0.1 --backups /other", "another backup location", []],
+  ["m2=b --standby m1=10.0.0.1 --backups /backup", "that of a voter", []],
+  ["m1=10.0.0.1 m2=b", "would reject new CAs", ["admin"]],
+  ["m1=10.0.0.1 m2=b", "authority.peer.key", ["admin/authority.peer.key"]],
+])("a repetition with %s fails with '%s', and changes nothing", async (line, message, lost) => {
+  await setup(ONE);
+  for (const file of lost) rmSync(path(file), { recursive: true });
+  const before = contents();
+  const { code, err } = await setup(line);
+  expect([code > 0, err]).toEqual([true, expect.stringContaining(message)]);
+  expect(contents()).toEqual(before);
+});
