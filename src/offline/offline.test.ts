@@ -409,6 +409,38 @@ test("a defragmentation that a signal interrupts leaves the old database unchang
   await ended;
 });
 
+test.each(["online", "offline"])(
+  "after an %s defragmentation, only the WAL holds deleted data",
+  async (kind) => {
+    const directory = join(root, `erased-${kind}`);
+    await running(directory, async (client) => {
+      for (let i = 0; i < 10; i++) {
+        await client.kv.put(`GONE${i}`, "GONE".repeat(8000));
+        await client.kv.put(`kept${i}`, "kept".repeat(50_000));
+      }
+      await client.maintenance.defragment();
+      for (let i = 0; i < 10; i++) await client.kv.delete(`GONE${i}`);
+      await client.kv.put("last", "kept");
+      await client.kv.compact(32, { physical: true });
+      if (kind === "online") await client.maintenance.defragment();
+      for await (const { blob } of client.maintenance.snapshot())
+        expect(Buffer.from(blob).includes("GONE")).toBe(false);
+    });
+    const { member } = dataDirPaths(directory);
+    const holders = (): string[] =>
+      readdirSync(member, { recursive: true, encoding: "utf8" })
+        .filter((name) => !name.startsWith("wal") && statSync(join(member, name)).isFile())
+        .filter((name) => readFileSync(join(member, name)).includes("GONE"));
+    if (kind === "offline") {
+      expect(holders()).toEqual([join("snap", "db")]);
+      for (const name of ["keys.index", "keys.heads", "keys.heads.new", "snap/db.tmp.entries"])
+        writeFileSync(join(member, name), "GONE");
+      await defragmentDataDir(directory, { lockTimeoutMs: 100 }, SILENT);
+    }
+    expect(holders()).toEqual([]);
+  },
+);
+
 /** Indexes of the entries of the log that are read after a snapshot. */
 async function entriesBehind(directory: string, snapshotIndex: number): Promise<number[]> {
   const found: number[] = [];

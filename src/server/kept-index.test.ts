@@ -5,7 +5,7 @@ import { beforeEach, expect, test, vi } from "vitest";
 import { utf8 } from "#base";
 import { MessageType, messageBytes, Operation, RaftMessage, rpcpb, Snapshot } from "#proto";
 import { readConfState } from "#replica";
-import { BboltBackend } from "#storage";
+import { BboltBackend, readText } from "#storage";
 import { until } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { anotherLife, Life } from "./testkit.js";
@@ -81,6 +81,36 @@ test.each(["open", "read"])("an index that the disk fails to %s is rebuilt", asy
   disk.plan = ({ kind, path }) => (kind === call && path === FILE ? { fail: "EIO" } : {});
   await expectWhole(await Life.begin(disk));
   expect(walk).toHaveBeenCalledTimes(1);
+});
+
+test("after a requested defragmentation, neither the database nor a cache holds a deleted key", async () => {
+  const heads = "/d/member/keys.heads";
+  const holds = async (path: string): Promise<boolean> =>
+    (await readText(disk, path))?.includes("GONE") === true;
+  let life = await Life.begin(disk);
+  for (let i = 0; i < 20; i++) {
+    const key = utf8(i % 2 === 0 ? `a/${i}/GONE` : `b/${i}`);
+    const value = new Uint8Array(i % 2 === 0 ? 20_000 : 60_000);
+    await life.propose(Operation.Put, Operation.Put.encode({ key, value }));
+  }
+  await life.server.stop();
+  expect(await holds(FILE)).toBe(true);
+  life = await Life.begin(disk, { leafCacheBytes: 500_000 });
+  await until(() => holds(heads));
+  const range = { key: utf8("a/"), rangeEnd: utf8("a0") };
+  await life.propose(Operation.DeleteRange, messageBytes(rpcpb.DeleteRangeRequestSchema, range));
+  await life.put(keyOf(0));
+  const revision = life.server.state.store.currentRevision;
+  await life.propose(
+    Operation.Compaction,
+    messageBytes(rpcpb.CompactionRequestSchema, { revision: BigInt(revision) }),
+  );
+  await until(() => life.server.state.store.finishedCompactRevision === revision);
+  await life.server.tasks.defragment.run();
+  expect(await holds(heads)).toBe(false);
+  await until(async () => (await disk.stat(heads)) !== undefined);
+  await life.server.stop();
+  for (const path of ["/d/member/snap/db", heads, FILE]) expect(await holds(path), path).toBe(false);
 });
 
 test("on a full disk no index is saved, and the stop is not delayed", async () => {

@@ -154,6 +154,8 @@ export class Server {
     await this.booted.keptTokens.save(auth);
     // If the saved index were ahead of the database, the next start would apply some writes to it twice.
     if (!isCommitted) return;
+    // The index's free memory still holds deleted keys, which must not return to the disk after `defrag`.
+    if (this.tasks.defragment.wasRequested) return;
     const keysMin = this.environment.bounds?.keptIndexKeys ?? KEPT_INDEX_KEYS_MIN;
     if (store.keyCount < keysMin || store.isIndexSparse) return;
     await this.booted.keptIndex.save(store.saveIndex());

@@ -86,6 +86,14 @@ export function dataDirPaths(dataDir: string, walDir?: string): DataDirPaths {
   return { member, wal: walDir ? walDir.replace(/\/+$/, "") : `${member}/wal`, snap: `${member}/snap` };
 }
 
+/** The files that speed up a restart (kept-index.ts, leaf-cache.ts). Both contain the names of keys. */
+export function restartCachePaths(memberDirectory: string): {
+  readonly index: string;
+  readonly heads: string;
+} {
+  return { index: `${memberDirectory}/keys.index`, heads: `${memberDirectory}/keys.heads` };
+}
+
 /** Prepares and locks a data directory. Throws DataDirError when that cannot be done. */
 export async function openDataDir(disk: Disk, options: DataDirOptions): Promise<DataDir> {
   const { dataDir, logger = SILENT } = options;

@@ -72,6 +72,16 @@ export class LeafCache {
     return this.turns.run(() => this.write(backend.sizeInUse(), () => backend.openView(true), signal));
   }
 
+  /** Deletes the file durably, after any write that is in progress. */
+  remove(): Promise<void> {
+    const { disk, path } = this;
+    return this.turns.run(async () => {
+      await disk.remove(path);
+      await disk.remove(`${path}.new`);
+      await disk.syncDirectory(parentOf(path));
+    });
+  }
+
   private async write(
     databaseBytes: number,
     openView: () => Promise<BackendView>,

@@ -13,6 +13,7 @@ import {
   KeptIndex,
   LeafCache,
   openDataDir,
+  restartCachePaths,
   Snapshotter,
   type StorageBackend,
 } from "#storage";
@@ -114,13 +115,9 @@ async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<
   await dataDir.pinWal();
   const { clusterId, localId, learned, parentIndex } = log;
   const { bbolt } = databasePaths(snapDirectory);
-  const keptIndex = new KeptIndex(disk, `${memberDirectory}/keys.index`, bbolt, logger);
-  const leafCache = new LeafCache(
-    disk,
-    `${memberDirectory}/keys.heads`,
-    logger,
-    options.bounds?.leafCacheBytes,
-  );
+  const caches = restartCachePaths(memberDirectory);
+  const keptIndex = new KeptIndex(disk, caches.index, bbolt, logger);
+  const leafCache = new LeafCache(disk, caches.heads, logger, options.bounds?.leafCacheBytes);
   const origin = { ...log, disk, backend, leafCache, snapshotter, statistics };
   const tokensFile = new KeptFile(disk, `${memberDirectory}/${TOKENS_FILE}`, logger);
   const keptTokens = new KeptTokens(tokensFile, clock, logger);

@@ -88,7 +88,8 @@ export function createBackgroundTasks(
   );
   const fullDisk = new FullDisk(replica, wal, placeLeader, askPeerStatus, environment);
   const noSpace = new NoSpace(state, replica, wal, fullDisk, environment.logger, environment.auditLog);
-  const defragment = new Defragment(store, backend, noSpace, statistics, environment);
+  const saveLeafCache = new SaveLeafCache(leafCache, backend);
+  const defragment = new Defragment(store, backend, noSpace, compact, saveLeafCache, statistics, environment);
   const revokeLeases = new RevokeLeases(leases, alarms, auth, replica, environment);
   const history = new MemberHistory(booted, state, replica, ask, environment);
   const votingRight = new VotingRight(booted, members, replica, history, ask, environment);
@@ -120,7 +121,7 @@ export function createBackgroundTasks(
     compact,
     autoCompact(store, alarms, replica, environment),
     defragment,
-    new SaveLeafCache(leafCache, backend),
+    saveLeafCache,
     fullDisk,
     noSpace,
     transferLeadership,

@@ -11,7 +11,7 @@ const MEBIBYTE = 1024 * 1024;
 class PlayedMember {
   readonly clock = new ManualClock();
   private readonly startedAt = this.clock.now();
-  readonly store = { logSpace: 100 * MEBIBYTE };
+  readonly store = { compactedRevision: 5, logSpace: 100 * MEBIBYTE };
   readonly statistics = new MaintenanceStatistics();
   size = 100 * MEBIBYTE;
   rewriteMs = 10_000;
@@ -21,7 +21,7 @@ class PlayedMember {
   sizeMin = 0;
   /** The moments, in seconds, at which a rewrite began. */
   readonly rewrites: number[] = [];
-  private readonly task: Defragment;
+  readonly task: Defragment;
 
   constructor() {
     const { store, clock, statistics } = this;
@@ -30,7 +30,17 @@ class PlayedMember {
       defragment: () => this.rewrite(),
       viewCount: () => this.openViews,
     };
-    this.task = new Defragment(store, backend, this.noSpace, statistics, environmentOf(clock));
+    const endlessCompaction = { onceFinished: () => {} };
+    const leafCache = { discard: async () => {} };
+    this.task = new Defragment(
+      store,
+      backend,
+      this.noSpace,
+      endlessCompaction,
+      leafCache,
+      statistics,
+      environmentOf(clock),
+    );
   }
 
   async pass(seconds: number): Promise<this> {
@@ -111,6 +121,16 @@ test("pauses for four times as long as a rewrite took", async () => {
     await member.pass(1);
   }
   expect(member.rewrites).toEqual([121, 301]);
+});
+
+test("a request waits only briefly for a compaction, and does not share a rewrite that has begun", async () => {
+  const member = new PlayedMember();
+  const first = member.task.run();
+  await member.pass(3);
+  const second = member.task.run();
+  await member.pass(20);
+  await Promise.all([first, second]);
+  expect(member.rewrites).toEqual([1, 11]);
 });
 
 test("waits while a snapshot is being read", async () => {

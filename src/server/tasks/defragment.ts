@@ -5,15 +5,18 @@
 // compaction, and needs the space again. Only a member under the NOSPACE alarm shrinks its file as soon as
 // that helps.
 //
-// Requests are served meanwhile. Maintenance.Defragment does the same work on demand.
+// Requests are served meanwhile. Maintenance.Defragment does the same work on demand. Operators also call it
+// to get deleted secrets off the disk, so it discards the restart caches too, which hold the names of keys.
 
-import { errorText, Panic } from "#base";
+import { errorText, Panic, WorkQueue } from "#base";
 import type { Environment } from "#config";
 import type { Store } from "#mvcc";
 import type { StorageBackend } from "#storage";
 import type { MaintenanceStatistics } from "../metrics/maintenance-statistics.js";
 import type { BackgroundTask } from "./background-task.js";
+import type { Compact } from "./compact.js";
 import type { NoSpace } from "./no-space.js";
+import type { SaveLeafCache } from "./save-leaf-cache.js";
 
 /** A smaller file is left alone. */
 const FILE_BYTES_MIN = 64 * 1024 * 1024;
@@ -25,9 +28,13 @@ const GROWTH_MAX = 1.25;
 const PERIOD_MS = 60_000;
 /** After a defragmentation, the task waits for this multiple of its duration. */
 const REST_FACTOR = 4;
+/** How long a request waits for a compaction. etcd does not wait at all, and etcdctl times out after 5 s. */
+const COMPACTION_WAIT_MS = 1000;
 
 export class Defragment implements BackgroundTask {
-  private running: Promise<void> | undefined;
+  /** Whether a client has requested a defragmentation since the member started. */
+  wasRequested = false;
+  private readonly rewrites = new WorkQueue();
   /** When the present period ends; undefined before the first. */
   private periodEnd: number | undefined;
   /**
@@ -43,9 +50,11 @@ export class Defragment implements BackgroundTask {
   private neededAtRewrite = Number.POSITIVE_INFINITY;
 
   constructor(
-    private readonly store: Pick<Store, "logSpace">,
+    private readonly store: Pick<Store, "compactedRevision" | "logSpace">,
     private readonly backend: Pick<StorageBackend, "defragment" | "sizeOnDisk" | "viewCount">,
     private readonly noSpace: Pick<NoSpace, "hasAlarm">,
+    private readonly compact: Pick<Compact, "onceFinished">,
+    private readonly leafCache: Pick<SaveLeafCache, "discard">,
     private readonly statistics: MaintenanceStatistics,
     private readonly environment: Pick<Environment, "clock" | "failure" | "logger">,
   ) {}
@@ -70,16 +79,33 @@ export class Defragment implements BackgroundTask {
   private rewriteIfPossible(nowMs: number): void {
     if (nowMs < this.restUntil) return;
     // While a snapshot, a backup or a hash still reads old pages, their space cannot be freed.
-    if (this.running !== undefined || this.backend.viewCount() > 0) return;
-    this.run().catch((error: unknown) => this.report(error));
+    if (this.statistics.defragmentsInFlight > 0 || this.backend.viewCount() > 0) return;
+    this.rewrites.run(() => this.rewrite()).catch((error: unknown) => this.report(error));
   }
 
-  /** Rewrites the file. Calls that arrive during a rewrite share it. */
-  run(): Promise<void> {
-    this.running ??= this.rewrite().finally(() => {
-      this.running = undefined;
+  /** Serves a client's request. It does not share a rewrite in progress, which misses later deletions. */
+  async run(): Promise<void> {
+    this.wasRequested = true;
+    if (!(await this.awaitCompaction()))
+      this.environment.logger.warn(
+        "a compaction is still running; defragment again when it has finished, to remove the rest of its data",
+        { "compact-revision": this.store.compactedRevision },
+      );
+    await this.rewrites.run(() => this.rewrite());
+    await this.leafCache.discard();
+  }
+
+  /** Resolves to false if the compaction takes too long. */
+  private awaitCompaction(): Promise<boolean> {
+    const { clock } = this.environment;
+    return new Promise((resolve) => {
+      const timer = clock.setTimer(COMPACTION_WAIT_MS, () => resolve(false));
+      // A live call would make the compaction urgent, which cancels the slow reads that delay it.
+      this.compact.onceFinished(this.store.compactedRevision, { cancelled: true }, () => {
+        clock.clearTimer(timer);
+        resolve(true);
+      });
     });
-    return this.running;
   }
 
   private async rewrite(): Promise<void> {

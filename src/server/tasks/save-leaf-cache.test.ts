@@ -14,7 +14,7 @@ test("a large database is saved once after the start, and then after each gigaby
     return fileBytes;
   };
   const backend = { sizeInUse: () => size, bytesWritten: () => written, openView: () => Promise.reject() };
-  const task = new SaveLeafCache({ save, bytesMin: 1024 * MEBIBYTE }, backend);
+  const task = new SaveLeafCache({ save, remove: async () => {}, bytesMin: 1024 * MEBIBYTE }, backend);
   const write = async (mebibytes: number): Promise<void> => {
     for (const end = written + mebibytes * MEBIBYTE; written < end; written += 50 * MEBIBYTE) {
       task.onTick();

@@ -17,7 +17,7 @@ export class SaveLeafCache implements BackgroundTask {
   private dueAt = 0;
 
   constructor(
-    private readonly cache: Pick<LeafCache, "bytesMin" | "save">,
+    private readonly cache: Pick<LeafCache, "bytesMin" | "remove" | "save">,
     private readonly backend: Pick<StorageBackend, "bytesWritten" | "openView" | "sizeInUse">,
   ) {}
 
@@ -30,6 +30,12 @@ export class SaveLeafCache implements BackgroundTask {
     void this.cache.save(backend, this.stopped.signal).then((fileBytes) => {
       this.dueAt = written + Math.max(bytesMin, FILES_MIN * fileBytes);
     });
+  }
+
+  /** Deletes the file, and has the next tick write it from scratch. */
+  async discard(): Promise<void> {
+    await this.cache.remove();
+    this.dueAt = 0;
   }
 
   stop(): void {

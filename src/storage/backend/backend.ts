@@ -78,7 +78,10 @@ export interface StorageBackend extends Backend {
   viewCount(): number;
   /** The total size of the pages that were written since startup. */
   bytesWritten(): number;
-  /** Returns free pages to the file system, once no view is open. Requests are served meanwhile. */
+  /**
+   * Returns free pages to the file system, once no view is open, and erases those that remain. When it
+   * resolves, the file has no trace of what was deleted before the call. Requests are served meanwhile.
+   */
   defragment(): Promise<void>;
   /**
    * Frees the memory and the thread that only commits need, until the next commit. Does nothing while writes

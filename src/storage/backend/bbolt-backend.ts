@@ -18,7 +18,7 @@ import { LeafHeads } from "../bbolt/leaf-heads.js";
 import { spaceOfRecord } from "../bbolt/page-builder.js";
 import { verifyFile } from "../bbolt/snapshot.js";
 import type { PlaceVisitor } from "../bbolt/tree-reader.js";
-import type { Committed } from "../bbolt/tree-writer.js";
+import type { CommitOptions, Committed } from "../bbolt/tree-writer.js";
 import { parentOf } from "../disk/directories.js";
 import { checkInPlace } from "../disk/in-place.js";
 import { type BackendView, REVISION_BUCKET, type StorageBackend } from "./backend.js";
@@ -72,7 +72,8 @@ export class BboltBackend implements StorageBackend {
   /** Created by the first read. */
   private cache: RecordCache | undefined;
   private readonly scratch = new Uint8Array(REVISION_KEY);
-  private defragmentation: Promise<void> | undefined;
+  /** Calls do not share a defragmentation, because one that has begun misses later deletions. */
+  private readonly defragmentations = new WorkQueue();
   private broken: Panic | undefined;
   private lastMain = -1;
   private lastSub = -1;
@@ -232,15 +233,11 @@ export class BboltBackend implements StorageBackend {
     return reader.pagesWritten * reader.pageSize;
   }
 
-  /**
-   * Moves pages from the end of the file into free ones, a few with each commit, until there is little left
-   * to gain.
-   */
   defragment(): Promise<void> {
-    this.defragmentation ??= this.moveAll().finally(() => {
-      this.defragmentation = undefined;
+    return this.defragmentations.run(async () => {
+      await this.moveAll();
+      await this.eraseAll();
     });
-    return this.defragmentation;
   }
 
   async rest(): Promise<void> {
@@ -342,13 +339,13 @@ export class BboltBackend implements StorageBackend {
       fileBytes > FILE_BYTES_MIN &&
       freeBytes > FREE_SHARE_MAX * fileBytes &&
       this.tree.openViews.oldestView === undefined;
-    const committed = await this.transact(changes, isLoose ? MOVES : 0);
+    const committed = await this.transact(changes, { moves: isLoose ? MOVES : 0 });
     // Do both synchronously, so that a read finds each record either in the file or among the pending ones.
     this.tree.advance(committed);
     this.pending.dropSealed(sealed.length);
   }
 
-  private async transact(changes: readonly BucketChanges[], moves: number): Promise<Committed> {
+  private async transact(changes: readonly BucketChanges[], upkeep: CommitOptions): Promise<Committed> {
     // The backend may have failed while this transaction was queued.
     if (this.broken !== undefined) throw this.broken;
     const { unsafeNoFsync = false, inProcess = this.sizeOnDisk() <= SMALL_BYTES } = this.options;
@@ -362,22 +359,30 @@ export class BboltBackend implements StorageBackend {
         : startCommitter({ path, descriptor, unsafeNoFsync }));
     }
     this.hasCommitted = false;
-    const committed = await this.committer.commit({ changes, options: { ...this.tree.openViews, moves } });
+    const committed = await this.committer.commit({
+      changes,
+      options: { ...this.tree.openViews, ...upkeep },
+    });
     this.hasCommitted = true;
     return committed;
   }
 
+  /**
+   * Moves pages from the end of the file into free ones, a few with each commit, until there is little left
+   * to gain.
+   */
   private async moveAll(): Promise<void> {
+    this.checkOpen();
     await this.commit();
     let idle = 0;
-    for (let before = Number.POSITIVE_INFINITY; idle < 3 && !this.isClosed; ) {
+    for (let before = Number.POSITIVE_INFINITY; idle < 3; ) {
       // The file cannot shrink while a view is open.
       while (this.tree.views.size > 0) {
         await Promise.all(this.tree.views);
-        if (this.isClosed) throw new Error("the database was closed before it could be defragmented");
+        this.checkOpen();
         idle = 0;
       }
-      await this.transactEmpty(MOVES);
+      await this.transactEmpty({ moves: MOVES });
       const { fileBytes, freeBytes } = this.tree.reader;
       if (freeBytes < fileBytes / 50) break;
       idle = fileBytes < before ? 0 : idle + 1;
@@ -386,11 +391,33 @@ export class BboltBackend implements StorageBackend {
     // Truncate the file now, since the next write may be a long time away. The first transaction frees the
     // pages that were moved last, the second supersedes the last one that counts them, and the third
     // truncates.
-    for (let i = 0; i < 3 && !this.isClosed; i++) await this.transactEmpty(0);
+    for (let i = 0; i < 3; i++) await this.transactEmpty({});
   }
 
-  private transactEmpty(moves: number): Promise<void> {
-    return this.transactions.run(async () => this.tree.reader.advance(await this.transact([], moves)));
+  /**
+   * Overwrites all free pages with zeros, a few with each commit. `moveAll` has waited for the views that
+   * could show deleted records, and the pages that a later view pins contain none.
+   */
+  private async eraseAll(): Promise<void> {
+    for (let eraseFrom: number | undefined = 0; eraseFrom !== undefined; ) {
+      const { tree } = this;
+      const committed: Committed = await this.transactEmpty({ eraseFrom });
+      // A snapshot from a Go leader arrives with the content of its free pages.
+      eraseFrom = this.tree === tree ? committed.eraseFrom : 0;
+    }
+  }
+
+  private transactEmpty(upkeep: CommitOptions): Promise<Committed> {
+    return this.transactions.run(async () => {
+      this.checkOpen();
+      const committed = await this.transact([], upkeep);
+      this.tree.reader.advance(committed);
+      return committed;
+    });
+  }
+
+  private checkOpen(): void {
+    if (this.isClosed) throw new Error("the database was closed before it could be defragmented");
   }
 
   /** Only the current committer knows which freed pages an open view still needs. */

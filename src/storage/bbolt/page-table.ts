@@ -142,6 +142,11 @@ export class PageTable {
     for (let i = 1; i < count; i++) this.set(page + i, CONTINUED);
   }
 
+  /** Returns true if neither the current tree nor an open view needs the page. */
+  isReusable(page: number): boolean {
+    return page >= this.pages || (page >= FIRST_PAGE && this.entries[page] === FREE);
+  }
+
   /** Returns the length of the run that starts at `page`. */
   runAt(page: number): number {
     return endOfRun(this.entries, page, this.pages) - page;

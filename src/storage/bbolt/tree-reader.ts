@@ -124,7 +124,7 @@ export class TreeReader {
       if (changed[i + 1] !== FREE) this.pagesWritten++;
       this.branches.delete(page);
     }
-    const { changed: _changed, ...state } = next;
+    const { changed: _changed, eraseFrom: _eraseFrom, ...state } = next;
     this.state = state;
     this.forget();
     this.found = undefined;

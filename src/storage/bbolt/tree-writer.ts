@@ -14,6 +14,9 @@ import { ScratchMemory } from "./scratch-memory.js";
 import { childAt, childOf } from "./search.js";
 import { mergeInPlace } from "./small-bucket.js";
 
+/** How many pages one commit erases. This bounds the time for which the next commit waits. */
+const ERASED_PAGES_MAX = 512;
+
 /** A committed transaction, as readers see it. */
 export interface TreeState extends Meta {
   /** The number of free pages. */
@@ -24,6 +27,8 @@ export interface TreeState extends Meta {
 export interface Committed extends TreeState {
   /** The changed page table entries, as alternating page numbers and entries. */
   readonly changed: Uint32Array;
+  /** The `eraseFrom` with which to continue, unless the end of the file was reached. */
+  readonly eraseFrom?: number | undefined;
 }
 
 export interface WriterOptions {
@@ -38,6 +43,8 @@ export interface CommitOptions {
   readonly newestView?: number;
   /** The number of pages to move from the end of the file into free space. */
   readonly moves?: number;
+  /** Overwrites some free pages with zeros, starting at this page. */
+  readonly eraseFrom?: number;
 }
 
 interface PendingWrite {
@@ -79,13 +86,14 @@ export class TreeWriter implements MergeFile {
    */
   async commit(
     changes: Changes,
-    { oldestView, newestView, moves = 0 }: CommitOptions = {},
+    { oldestView, newestView, moves = 0, eraseFrom }: CommitOptions = {},
   ): Promise<Committed> {
     if (this.uncertain !== undefined) throw this.uncertain;
     const { table } = this;
     // Do not truncate while a view is open, because a snapshot of it includes the free pages at its end.
     if (oldestView === undefined) await this.truncateTail();
     table.release(Math.min(oldestView ?? this.meta.transaction, this.meta.transaction), newestView);
+    const erasedUpTo = eraseFrom === undefined ? undefined : await this.erase(eraseFrom);
     try {
       const root = this.build(changes, moves);
       const place = table.write((page, count) => {
@@ -111,7 +119,7 @@ export class TreeWriter implements MergeFile {
       this.writeMemory.reset();
     }
     const changed = table.settle(this.meta.transaction);
-    return { ...this.meta, free: table.free, changed };
+    return { ...this.meta, free: table.free, changed, eraseFrom: erasedUpTo };
   }
 
   close(): Promise<void> {
@@ -214,6 +222,26 @@ export class TreeWriter implements MergeFile {
       at = childAt(branch, childOf(branch, key, Number.MAX_SAFE_INTEGER));
     }
     return true;
+  }
+
+  /**
+   * Overwrites pages that this transaction could allocate with zeros, which its first fsync makes durable.
+   * Pages that read as zeros are not skipped, because after a failed fsync the disk may have other content.
+   * @returns the page at which to continue, or undefined at the end of the file
+   */
+  private async erase(from: number): Promise<number | undefined> {
+    const { file, pageSize, table } = this;
+    // An open view may have prevented the truncation, so the file can be longer than the table.
+    const size = await file.size();
+    let left = ERASED_PAGES_MAX;
+    for (let page = from; page * pageSize < size; page++) {
+      const first = page;
+      for (; left > 0 && page * pageSize < size && table.isReusable(page); page++) left--;
+      if (page === first) continue;
+      await file.write(first * pageSize, new Uint8Array(Math.min(page * pageSize, size) - first * pageSize));
+      if (left === 0) return page;
+    }
+    return undefined;
   }
 
   private async writePages(): Promise<void> {
