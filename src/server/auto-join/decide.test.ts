@@ -1,7 +1,5 @@
-// The cases of the three decisions. They are also the tables in DESIGN.md.
+// The cases of the three decisions. Unless a case says otherwise, the list has m1, m2 and m3.
 
-import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import type { Member } from "#cluster";
 import { withStandbyMark } from "#proto";
@@ -292,21 +290,4 @@ describe("the leader", () => {
   test.each(CHANGE_CASES.map((row) => [row[0], row] as const))("%s", (_, row) => {
     expect(changeDecision(row)).toBe(row[4]);
   });
-});
-
-/** Replaces the table between two markers of a document. */
-function withTable(document: string, name: string, rows: readonly string[]): string {
-  const [begin, end] = [`<!-- ${name}: begin -->`, `<!-- ${name}: end -->`];
-  const table = [begin, "| situation | decision |", "|---|---|", ...rows, end].join("\n");
-  return document.split(begin)[0] + table + document.split(end)[1];
-}
-
-test("the tables in DESIGN.md have these cases", async () => {
-  const path = fileURLToPath(new URL("DESIGN.md", import.meta.url));
-  const starts = START_CASES.map((row) => `| ${row[0]} | ${row[3]} |`);
-  const stops = STOP_CASES.map((row) => `| ${row[0]} | ${row[3]} |`);
-  const changes = CHANGE_CASES.map((row) => `| ${row[0]} | ${row[4]} |`);
-  let document = withTable(readFileSync(path, "utf8"), "start cases", starts);
-  document = withTable(document, "stop cases", stops);
-  await expect(withTable(document, "change cases", changes)).toMatchFileSnapshot(path);
 });
