@@ -10,6 +10,7 @@ import {
   type Segment,
   type SegmentFile,
 } from "../archive/index.js";
+import { withoutToken } from "../archive/member-log.js";
 import { checksumAt, entryChecksum } from "../archive/segment.js";
 import { type Inventory, loadInventory } from "../replay/inventory.js";
 import { type Line, linesOf } from "../replay/lines.js";
@@ -49,7 +50,7 @@ export function backupFactsOf(inventory: Inventory, { clusterId, history }: Hist
 
 /**
  * Yields the archived entries after `committed`, up to the first gap. An archive counts only if it has the
- * member's history ID, or both have none, and if its entry at `committed` is that of the WAL.
+ * member's history ID, or both have none, and if its entry at `committed` is that of the WAL as it is archived.
  */
 export async function* entriesAfter(
   backups: Backups,
@@ -60,7 +61,7 @@ export async function* entriesAfter(
   const shared = wal.find(({ index }) => index === committed);
   // A WAL that ends in a snapshot has no entry to compare, so the history ID must suffice.
   if (shared === undefined && history === null) return;
-  let reached = { last: committed, checksum: shared && entryChecksum(shared) };
+  let reached = { last: committed, checksum: shared && entryChecksum(withoutToken(shared)) };
   for (const line of linesOf(backups.inventory)) {
     if (line.clusterId !== hexId(clusterId) || line.lineage?.id !== history?.id || line.history === undefined)
       continue;
