@@ -27,6 +27,12 @@ export const READS_MAX = 100_000;
 /** How many terms the first leader after a restart may skip. More would only make terms harder to read. */
 export const TERMS_SKIPPED_MAX = 1000;
 
+/**
+ * How many terms a survivor skips when it becomes a cluster of one. The lost members may have gone on without it,
+ * and clients such as Patroni ignore a member whose term is below one that they have seen under its cluster ID.
+ */
+export const RECOVERY_TERMS = 1000 * TERMS_SKIPPED_MAX;
+
 /** A request waits this long for a leader, and for a transfer of leadership. */
 export const REQUEST_TIMEOUT_MS = 5000;
 /** The interval at which an unconfirmed ReadIndex request is retried. */

@@ -5,7 +5,7 @@ import { EMPTY_BYTES, utf8 } from "#base";
 import type { History, Member } from "#cluster";
 import { ConfState, type Entry, EntryType, type MemberId, writeRevisionKey } from "#proto";
 import type { LogPosition } from "#raft";
-import { readApplied, writeAppliedIndex, writeAppliedTerm, writeConfState } from "#replica";
+import { RECOVERY_TERMS, readApplied, writeAppliedIndex, writeAppliedTerm, writeConfState } from "#replica";
 import { completeDatabase, type StoppedMember, writeHistoryToDatabase } from "#server";
 import { AlarmType, type State } from "#state";
 import { BboltBackend, databasePaths } from "#storage";
@@ -85,7 +85,7 @@ export class Candidate {
     await this.replayer.flush();
     if (revision > store.currentRevision) this.raiseRevision(revision);
     writeAppliedIndex(backend, Math.max(last.index, entries.at(-1)?.index ?? 0) + 1);
-    writeAppliedTerm(backend, Math.max(last.term, hardState.term) + 1);
+    writeAppliedTerm(backend, Math.max(last.term, hardState.term) + RECOVERY_TERMS);
     writeConfState(backend, new ConfState([self.id]));
     writeHistoryToDatabase(backend, history);
     await backend.commit();

@@ -20,7 +20,8 @@ import {
   HardState,
   type MemberId,
 } from "#proto";
-import { readApplied, readConfState } from "#replica";
+import { BOOTSTRAP_TERM } from "#raft";
+import { RECOVERY_TERMS, readApplied, readConfState } from "#replica";
 import { listOf } from "../auto-join/poll.js";
 import { type Address, sharesUrl } from "../auto-join/report.js";
 import { ForceMark } from "./force-mark.js";
@@ -122,7 +123,9 @@ export async function forceNewCluster(
   const added = changes.map((change, i) => {
     return new Entry(term, last + 1 + i, EntryType.ConfChange, encoded(change));
   });
-  const hardState = new HardState(term, vote, last + added.length);
+  // A log that has seen no election is recognized by its term.
+  const skipped = ids.size > 1 && term > BOOTSTRAP_TERM ? RECOVERY_TERMS : 0;
+  const hardState = new HardState(term + skipped, vote, last + added.length);
   await mark.onForced();
   await parts.removalMark.clear();
   await parts.historyFile.withdraw();
