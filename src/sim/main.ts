@@ -19,7 +19,7 @@ import {
   seedRangeOf,
 } from "./options.js";
 import type { Plan } from "./plan.js";
-import { FIRST_LOST_QUORUM_SEED, FIRST_RECOVERY_SEED } from "./recovery/plan.js";
+import { FIRST_LOST_QUORUM_SEED, FIRST_RECOVERY_SEED, FIRST_REGROWTH_SEED } from "./recovery/plan.js";
 import { describeFailure, describePlan, replayCommand, traceAround } from "./report.js";
 import { planOf, type RunPlan, runPlan } from "./run.js";
 import type { RunResult } from "./run-result.js";
@@ -32,6 +32,7 @@ const BUG_SEEDS_MAX = 2000;
 const CANARY_SEEDS_MAX = 100;
 /** The ranges of seeds that need a canary of their own, the highest first. */
 const CANARIES = [
+  { from: FIRST_REGROWTH_SEED, name: "secondRestoreServes" },
   { from: FIRST_LOST_QUORUM_SEED, name: "removalForgotten" },
   { from: FIRST_RECOVERY_SEED, name: "volumeOwnerIgnored" },
 ];

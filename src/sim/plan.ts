@@ -80,7 +80,7 @@ export const INCIDENT_KINDS = [
   "restore",
   "forced new cluster",
 ] as const;
-export type IncidentKind = (typeof INCIDENT_KINDS)[number] | "lost quorum";
+export type IncidentKind = (typeof INCIDENT_KINDS)[number] | "lost quorum" | "restore of one member";
 
 export interface RecoveryPlan {
   readonly incidents: readonly IncidentKind[];

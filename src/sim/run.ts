@@ -8,8 +8,10 @@ import { withProfile } from "./profiles.js";
 import {
   FIRST_LOST_QUORUM_SEED,
   FIRST_RECOVERY_SEED,
+  FIRST_REGROWTH_SEED,
   withLostQuorum,
   withRecovery,
+  withRegrowth,
 } from "./recovery/plan.js";
 import { runRecovery } from "./recovery/run.js";
 import type { RunResult } from "./run-result.js";
@@ -27,6 +29,7 @@ export function planOf(seed: number, adjustments: Adjustments): Plan {
 }
 
 function specialized(plan: Plan): Plan {
+  if (plan.seed >= FIRST_REGROWTH_SEED) return withRegrowth(plan);
   if (plan.seed >= FIRST_LOST_QUORUM_SEED) return withLostQuorum(plan);
   if (plan.seed >= FIRST_RECOVERY_SEED) return withRecovery(plan);
   return plan.seed >= FIRST_AUTO_JOIN_SEED ? withAutoJoin(plan) : withProfile(plan);

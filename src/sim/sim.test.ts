@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from "vitest";
 import { FIRST_AUTO_JOIN_SEED } from "./auto-join/plan.js";
-import { FIRST_LOST_QUORUM_SEED, FIRST_RECOVERY_SEED } from "./recovery/plan.js";
+import { FIRST_LOST_QUORUM_SEED, FIRST_RECOVERY_SEED, FIRST_REGROWTH_SEED } from "./recovery/plan.js";
 import { describeFailure, replayCommand } from "./report.js";
 import { planOf, runPlan } from "./run.js";
 
@@ -51,4 +51,8 @@ test.each([180, 1065])("a cluster recovers from the wrong volumes: seed %i of th
 
 test.each([0, 1])("one cluster serves after a lost quorum: seed %i of that range", async (offset) => {
   await expectPromisesKept(FIRST_LOST_QUORUM_SEED + offset);
+});
+
+test.each([0, 1, 2])("one cluster grows from a restored member: seed %i of that range", async (offset) => {
+  await expectPromisesKept(FIRST_REGROWTH_SEED + offset);
 });

@@ -72,6 +72,7 @@ function supersedes(other: RunningReport, { own, isServing, isOnProbation }: Sto
   if (!hasAddress(other.list, own)) return false;
   const hasPlace = hasAddress(other.members, own);
   if (descendsFrom(other, own)) return hasPlace && other.hasLeader;
+  if (!isServing && isSecondRestore(own, other)) return true;
   // A member that lists this new one instead of itself wants to hand its data over. Under the same cluster ID,
   // that member may stop by the rule above.
   const isSuccessor =
@@ -79,6 +80,16 @@ function supersedes(other: RunningReport, { own, isServing, isOnProbation }: Sto
   if (!hasPlace && !isSuccessor && !isToJoin(own, other)) return false;
   // A single leftover volume must not stop a cluster that has been in use for a while.
   return hasStartedAlone(own) && (isStranger || !isKin(own, other)) && (other.hasLeader || isOnProbation);
+}
+
+/**
+ * Returns true if the member was restored alone, although an operator has also chosen the data of a listed member
+ * that has a leader. Each restore draws its own cluster ID, so the two would never meet in Raft.
+ */
+function isSecondRestore(own: RunningReport, other: RunningReport): boolean {
+  const areChosen = [own, other].every(({ claim }) => claim !== null && isChosen(claim));
+  const isRival = other.hasLeader && other.clusterId !== own.clusterId && hasAddress(own.list, other);
+  return areChosen && isRival && own.removed.length === 0;
 }
 
 /** Returns true if the former cluster of a forced member has removed it, and wants another in its place. */

@@ -20,6 +20,7 @@ import {
   OLDER,
   OTHER,
   outdated,
+  restoredAlone,
   running,
   THREE,
 } from "./testkit.js";
@@ -230,6 +231,8 @@ const STOP_CASES: readonly StopCase[] = [
   ["The same, but this member is already serving", forced, running(2, { claim: OTHER }), "continue", SERVING],
   ["It is an old copy, and serves when the others become reachable", alone, running(2, { hasLeader: false }), "superseded", SERVING],
   ["It was restored alone, and the former members still run", { ...alone, claim: FORCED }, running(2), "continue"],
+  ["It was restored alone, and so was a listed member", restoredAlone(1), restoredAlone(2), "superseded"],
+  ["The same, but this member was the first to serve", restoredAlone(1), restoredAlone(2), "continue", SERVING],
   ["It is the only voter, and a cluster that was restored from its history lists it", alone, running(2, { clusterId: 7n, claim: FORCED }), "superseded", SERVING],
   ["It has started alone, and a cluster with a leader lists it", mistaken, running(2), "superseded", SERVING],
   ["The same, but that cluster has no leader", mistaken, running(2, { hasLeader: false }), "continue", SERVING],

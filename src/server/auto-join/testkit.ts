@@ -81,3 +81,10 @@ export function running(n: number, changes: Partial<RunningReport> = {}, list = 
     ...changes,
   };
 }
+
+/** The report of mN after a restore as a cluster of one, with a cluster ID of its own. */
+export function restoredAlone(n: number): RunningReport {
+  const clusterId = BigInt(0xd0 + n);
+  const claim = { ...claimOf(`d${n}`, "restore", [FIRST.history!.id]), clusterId };
+  return running(n, { clusterId, claim, members: [member(n)] });
+}

@@ -1,7 +1,7 @@
 // Bugs in the history ID, in the checks of a member's volume, and in retention. Only the seeds of sim/recovery can
 // find them.
 
-import { FIRST_LOST_QUORUM_SEED, FIRST_RECOVERY_SEED } from "../recovery/plan.js";
+import { FIRST_LOST_QUORUM_SEED, FIRST_RECOVERY_SEED, FIRST_REGROWTH_SEED } from "../recovery/plan.js";
 import type { PlantedBug } from "./bug.js";
 
 export const RECOVERY_BUGS: readonly PlantedBug[] = [
@@ -64,6 +64,12 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
     patches: [
       { file: "server/history/member-history.js", find: "base === EMPTY_BASE &&", replace: "false &&" },
     ],
+  },
+  {
+    name: "secondRestoreServes",
+    breaks: "two members that were each restored alone both serve",
+    firstSeed: FIRST_REGROWTH_SEED,
+    patches: [{ file: "server/auto-join/decide-stop.js", find: "areChosen && isRival", replace: "false" }],
   },
   {
     name: "retentionByCount",

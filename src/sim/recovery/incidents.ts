@@ -4,7 +4,7 @@
 import { around, type IncidentKind, pick } from "../plan.js";
 import { lostQuorum } from "./lost-quorum.js";
 import type { Machine } from "./machine.js";
-import { restoreCluster } from "./restore.js";
+import { restoreCluster, restoreOneMember } from "./restore.js";
 import type { Site } from "./site.js";
 import { copyOf, emptyVolume, type Volume } from "./volume.js";
 
@@ -22,6 +22,7 @@ export const INCIDENTS: Readonly<Record<IncidentKind, (site: Site) => Promise<vo
   restore: restoreCluster,
   "forced new cluster": forcedNewCluster,
   "lost quorum": lostQuorum,
+  "restore of one member": restoreOneMember,
 };
 
 /** One member is rolled back, or gets a volume of another member or of an earlier cluster. */

@@ -6,6 +6,7 @@ import { INCIDENT_KINDS, type IncidentKind, type Plan, pick } from "../plan.js";
 
 export const FIRST_RECOVERY_SEED = 5_000_000_000;
 export const FIRST_LOST_QUORUM_SEED = 6_000_000_000;
+export const FIRST_REGROWTH_SEED = 6_500_000_000;
 
 export function withRecovery(plan: Plan): Plan {
   const random = new SeededRandom(plan.seed ^ 0x3c6ef372);
@@ -49,5 +50,11 @@ export function withRecovery(plan: Plan): Plan {
 export function withLostQuorum(plan: Plan): Plan {
   const base = withRecovery(plan);
   const changes = { incidents: ["lost quorum"], hasAutoJoin: plan.seed % 2 === 0, neighbor: "none" } as const;
+  return { ...base, members: 3, recovery: { ...base.recovery!, ...changes } };
+}
+
+export function withRegrowth(plan: Plan): Plan {
+  const base = withRecovery(plan);
+  const changes = { incidents: ["restore of one member"], backups: "continuous", neighbor: "none" } as const;
   return { ...base, members: 3, recovery: { ...base.recovery!, ...changes } };
 }

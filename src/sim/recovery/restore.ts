@@ -22,22 +22,22 @@ import { inventoryOf, openBackups, type RestoredPoint, type RestoreOptions, rest
 import { errorText, SILENT } from "#base";
 import { OfflineError } from "#offline";
 import { FaultyDisk } from "../disk/faulty-disk.js";
+import { EventKind } from "../event-queue.js";
 import { pick } from "../plan.js";
 import type { BackupLocation } from "./location.js";
 import type { Machine } from "./machine.js";
 import type { Site } from "./site.js";
 import type { Volume } from "./volume.js";
 
+/** For this long, machines come back empty. */
+const REBUILDS_MS = 12_000;
+
 type Source = Pick<RestoreOptions, "snapshotPath" | "point" | "history" | "clusterId">;
 
 export async function restoreCluster(site: Site): Promise<void> {
   const { random, ledger, listed, plan } = site;
   const [first] = listed;
-  const root = ledger.newest?.root;
-  const sinceMs = first.life!.clock.wallTime();
-  const hasBackup = (): boolean => first.location!.backups(root).some(({ madeAt }) => madeAt >= sinceMs);
-  if (!(await site.wait(60_000, hasBackup))) site.fail("backup", "no backup was saved for a minute");
-  await site.wait(500 + random.below(plan.backupIntervalMs));
+  await awaitBackup(site, first);
   // One member may be overlooked, and keep running with the old data.
   const restored = listed.length === 3 && random.below(3) === 0 ? listed.slice(0, 2) : listed;
   for (const machine of listed) machine.isDisturbed = true;
@@ -48,7 +48,7 @@ export async function restoreCluster(site: Site): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), "etcd-ts-sim-"));
   try {
     const token = pick(random, ["simulation", `restored ${site.world.now}`]);
-    const restorer = new Restorer(site, directory, token);
+    const restorer = new Restorer(site, directory, token, listed);
     const { revision, volumes } = await restorer.restoreAll(restored, lostAtMs);
     for (const [i, machine] of restored.entries()) {
       site.replaceVolume(machine, volumes[i]);
@@ -60,6 +60,61 @@ export async function restoreCluster(site: Site): Promise<void> {
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
+}
+
+/**
+ * One member is restored as a cluster of one, as with --config-file. The other machines come back empty at any
+ * moment, also repeatedly. By mistake, the operator may restore a second member in the same way.
+ */
+export async function restoreOneMember(site: Site): Promise<void> {
+  const { random, ledger, listed, world } = site;
+  const first = pick(random, listed);
+  const others = listed.filter((machine) => machine !== first);
+  await awaitBackup(site, first);
+  const lostAtMs = first.life!.clock.wallTime();
+  for (const machine of listed) site.replaceVolume(machine);
+  const twin = random.below(2) === 0 ? others.pop() : undefined;
+  if (random.below(2) === 0) first.turnOn();
+  for (const machine of others) {
+    const { memberId } = machine;
+    const rebuild = (): void => {
+      // It has joined, and may be one of only two voters.
+      if (machine.memberId !== memberId) return;
+      site.replaceVolume(machine);
+      machine.turnOn();
+    };
+    for (let left = 3; left > 0; left--) world.after(random.below(REBUILDS_MS), EventKind.Operator, rebuild);
+  }
+  const restore = async (machine: Machine): Promise<void> => {
+    const directory = mkdtempSync(join(tmpdir(), "etcd-ts-sim-"));
+    const restoring = new Restorer(site, directory, `restored ${world.now}`, [machine]).restoreAll(
+      [machine],
+      lostAtMs,
+    );
+    const { volumes } = await restoring.finally(() => rmSync(directory, { recursive: true, force: true }));
+    site.replaceVolume(machine, volumes[0]);
+  };
+  await site.wait(random.below(REBUILDS_MS));
+  await restore(first);
+  const isTwinRestored = twin !== undefined && twin.location === first.location;
+  if (isTwinRestored) await restore(twin);
+  ledger.mayFork = true;
+  first.turnOn();
+  await site.wait(pick(random, [0, 500, 5000]));
+  twin?.turnOn();
+  await site.wait(REBUILDS_MS);
+  await site.recover();
+  if (listed.some(({ server }) => server?.history.current?.cause !== "restore"))
+    site.fail("restore", "a member serves data that was not restored");
+}
+
+async function awaitBackup(site: Site, first: Machine): Promise<void> {
+  const { random, ledger, plan } = site;
+  const root = ledger.newest?.root;
+  const sinceMs = first.life!.clock.wallTime();
+  const hasBackup = (): boolean => first.location!.backups(root).some(({ madeAt }) => madeAt >= sinceMs);
+  if (!(await site.wait(60_000, hasBackup))) site.fail("backup", "no backup was saved for a minute");
+  await site.wait(500 + random.below(plan.backupIntervalMs));
 }
 
 async function startRestored(site: Site, machines: readonly Machine[], revision: number): Promise<void> {
@@ -95,6 +150,7 @@ class Restorer {
     private readonly site: Site,
     private readonly directory: string,
     private readonly token: string,
+    private readonly members: readonly Machine[],
   ) {}
 
   async restoreAll(
@@ -165,7 +221,7 @@ class Restorer {
     const options = {
       ...source,
       name: machine.name,
-      initialCluster: site.listText(site.listed),
+      initialCluster: site.listText(this.members),
       initialClusterToken: this.token,
       peerUrls: [machine.peerUrl],
       dataDir,
