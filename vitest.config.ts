@@ -22,6 +22,7 @@ const HEAVY = [
   "src/backup/backups.test.ts",
   "src/backup/replay/reader.test.ts",
   "src/cli/etcdutl/recover.test.ts",
+  "src/cli/etcdutl/restore-member.test.ts",
   "src/embed/fair-shares.test.ts",
   "src/embed/history.test.ts",
   "src/embed/transaction-limits.test.ts",

@@ -24,6 +24,7 @@ import {
   initialMembers,
   type Member,
   memberJson,
+  parseMember,
 } from "#cluster";
 import { ConfigError, checkOwnUrls, ownUrls, parseInitialCluster, parsePeerUrls } from "#config";
 import { checkSnapshotHash, OfflineError } from "#offline";
@@ -35,6 +36,7 @@ import {
   EntryType,
   encodeConfChange,
   HardState,
+  isStandby,
   messageBytes,
   rpcpb,
   Snapshot,
@@ -97,6 +99,8 @@ export interface RestoreOptions extends SourceOptions {
   readonly autoBump?: boolean;
   /** Receives the amount by which the revision is increased, which the other members must use too. */
   readonly onBump?: (amount: number) => void;
+  /** Receives the standbys of the backup, which the new cluster lacks. By default each causes a warning. */
+  readonly onStandbys?: (standbys: readonly Member[]) => void;
 }
 
 /** @throws OfflineError if the options are invalid or the snapshot fails its integrity check */
@@ -240,7 +244,7 @@ function newMembers(options: RestoreOptions): NewMembers {
 
 async function writeDatabase(
   { path: snapshotPath, history }: Database,
-  { skipHashCheck, bumpRevision }: RestoreOptions,
+  { skipHashCheck, bumpRevision, onStandbys }: RestoreOptions,
   members: readonly Member[],
   snapDirectory: string,
   logger: Logger,
@@ -249,6 +253,9 @@ async function writeDatabase(
     checkRevision(revisionOf(source), bumpRevision);
     warnOfOldIds(source, members, logger);
     warnOfCorruption(source, logger);
+    const standbys = standbysLeftOut(source, members);
+    if (onStandbys !== undefined) onStandbys(standbys);
+    else for (const standby of standbys) warnOfStandby(standby, logger);
     const entries = [...members.map(recordOf), ...metaOf(members)];
     if (history !== undefined)
       entries.push({ bucket: "meta", key: utf8(HISTORY_KEY), value: historyBytes(history) });
@@ -314,7 +321,23 @@ function warnOfOldIds(source: DatabaseFile, members: readonly Member[], logger: 
   if (!recurs) return;
   logger.warn("the new cluster has the ids of the old one", {
     remedy:
-      "if a member or data directory of the old cluster still exists, restore with a different --initial-cluster-token",
+      "if a member or data directory of the old cluster still exists, or clients such as Patroni remember its Raft term, restore with a different --initial-cluster-token",
+  });
+}
+
+function standbysLeftOut(source: DatabaseFile, members: readonly Member[]): Member[] {
+  const standbys: Member[] = [];
+  source.scan("members", (_, value) => {
+    const member = parseMember(utf8Text(value));
+    if (member && isStandby(member) && !members.some(({ name }) => name === member.name))
+      standbys.push(member);
+  });
+  return standbys;
+}
+
+function warnOfStandby({ name, peerUrls }: Member, logger: Logger): void {
+  logger.warn("the restored cluster has no standby, and the former one receives no more writes", {
+    remedy: `run \`etcdctl member add ${name || "NAME"} --peer-urls ${peerUrls.join(",")} --standby\`, and start it on an empty data directory`,
   });
 }
 

@@ -10,6 +10,7 @@ export { JwtTokens } from "./auth/jwt.js";
 export { createJwtSigner } from "./auth/jwt-keys.js";
 export { BCRYPT_COST_DEFAULT, isBcryptCost, PasswordHasher } from "./auth/password-hash.js";
 export { type Identity, Joiner } from "./auto-join/joiner.js";
+export { pollListed } from "./auto-join/poll.js";
 export { RivalError } from "./auto-join/rival-error.js";
 export { waitText } from "./auto-join/wait-texts.js";
 export { type Booted, type BootOptions, boot } from "./boot/boot.js";

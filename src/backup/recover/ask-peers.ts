@@ -1,20 +1,50 @@
 // Asks the other members, on their peer ports, whether they run and how far their logs reach. That needs
 // neither a quorum nor a login.
 
-import { SILENT } from "#base";
+import { errorCode, SILENT } from "#base";
 import type { Member } from "#cluster";
 import { Ask, PeerHttpClient, type PeerTls } from "#peer";
-import { conflictOf, type HistoryRecord, parseRecord, type Questions } from "#server";
+import { conflictOf, type HistoryRecord, parseRecord, pollListed, type Questions } from "#server";
 import type { PeerFacts, PeerState } from "./objections.js";
 
 const MEMBERS_TIMEOUT_MS = 3000;
 
-export type AskPeers = Pick<Questions, "autoJoinReport" | "members" | "peerStatus">;
+export type AskPeers = Pick<Questions, "autoJoinReport" | "members" | "peerStatus"> & {
+  /** Whether the URL closes connections before TLS has begun, as a TCP proxy does whose member is down. */
+  readonly closesAtOnce?: (url: string) => Promise<boolean>;
+};
 
 /** Calls `use` with connections over the real network. */
 export function withPeerClient<T>(tls: PeerTls, use: (ask: AskPeers) => Promise<T>): Promise<T> {
   const client = new PeerHttpClient(tls);
-  return use(new Ask(client, SILENT)).finally(() => client.close());
+  const ask = Object.assign(new Ask(client, SILENT), {
+    closesAtOnce: (url: string) => closesAtOnce(client, url),
+  });
+  return use(ask).finally(() => client.close());
+}
+
+/** A member that rejects a certificate may just close the connection too, but only after the key exchange. */
+function closesAtOnce(client: PeerHttpClient, url: string): Promise<boolean> {
+  const request = client.begin(url, { method: "GET", path: "/version", silenceMs: MEMBERS_TIMEOUT_MS });
+  return new Promise<boolean>((resolve) => {
+    request.on("socket", (socket) => socket.once("keylog", () => resolve(false)));
+    request.on("response", () => resolve(false));
+    request.on("error", (error) =>
+      resolve(["ECONNREFUSED", "ECONNRESET", "EPIPE"].includes(errorCode(error) ?? "")),
+    );
+    request.end();
+  }).finally(() => setImmediate(() => request.destroy()));
+}
+
+/** Returns the names of the listed members that run with data. */
+export async function runningMembers(
+  ask: AskPeers,
+  list: readonly Pick<Member, "name" | "peerUrls">[],
+): Promise<string[]> {
+  const responses = await Promise.all(list.map((entry) => pollListed(ask, entry, list)));
+  return list
+    .filter((_, i) => ["running", "unsupported"].includes(responses[i].state))
+    .map(({ name }) => name);
 }
 
 export function askPeers(
@@ -32,7 +62,9 @@ async function stateOf(ask: AskPeers, own: HistoryRecord, { peerUrls }: Member):
     // This request reports why it has failed. If it succeeds, the first one may just have been lost.
     const probe = await ask.autoJoinReport(peerUrls);
     if (probe.state === "unreachable") {
-      const isTls = probe.cause === "rejected" && peerUrls.some((url) => /^(?:https|unixs):/.test(url));
+      const secure =
+        probe.cause === "rejected" ? peerUrls.filter((url) => /^(?:https|unixs):/.test(url)) : [];
+      const isTls = !(await Promise.all(secure.map((url) => ask.closesAtOnce?.(url)))).every(Boolean);
       return { state: isTls ? "TLS failed" : "unreachable", reason: probe.reason };
     }
     status = await askStatus();

@@ -52,7 +52,8 @@ export function objectionsTo(facts: Facts): string[] {
     ...peers.map((peer) => objectionOf(peer, last)),
     facts.isCorrupt && "A CORRUPT alarm names this member. Recover another one, or restore a backup.",
     facts.wasRemoved && `A cluster that has continued without this member has removed it. ${JOIN_IT}`,
-    backups?.hasCluster === false && "The location has no backups of this cluster. Check --from.",
+    backups?.hasCluster === false &&
+      "The location has no backups of this cluster. Check --from, or go without it with --no-backups.",
     backups?.hasSuccessor === true &&
       `The backups show a cluster that was recovered or restored from this data. ${JOIN_IT}`,
     (backups?.lastIndex ?? 0) > last.index &&
@@ -88,7 +89,7 @@ function objectionOf(peer: PeerFacts, last: LogPosition): string | false {
     case "successor":
       return `${name} runs in a cluster that was recovered or restored from this data. ${JOIN_IT}`;
     case "TLS failed":
-      return `${name} may be running, but cannot be asked. Give this member's peer certificate with --cacert, --cert and --key.`;
+      return `${name} may be running, but cannot be asked. Give this member's peer certificate with --config-file, or with --cacert, --cert and --key.`;
     default:
       return false;
   }

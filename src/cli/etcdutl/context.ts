@@ -5,8 +5,14 @@ import { statSync } from "node:fs";
 import type { Logger } from "#base";
 import { ExitCode, ExitError } from "../command/command.js";
 import { CommandLineError, type Path } from "../command/find.js";
-import type { FlagValues } from "../flags/index.js";
+import { type Flag, type FlagValues, flag } from "../flags/index.js";
 import { FORMATS, field, printerFor, type Streams } from "../print/index.js";
+
+export const CONFIG_FILE: Flag = flag(
+  "config-file",
+  "",
+  "the member's systemd environment file or YAML file, which supplies what the other flags leave open",
+);
 
 /** One value of a result, with its name in each output format. */
 interface Column {

@@ -6,12 +6,12 @@ import { abandonCommand, type Directories, nameOf, nextSteps } from "./recover-s
 
 type Facts = Recovery["facts"];
 
-export function reportOf(recovery: Recovery, directories: Directories): string {
+export function reportOf(recovery: Recovery, directories: Directories, hasAutoJoin: boolean): string {
   const { facts, objections } = recovery;
   const paragraphs = [
     [...copyLines(facts), ...facts.peers.map(peerLine), ...backupLines(facts)],
     objections.map((objection) => `Objection: ${objection}`),
-    outcomeLines(recovery),
+    outcomeLines(recovery, hasAutoJoin),
     originalLines(recovery, directories),
   ];
   return paragraphs.flatMap((lines) => (lines.length === 0 ? [] : `${lines.join("\n")}\n`)).join("\n");
@@ -52,7 +52,7 @@ function backupLines({ backups, entriesFromArchive }: Facts): string[] {
   ].filter((line) => line !== false);
 }
 
-function outcomeLines({ outcome, facts, revision }: Recovery): string[] {
+function outcomeLines({ outcome, facts, revision }: Recovery, hasAutoJoin: boolean): string[] {
   const name = nameOf(facts.self);
   if (outcome === "rejected") return [];
   if (outcome === "dry run")
@@ -60,7 +60,7 @@ function outcomeLines({ outcome, facts, revision }: Recovery): string[] {
   return [
     `${name} is ${outcome === "recovered" ? "now" : "already"} a cluster of one at revision ${revision}.`,
     "",
-    ...nextSteps(facts),
+    ...nextSteps(facts, hasAutoJoin),
   ];
 }
 

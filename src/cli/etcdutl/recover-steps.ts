@@ -14,13 +14,21 @@ export interface Directories {
   readonly walDir: string;
 }
 
-export function nextSteps({ self, peers }: Facts): string[] {
+export function nextSteps({ self, peers }: Facts, hasAutoJoin: boolean): string[] {
   const name = nameOf(self);
   // The recovery makes a standby a voter, so a repeated command has only its ID to go by.
   const isTakeover = isStandby({ id: self.id, isLearner: true });
   const members = peers.map(({ member }) => member);
   const voters = isTakeover ? [] : members.filter((member) => !isStandby(member));
   const standbys = members.filter(isStandby);
+  if (hasAutoJoin && !isTakeover)
+    return [
+      "Next steps:",
+      `1. Start ${name}: systemctl start etcd`,
+      "2. On each other machine of its --initial-cluster, run: systemctl restart etcd",
+      "   That member moves any old data aside, and joins by itself. `etcdctl member list` shows the progress.",
+      ...standbySteps(standbys).map((step) => `3. ${step}`),
+    ];
   return [
     "Next steps:",
     "1. Keep the former members stopped, with their data directories in place. On empty ones, their old flags can",
@@ -35,8 +43,19 @@ export function nextSteps({ self, peers }: Facts): string[] {
       `   A member with --auto-join whose --initial-cluster lists ${name} only needs to start on an empty directory.`,
     standbys.length > 0 &&
       "4. Add each standby in the same way, even with --auto-join, but do not promote it:",
-    ...standbys.map((member) => `     etcdctl member add ${wordsOf(member)} --standby`),
+    ...standbys.map(standbyCommand),
   ].filter((line) => line !== false);
+}
+
+/** Returns the step that adds these standbys again, or no step if there are none. */
+export function standbySteps(standbys: readonly Facts["self"][]): string[] {
+  const step =
+    "Once all voters run, add each standby again. Then stop it, move its data directory away, and start it:";
+  return standbys.length === 0 ? [] : [[step, ...standbys.map(standbyCommand)].join("\n")];
+}
+
+function standbyCommand(member: Facts["self"]): string {
+  return `     etcdctl member add ${wordsOf(member)} --standby`;
 }
 
 /**

@@ -2,77 +2,29 @@
 // (sim/recovery/lost-quorum.ts), and test/e2e/server/operating.test.ts follows the manual with TLS.
 
 import { execSync } from "node:child_process";
-import { copyFileSync, cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { once } from "node:events";
+import { copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
+import { TLSSocket } from "node:tls";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { inventoryOf } from "#backup";
-import { Etcd, RemovedError } from "#embed";
-import { ZapShapedLogger } from "#observability";
+import { loadIssuing } from "#certificates";
+import { RemovedError } from "#embed";
 import { rpcpb, standbyAddRequest } from "#proto";
-import { freePort, until } from "#testing";
-import { runEtcdutl } from "./run.js";
+import { become } from "../command/privileges.js";
+import { etcdutl, keysOf, path, root, running, setUp, start, stop, tearDown, urls } from "./testkit.js";
 
 const BUMP = 1_000_000_000;
-let root = "";
-let urls: string[] = [];
-const running = new Map<number, Etcd>();
 
-beforeEach(async () => {
-  root = mkdtempSync(join(tmpdir(), "etcd-recover-"));
-  urls = [];
-  for (let i = 0; i < 3; i++) urls.push(`http://127.0.0.1:${await freePort()}`);
-});
+beforeEach(setUp);
+afterEach(tearDown);
 
-afterEach(async () => {
-  await stop(...running.keys());
-  rmSync(root, { recursive: true, force: true });
-});
-
-const path = (name: string) => join(root, name);
-
-async function start(i: number, list: number[], more = {}) {
-  const config = {
-    name: `m${i}`,
-    dataDir: path(`d${i}`),
-    initialCluster: list.map((n) => `m${n}=${urls[n]}`).join(),
-    listenPeerUrls: [urls[i]],
-    initialAdvertisePeerUrls: [urls[i]],
-    listenClientUrls: ["http://127.0.0.1:0"],
-    heartbeatIntervalMs: 50,
-    electionTimeoutMs: 500,
-    ...more,
-  };
-  const member = await Etcd.start(config, { logger: new ZapShapedLogger("error", "json", { write() {} }) });
-  running.set(i, member);
-  await until(() => member["server"].history.current !== null);
-  return member.client();
-}
-
-async function stop(...places: number[]) {
-  await Promise.all(places.map((i) => running.get(i)?.stop()));
-  for (const i of places) running.delete(i);
-}
-
-async function recover(directory: string, ...flags: string[]) {
-  let text = "";
-  const write = (chunk: string | Uint8Array) => {
-    text += chunk;
-  };
-  const code = await runEtcdutl(["recover", "--data-dir", path(directory), ...flags], {
-    out: write,
-    err: write,
-  });
-  return `${text}exit ${code}`;
-}
+const recover = (directory: string, ...flags: string[]) =>
+  etcdutl("recover", "--data-dir", path(directory), ...flags);
 
 function abandon(output: string): void {
   execSync(/put the original back:\n((?: .*\n)+)/.exec(output)![1], { stdio: "pipe" });
-}
-
-async function keysOf(i: number) {
-  const { kvs } = await running.get(i)!.client().kv.get("", { prefix: true });
-  return kvs.map(({ key }) => Buffer.from(key).toString());
 }
 
 test("the survivor serves alone at a new revision, keeps its original, and takes new members", async () => {
@@ -138,6 +90,7 @@ test("a learner takes over with users, leases and archived writes; without --fro
   );
   const standby = await start(1, [0, 1]);
   expect(await keysOf(1)).toEqual(["late", "leased"]);
+  expect(running.get(1)!["server"].replica.term).toBeGreaterThan(1_000_000);
   expect(running.get(1)!["server"].state.auth.users.names()).toEqual(["alice"]);
   await standby.lease.revoke(lease);
   expect(await keysOf(1)).toEqual(["late"]);
@@ -154,6 +107,7 @@ test("a learner takes over with users, leases and archived writes; without --fro
       dataDir: path(name),
       forceNewCluster: name === "forced",
     });
+    expect(running.get(1)!["server"].replica.term).toBeGreaterThan(1_000_000);
     await expect
       .poll(() => readdirSync(join(backupDir, ".histories")).join())
       .toMatch(/diverged-\w+-000001-new/);
@@ -191,4 +145,49 @@ test("a start finishes an interrupted recovery, unless the data has gone on", as
 test("a mistyped directory is not created", async () => {
   expect(await recover("typo")).toMatch(/typo.*exit 1/s);
   expect(existsSync(path("typo"))).toBe(false);
+});
+
+test("a proxy in front of a dead member is no objection, but a member that rejects the certificate is", async () => {
+  await (await start(0, [0])).cluster.add([urls[1].replace("http", "https")], { learner: true });
+  await stop(0);
+  writeFileSync(path("settings"), `ETCD_DATA_DIR=${path("d0")}\nETCD_PEER_AUTO_TLS=true`);
+  const identity = await (await loadIssuing()).selfSigned(["127.0.0.1"], new Date(Date.now() + 1e9));
+  for (const way of ["destroy", "resetAndDestroy", "TLSv1.2", "TLSv1.3"] as const) {
+    const server = createServer((socket) => {
+      if (way === "destroy" || way === "resetAndDestroy") return void socket[way]();
+      const secure = new TLSSocket(socket, { ...identity, isServer: true, maxVersion: way });
+      for (const event of ["secure", "error"]) secure.on(event, () => secure.destroy());
+    });
+    await once(server.listen(Number(new URL(urls[1]).port), "127.0.0.1"), "listening");
+    const output = await etcdutl("recover", "--config-file", path("settings"), "--dry-run");
+    await once(server.close(), "close");
+    expect(output, way).toMatch(
+      way.startsWith("TLS") ? /may be running.*exit 1/s : /cannot be reached.*exit 0/s,
+    );
+  }
+});
+
+test("the settings name the backups, and the files keep their owner, as root and as that user", async () => {
+  mkdirSync(path("backups"));
+  const main = await start(0, [0], { backupDir: path("backups"), backupContinuous: true });
+  await expect.poll(async () => (await inventoryOf(path("backups"))).histories[0]?.spans.length).toBe(1);
+  await main.cluster.add([urls[1]], { learner: true });
+  await start(1, [0, 1], { initialClusterState: "existing" });
+  await stop(1);
+  await main.kv.put("late", "v");
+  await stop(0);
+  const run = (directory: string, backups: string, ...flags: string[]) => {
+    writeFileSync(path("settings"), `data-dir: ${path(directory)}\nbackup-dir: ${path(backups)}`);
+    return etcdutl("recover", "--config-file", path("settings"), ...flags);
+  };
+  expect(await run("d1", "lost")).toMatch(/--no-backups.*exit 1/s);
+  expect(await run("d1", "lost", "--no-backups", "--dry-run")).toMatch(/keys: 0.*exit 0/s);
+  const flags = ["--data-dir", path("d1"), "--from", path("backups"), "--dry-run"];
+  expect(await run("other", "lost", ...flags)).toMatch(/keys: 1.*exit 0/s);
+  const uid = process.geteuid!() || 4321;
+  execSync(`cp -a d1 copy && chown -R ${uid} .`, { cwd: root });
+  expect(await run("d1", "backups")).toMatch(/keys: 1.*is now a cluster of one.*exit 0/s);
+  const resume = become({ uid, gid: uid, groups: [] });
+  expect(await run("copy", "backups").finally(resume)).toMatch(/keys: 1.*is now a cluster of one.*exit 0/s);
+  expect(execSync(`find . ! -user ${uid}`, { cwd: root, encoding: "utf8" })).toBe("");
 });

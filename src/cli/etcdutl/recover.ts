@@ -8,7 +8,8 @@ import type { DialOptions } from "#rpc";
 import { badArgs, type CommandBody, ExitCode, ExitError } from "../command/command.js";
 import { asOwnerOf } from "../command/privileges.js";
 import { flag, IDENTITY } from "../flags/index.js";
-import type { Context } from "./context.js";
+import { CONFIG_FILE, type Context } from "./context.js";
+import type { MemberSettings } from "./member-settings.js";
 import { reportOf } from "./recover-report.js";
 
 export const RECOVER: CommandBody<Context> = {
@@ -20,9 +21,11 @@ it cannot apply. It keeps a copy of the original files, and it can safely be int
 `,
   // biome-ignore format: a table, one flag a line
   flags: [
-    flag("data-dir", "", "data directory of a stopped member (required)"),
+    CONFIG_FILE,
+    flag("data-dir", "", "data directory of a stopped member (required without --config-file)"),
     flag("wal-dir", "", "the member's --wal-dir, if it has one"),
     flag("from", "", "backup directory or s3://BUCKET/PREFIX, whose archive supplies the writes that the member lacks"),
+    flag("no-backups", false, "do not read the backup location of --config-file, as when it is lost too"),
     IDENTITY,
     flag("cacert", "", "the member's --peer-trusted-ca-file, for asking the other members"),
     flag("cert", "", "the member's --peer-cert-file"),
@@ -37,15 +40,20 @@ it cannot apply. It keeps a copy of the original files, and it can safely be int
 
 async function recover(context: Context): Promise<undefined> {
   const { args, flags, streams } = context;
-  if (args.length > 0) throw badArgs("recover takes no arguments: use --data-dir and --from");
+  if (args.length > 0)
+    throw badArgs("recover takes no arguments: use --config-file, or --data-dir and --from");
   const { listForRecovery, loadIdentities, openStore, recoverMember, withPeerClient } = await import(
     "#backup"
   );
   const { onceUnlocked } = await import("#offline");
+  const { withoutUrlPassword } = await import("#config");
   const { NodeDisk } = await import("#storage");
-  const [directory, walDir, from] = ["data-dir", "wal-dir", "from"].map((name) => flags.text(name));
-  if (flags.has("from") && from === "")
-    throw badArgs("--from is empty: give the location of the backups, or omit the flag if there are none");
+  const { MemberSettings } = await import("./member-settings.js");
+  const settings = flags.has("config-file") ? new MemberSettings(flags.text("config-file")) : undefined;
+  const directory = flags.text("data-dir") || (settings?.dataDir ?? "");
+  const walDir = flags.has("wal-dir") ? flags.text("wal-dir") : (settings?.walDir ?? "");
+  const from = backupsOf(context, settings);
+  settings?.exportS3Variables(process.env);
   // `asOwnerOf` changes the working directory and the user, so paths are resolved and keys are read first.
   const directories = { dataDir: resolve(directory), walDir: walDir && resolve(walDir) };
   const options = {
@@ -53,12 +61,21 @@ async function recover(context: Context): Promise<undefined> {
     bumpRevision: flags.number("bump-revision"),
     isDryRun: flags.bool("dry-run"),
     isForced: flags.bool("force"),
-    discardV2Keys: flags.bool("discard-v2-keys"),
+    discardV2Keys: flags.has("discard-v2-keys")
+      ? flags.bool("discard-v2-keys")
+      : settings?.config.discardV2Keys === true,
   };
-  const [tls, logger] = [await peerTlsOf(context), await context.logger("warn")];
+  const [tls, logger] = [await tlsOf(context, settings), await context.logger("warn")];
   const store = from === "" ? undefined : openStore(from.startsWith("s3://") ? from : resolve(from));
   try {
-    const backups = store && (await listForRecovery(store, await loadIdentities(flags.list("identity"))));
+    const explain = (error: unknown): never => {
+      if (flags.has("from")) throw error;
+      throw new Error(
+        `${errorText(error)}. If the backups at ${withoutUrlPassword(from)} are lost too, add --no-backups`,
+      );
+    };
+    const backups =
+      store && (await listForRecovery(store, await loadIdentities(flags.list("identity"))).catch(explain));
     const ports = {
       disk: new NodeDisk(),
       clock: NODE_CLOCK,
@@ -74,7 +91,7 @@ async function recover(context: Context): Promise<undefined> {
             recoverMember({ ...options, dataDir }, { ...ports, ask }),
           ),
       );
-      streams.out(reportOf(recovery, directories));
+      streams.out(reportOf(recovery, directories, settings?.config.autoJoin === true));
       if (recovery.outcome === "rejected")
         throw new ExitError(
           ExitCode.Error,
@@ -92,13 +109,16 @@ async function recover(context: Context): Promise<undefined> {
   }
 }
 
-async function peerTlsOf({ flags }: Context): Promise<DialOptions> {
-  if ((flags.text("cert") === "") !== (flags.text("key") === ""))
-    throw badArgs("--cert and --key must be given together");
-  const { readPem } = await import("#certificates");
-  const { TlsRules } = await import("#rpc");
-  const [ca, cert, key] = ["cacert", "cert", "key"].map((name) =>
-    flags.text(name) === "" ? undefined : readPem(flags.text(name), undefined),
-  );
-  return new TlsRules({ ca, cert, key }).clientOptions;
+/** Returns the backup location, or "" if none is to be read. */
+function backupsOf({ flags }: Context, settings: MemberSettings | undefined): string {
+  if (!flags.has("from")) return flags.bool("no-backups") ? "" : (settings?.backups ?? "");
+  if (flags.bool("no-backups")) throw badArgs("--from and --no-backups are mutually exclusive");
+  if (flags.text("from") !== "") return flags.text("from");
+  throw badArgs("--from is empty: give the location of the backups, or omit the flag if there are none");
+}
+
+async function tlsOf({ flags }: Context, settings: MemberSettings | undefined): Promise<DialOptions> {
+  const [ca, cert, key] = ["cacert", "cert", "key"].map((name) => flags.text(name));
+  if ((cert === "") !== (key === "")) throw badArgs("--cert and --key must be given together");
+  return (await import("./peer-tls.js")).peerTlsOf(settings, { ca, cert, key });
 }

@@ -19,7 +19,7 @@ async function run({ path, args, flags }: Found<Context>, streams: Streams): Pro
   const missing = (command.flags ?? []).filter(
     ({ name }) => REQUIRED[command.name]?.includes(name) && !flags.has(name),
   );
-  if (missing.length > 0) {
+  if (missing.length > 0 && !flags.has("config-file")) {
     const names = missing.map(({ name }) => `"${name}"`).join(", ");
     throw new CommandLineError(`required flag(s) ${names} not set`, path);
   }
@@ -32,7 +32,7 @@ async function run({ path, args, flags }: Found<Context>, streams: Streams): Pro
   }
 }
 
-/** The flags that each command requires. */
+/** The flags that each command requires, unless a settings file supplies them. */
 const REQUIRED: Readonly<Record<string, readonly string[]>> = {
   defrag: ["data-dir"],
   recover: ["data-dir"],

@@ -12,7 +12,7 @@ import { badArgs, type CommandBody } from "../command/command.js";
 import { CLUSTER_ID, type Flag, flag, HISTORY, IDENTITY } from "../flags/index.js";
 import { pointOf } from "../flags/points.js";
 import { periodLines } from "../print/periods.js";
-import type { Context } from "./context.js";
+import { CONFIG_FILE, type Context } from "./context.js";
 
 const DEFAULT_NAME = "default";
 const DEFAULT_PEER_URL = "http://localhost:2380";
@@ -25,6 +25,7 @@ const SKIP_HASH_CHECK: Flag = flag(
 
 // biome-ignore format: a table, one flag a line
 const RESTORE_FLAGS: readonly Flag[] = [
+  CONFIG_FILE,
   flag("data-dir", "", "data directory to create (default: NAME.etcd)"),
   flag("wal-dir", "", "directory for the WAL, if it is not to be in the data directory"),
   flag("initial-cluster", `${DEFAULT_NAME}=${DEFAULT_PEER_URL}`, "all members of the restored cluster, as name=url,name=url"),
@@ -56,6 +57,10 @@ export const SNAPSHOT: CommandBody<Context> = {
 ${IN_A_BUCKET}
 Given a backup directory or s3://BUCKET/PREFIX, it restores the newest state there, or the one that --at or
 --at-revision names. It prints the arguments that give the other members the same state.
+
+With --config-file, the argument defaults to the member's backup location, --auto-bump is on, and the token is
+new. The member's former data is moved aside, and its user owns the new files. If it has --auto-join, restore
+only one member: the others join it on empty data directories.
 `,
       flags: RESTORE_FLAGS,
       run: restore,
@@ -144,7 +149,8 @@ async function verifyAll(context: Context, location: string): Promise<undefined>
 
 async function restore(context: Context): Promise<undefined> {
   const { args, flags } = context;
-  if (args.length !== 1) throw badArgs("snapshot restore requires exactly one argument");
+  if (args.length > 1 || (args.length === 0 && !flags.has("config-file")))
+    throw badArgs("snapshot restore requires exactly one argument");
   const [bumpRevision, autoBump] = [flags.number("bump-revision"), flags.bool("auto-bump")];
   if (autoBump && bumpRevision > 0) throw badArgs("--auto-bump and --bump-revision are mutually exclusive");
   if (!autoBump && bumpRevision > 0 !== flags.bool("mark-compacted")) {
@@ -173,9 +179,15 @@ async function restore(context: Context): Promise<undefined> {
     history: flags.text("history"),
     clusterId: flags.text("cluster-id"),
   };
+  if (flags.has("config-file")) {
+    const { restoreMember } = await import("./restore-member.js");
+    const { restored, lines } = await restoreMember(context, options);
+    context.streams.out(`${restored ? summaryOf(restored, point, []) : ""}${lines.join("\n")}\n`);
+    return;
+  }
   const restored = await restoreBackup(options, await context.logger());
   if (restored !== undefined)
-    context.streams.out(summaryOf({ ...restored, pinned: [...restored.pinned, ...bump] }, point));
+    context.streams.out(summaryOf(restored, point, linesForOthers([...restored.pinned, ...bump])));
   else if (autoBump)
     context.streams.out(`For the other members, replace --auto-bump with: ${bump.join(" ")}\n`);
 }
@@ -188,21 +200,25 @@ function restorePointOf({ flags }: Context): RestorePoint {
 }
 
 /** It describes what was restored, which can be earlier than the time that was asked for. */
-function summaryOf(restored: RestoredPoint, point: RestorePoint): string {
-  const { revision, timeMs, nextMs, completeMs, history, backup, pinned } = restored;
+function summaryOf(restored: RestoredPoint, point: RestorePoint, forOthers: readonly string[]): string {
+  const { revision, timeMs, nextMs, completeMs, history, backup } = restored;
   const isRevision = point !== "newest" && "revision" in point;
   const meaning = isRevision || completeMs !== undefined ? "written by" : "the state at";
   const when = timeMs === undefined ? "" : `, ${meaning} ${formatTime(timeMs)},`;
   const archive = history === undefined ? "" : ` and the archive of history ${history}`;
-  const lines = [
-    `Restored revision ${revision}${when} from ${backup}${archive}.`,
-    `Restore the other members from the same state: etcdutl snapshot restore ${pinned.map(shellWord).join(" ")} ...`,
-  ];
-  if (!pinned[0].startsWith("s3://"))
-    lines.push(`If their machines do not share ${pinned[0]}, copy it to them first.`);
+  const lines = [`Restored revision ${revision}${when} from ${backup}${archive}.`, ...forOthers];
   if (completeMs !== undefined)
     lines.push(`The archive is known to be complete only up to ${formatTime(completeMs)}.`);
   if (nextMs !== undefined)
     lines.push(`The next entry in the archive was recorded at ${formatTime(nextMs)}.`);
   return `${lines.join("\n")}\n`;
+}
+
+function linesForOthers(pinned: readonly string[]): string[] {
+  return [
+    `Restore the other members from the same state: etcdutl snapshot restore ${pinned.map(shellWord).join(" ")} ...`,
+    ...(pinned[0].startsWith("s3://")
+      ? []
+      : [`If their machines do not share ${pinned[0]}, copy it to them first.`]),
+  ];
 }

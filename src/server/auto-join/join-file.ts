@@ -5,7 +5,7 @@
 import { type Disk, type Logger, utf8, utf8Text } from "#base";
 import { ConfigError, dataDirOf, type EtcdConfig } from "#config";
 import type { MemberId } from "#proto";
-import { type DataDirPaths, dataDirPaths, HISTORY_FILE, openDataDir, parentOf } from "#storage";
+import { type DataDirPaths, dataDirPaths, isWalFile, openDataDir, parentOf } from "#storage";
 import { HistoryFile } from "../history/history-file.js";
 import { type HistoryRecord, UPGRADED } from "../history/record.js";
 import { arrayOf, decode, encode, flag, id, objectOf, orElse, text } from "../json.js";
@@ -15,8 +15,6 @@ const NAME = "auto-join.json";
 const ASIDE_PREFIX = "outdated-";
 /** The files in `member` that are not data. */
 const BOOKKEEPING: ReadonlySet<string> = new Set([".lock", NAME, `${NAME}.tmp`]);
-/** Whether a file in a --wal-dir is the member's own. */
-const isWalFile = (name: string): boolean => name === HISTORY_FILE || /\.wal(\.broken)?$/.test(name);
 
 export interface JoinRecord {
   /** The random ID that identifies this data directory while it is empty. */

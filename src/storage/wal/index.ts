@@ -3,7 +3,7 @@
 
 export { CommittedReader } from "./committed-reader.js";
 export { metadataOfWal } from "./metadata.js";
-export { HISTORY_FILE } from "./names.js";
+export { HISTORY_FILE, isWalFile } from "./names.js";
 export * from "./record.js";
 export { validSnapshots, verifyWal } from "./scan.js";
 export { Wal } from "./wal.js";

@@ -11,6 +11,11 @@ const NAME = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/;
 /** The file with the data's history ID. It is in `member`, and the WAL has a copy beside its segments. */
 export const HISTORY_FILE = "history.json";
 
+/** Whether a file in a --wal-dir is the member's own. */
+export function isWalFile(name: string): boolean {
+  return name === HISTORY_FILE || /\.wal(\.broken)?$/.test(name);
+}
+
 export interface SegmentName {
   readonly name: string;
   readonly sequence: number;

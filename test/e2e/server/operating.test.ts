@@ -5,7 +5,7 @@
 
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { get } from "node:https";
 import { tmpdir } from "node:os";
@@ -36,6 +36,8 @@ const TEXT = PAGES.map((page) =>
 ).join("\n");
 const READY = "ready to serve client requests";
 const FIRST = "export ETCDCTL_ENDPOINTS=10.0.0.1:2379";
+/** The test stops and starts the members itself. */
+const NO_SYSTEMD = "systemctl() { :; }";
 
 interface Scrapes {
   readonly scrape_configs: readonly {
@@ -101,6 +103,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
       .replaceAll("127.0.0.1:2379", `10.0.0.10${n}:2379`)
       .replaceAll("127.0.0.1:123", "10.0.0.9:123")
       .replaceAll("10.0.0.", `${network}.`)
+      .replaceAll("/etc/default/etcd", join(root, `m${n}.env`))
       .replaceAll("/var/lib/etcd", join(root, `m${n}`))
       .replaceAll("/backup", join(root, "backup"));
   }
@@ -115,9 +118,15 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
 
   const run = (...commands: string[]): Promise<string> => runOn(1, ...commands);
 
+  function saveSettings(n: number, command: string): void {
+    const flags = flagsIn(on(n, command)).replaceAll("-file ", `-file ${root}/`);
+    writeFileSync(join(root, `m${n}.env`), `DAEMON_ARGS="${flags}"\n`);
+  }
+
   /** Starts `etcd ...` on the given machines, in place of what runs there, and waits until all serve. */
   async function start(machines: readonly number[], command: string): Promise<void> {
     await Promise.all(machines.map((n) => members.get(n)?.end()));
+    for (const n of machines) saveSettings(n, command);
     for (const n of machines)
       members.set(
         n,
@@ -138,20 +147,6 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
   async function idOf(name: string): Promise<string> {
     const list = await run(FIRST, "etcdctl member list");
     return new RegExp(`^(\\w+), started, ${name},`, "m").exec(list)![1];
-  }
-
-  /** @param printed finds the arguments for the other members in the output of the first restore */
-  async function restoreAll(
-    variables: string,
-    printed: RegExp,
-    adapt = (step: string) => step,
-  ): Promise<void> {
-    const [first, other] = [next("Restoring a backup"), next("Restoring a backup")].map(adapt);
-    for (const n of [1, 2, 3]) rmSync(join(root, `m${n}`), { recursive: true });
-    const [state] = printed.exec(await run(variables, "TOKEN=unused", first))!;
-    const second = other.replace("PRINTED", state.replace(root, ""));
-    await runOn(2, "TOKEN=unused", second);
-    await runOn(3, "TOKEN=unused", second.replace("m2", "m3").replace("10.0.0.2", "10.0.0.3"));
   }
 
   test("the commands for a cluster, its backups and its membership work", async () => {
@@ -175,12 +170,9 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
 
     await run(settings, "etcdctl put greeting late");
     await Promise.all([...members.values()].map((member) => member.end()));
-    await restoreAll("BACKUPS=backup.db", /(?<=--auto-bump with: ).*/, (step) =>
-      step
-        .replace(/--at \S+/, "")
-        .replace("PRINTED", "backup.db PRINTED")
-        .replaceAll("https:", "http:"),
-    );
+    const restored = await run(next("Restoring a backup").replace(/--at \S+/, "backup.db"));
+    const [printed] = /etcdutl snapshot restore .* --config-file/.exec(restored)!;
+    for (const n of [2, 3]) await runOn(n, `${printed} /etc/default/etcd`);
     await start([1, 2, 3], cluster);
     expect(await run(settings, "etcdctl get greeting --print-value-only")).toContain("hello\n");
     const [again, ...drill] = next("Testing a restore").split("\n");
@@ -312,7 +304,8 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     const plain = next("A three-member cluster").replaceAll("http://", "https://");
     const cluster = `${plain} --backup-dir /backup --backup-continuous \\\n${next("TLS and mTLS")}`;
     const settings = next("TLS and mTLS");
-    const [recover, check] = [next("Lost quorum"), next("Lost quorum")];
+    const recover = `(${NO_SYSTEMD}; ${next("Lost quorum")})`;
+    const check = `ETCDCTL_ENDPOINTS=https://10.0.0.1:2379; ${next("Lost quorum")}`;
     await start([1, 2, 3], cluster);
     await eventually("a span", async () =>
       (await run("etcdctl backup list /backup --spans")).includes("-new-"),
@@ -346,11 +339,13 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     expect(await run(settings, resume, "ls manifests")).toMatch(/is healthy.*\netcd.yaml/);
   }, 600_000);
 
-  test("the commands for an upgrade and for a restore to a point in time work with mTLS", async () => {
-    await run(next("TLS and mTLS"));
-    const plain = next("A three-member cluster").replaceAll("http://", "https://");
+  test("the commands for an upgrade, a restore and a regrowth work with mTLS, RBAC and --auto-join", async () => {
+    await run(next("TLS and mTLS"), "etcdctl certificates client root");
+    const plain = next("A three-member cluster")
+      .replaceAll("http://", "https://")
+      .replace("/var/lib/etcd", "$&/default --auto-join");
     const cluster = `${plain} --backup-dir /backup --backup-continuous \\\n${next("TLS and mTLS")}`;
-    const settings = next("TLS and mTLS");
+    const settings = next("TLS and mTLS").replaceAll("=client.", "=root.");
     const [prepare, upgrade] = [next("Rolling upgrade"), next("Rolling upgrade")];
     const hasArchived = async (timeMs: number): Promise<boolean> => {
       await run(settings, "etcdctl put tick tock");
@@ -359,7 +354,12 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     };
     await start([1, 2, 3], cluster);
     await eventually("a span", () => hasArchived(0));
-    await run(settings, "etcdctl put greeting hello");
+    await run(
+      settings,
+      "etcdctl user add root:PASSWORD",
+      "etcdctl auth enable",
+      "etcdctl put greeting hello",
+    );
     const writtenMs = Date.now();
     expect(await eventually("no findings", () => run(settings, prepare))).toContain("Snapshot saved");
     await eventually("the write is archived", () => hasArchived(writtenMs + 1000));
@@ -383,14 +383,22 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     await expect(run(settings, "systemctl() { exit 0; }", upgrade)).rejects.toThrow("unhealthy cluster");
 
     await Promise.all([...members.values()].map((member) => member.end()));
-    await restoreAll(
-      `BACKUPS=/backup TIME=${beforeMistake.toISOString()}`,
-      /(?<=snapshot restore ).*--mark-compacted/,
-    );
+    await run(`TIME=${beforeMistake.toISOString()}`, next("Restoring a backup"));
+    const [moveAway, check] = [next("Restoring a backup"), next("Restoring a backup")];
+    for (const n of [2, 3]) await runOn(n, moveAway);
     await start([1, 2, 3], cluster);
-    const hashes = (await run(settings, next("Restoring a backup"))).match(/(?<=:2379, )\d+/g)!;
-    expect(hashes).toEqual([hashes[0], hashes[0], hashes[0]]);
-    expect(await run(settings, "etcdctl get greeting --print-value-only")).toBe("hello\n");
+    const isWhole = /^(.* is healthy.*\n){3}greeting\nhello\n$/;
+    await expect.poll(() => run(settings, "KEY=greeting", check)).toMatch(isWhole);
+
+    // One of the lost machines comes back empty, and the other with its old disk.
+    const restoredMs = Date.now();
+    await eventually("the restored cluster is archived", () => hasArchived(restoredMs));
+    await Promise.all([...members.values()].map((member) => member.end("SIGKILL")));
+    await runOn(1, moveAway);
+    expect(await runOn(2, NO_SYSTEMD, next("Lost quorum"))).toContain("systemctl restart etcd");
+    await start([1, 2, 3], cluster);
+    await expect.poll(() => run(settings, "KEY=greeting", check)).toMatch(isWhole);
+    expect(await run(settings, "etcdctl auth status")).toContain("Status: true");
   }, 600_000);
 
   test("the commands for a takeover at the standby and for a full database work with mTLS", async () => {

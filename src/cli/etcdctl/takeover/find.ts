@@ -91,9 +91,12 @@ function accountIn(status: string): Account | undefined {
   return { uid: uids.find((uid) => uid !== 0) ?? 0, gid, groups: ids("Groups") };
 }
 
-function ofUnit(machine: Machine): Found | undefined {
+/** @param read is called for the unit's files and for its environment files */
+export function ofUnit(
+  machine: Machine,
+  read = (path: string): string | undefined => textOf(machine, path),
+): Found | undefined {
   const files = unitFiles(machine);
-  const read = (path: string): string | undefined => textOf(machine, path);
   const started = startedBy(
     files.map((path) => read(path) ?? ""),
     hostname(),

@@ -1,0 +1,92 @@
+// Tests `etcdutl snapshot restore --config-file`. The simulation starts the machines in any order
+// (sim/recovery/restore.ts), and test/e2e/server/operating.test.ts follows the manual with mTLS and RBAC.
+
+import { execSync } from "node:child_process";
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { inventoryOf } from "#backup";
+import { rpcpb, standbyAddRequest } from "#proto";
+import { etcdutl, keysOf, path, root, running, setUp, start, stop, tearDown, urls } from "./testkit.js";
+
+const BOTH = [0, 1];
+let formerId = 0n;
+
+beforeEach(async () => {
+  await setUp();
+  mkdirSync(path("backups"));
+  const main = await start(0, [0], {
+    backupDir: path("backups"),
+    backupContinuous: true,
+    walDir: path("wal0"),
+  });
+  await expect.poll(async () => (await inventoryOf(path("backups"))).histories[0]?.spans.length).toBe(1);
+  await main.call(rpcpb.Cluster.method.memberAdd, standbyAddRequest([urls[2]]));
+  await main.kv.put("kept", "v");
+  formerId = running.get(0)!["server"].booted.clusterId;
+});
+afterEach(tearDown);
+
+function restore(i: number, autoJoin: boolean, ...args: string[]) {
+  const settings = {
+    name: `m${i}`,
+    "data-dir": path(`d${i}`),
+    "wal-dir": path(`wal${i}`),
+    "backup-dir": path("backups"),
+    "initial-advertise-peer-urls": urls[i],
+    "initial-cluster": BOTH.map((n) => `m${n}=${urls[n]}`).join(),
+    "auto-join": autoJoin,
+  };
+  writeFileSync(path("settings"), JSON.stringify(settings));
+  return etcdutl("snapshot", "restore", "--config-file", path("settings"), ...args);
+}
+
+const resume = (i: number, autoJoin: boolean) => start(i, BOTH, { autoJoin, walDir: path(`wal${i}`) });
+
+test("with --auto-join, one member is restored under a new cluster ID, and a second one is rejected", async () => {
+  expect(await restore(0, true, "--timeout", "1ms")).toMatch(/is in use.*exit 1/s);
+  expect(await restore(1, true)).toMatch(/running with data on m0.*exit 1/s);
+  await stop(0);
+  const output = await restore(0, true);
+  expect(output).toMatch(/Restored revision 2.*On m1, do not restore.*exit 0/s);
+  expect(output).toContain(`--peer-urls ${urls[2]} --standby`);
+  expect(await restore(1, true)).toContain("exit 0");
+  const client = await resume(0, true);
+  expect((await client.kv.get("kept")).header.revision).toBeGreaterThan(1e9);
+  expect(running.get(0)!["server"].booted.clusterId).not.toBe(formerId);
+  await expect(resume(1, true)).rejects.toThrow(
+    "m0 is running in a cluster that this member should be part of",
+  );
+  for (const name of ["d1", "wal1"]) rmSync(path(name), { recursive: true });
+  await resume(1, true);
+  expect(await keysOf(1)).toEqual(["kept"]);
+
+  await stop(0, 1);
+  const [, dataDir, walDir] = /kept in (\S+) and (\S+)\.\n/.exec(output)!;
+  expect((await (await start(0, [0], { dataDir, walDir })).kv.get("kept")).header.revision).toBe(2);
+});
+
+test("without --auto-join, the printed command restores the others, and the member's user owns the files", async () => {
+  await stop(0);
+  const uid = process.geteuid!() || 4321;
+  execSync(`chown ${uid} . && chown -R ${uid} d0 wal0*`, { cwd: root });
+  const [printed] = /(?<=snapshot restore ).*(?= --config-file)/.exec(await restore(0, false))!;
+  expect(await restore(1, false, ...printed.replaceAll("'", "").split(" "))).toContain("exit 0");
+  expect(execSync(`find d0 d1 wal* ! -user ${uid}`, { cwd: root, encoding: "utf8" })).toBe("");
+  await Promise.all(BOTH.map((i) => resume(i, false)));
+  expect(await keysOf(1)).toEqual(["kept"]);
+});
+
+test("a restore that fails, or goes elsewhere, leaves the member's data in place", async () => {
+  await stop(0);
+  const files = () => ["d0", "wal0"].map((name) => readdirSync(path(name)));
+  const before = files();
+  expect(await restore(0, true, "--at-revision", "99")).toMatch(/99.*exit 1/s);
+  expect(await restore(0, true, "")).toContain("the argument is empty");
+  expect(await restore(0, true, "--data-dir", path("d0"))).toContain("not empty");
+  expect(await restore(0, true, "--data-dir", path("drill"))).toContain("another --wal-dir");
+  expect(await restore(0, true, "--data-dir", path("drill"), "--wal-dir=")).toContain("exit 0");
+  expect(await etcdutl("snapshot", "restore", path("backups"), "--data-dir", path("plain"))).toMatch(
+    /has no standby.*--standby.*exit 0/s,
+  );
+  expect(files()).toEqual(before);
+});

@@ -1,0 +1,158 @@
+// `etcdutl snapshot restore --config-file`, which takes from a member's settings whatever the flags leave open.
+//
+// With --auto-join only this member is restored, as a cluster of one that the others join, so no two members
+// can get different states. The token is new, and with it the cluster ID. That shuts out members with the old
+// data, and tells clients such as Patroni that the Raft term has started again.
+
+import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import {
+  checkRestorable,
+  type RestoredPoint,
+  type RestoreOptions,
+  restoreBackup,
+  runningMembers,
+  withPeerClient,
+} from "#backup";
+import { parseInitialCluster } from "#config";
+import { NodeDisk, Wal } from "#storage";
+import { shellWord } from "#text";
+import { badArgs } from "../command/command.js";
+import type { Context } from "./context.js";
+import { MemberSettings } from "./member-settings.js";
+import { peerTlsOf } from "./peer-tls.js";
+import { standbySteps } from "./recover-steps.js";
+import { replaceData } from "./replace-data.js";
+
+type Standbys = Parameters<typeof standbySteps>[0];
+
+/** @param given the options according to the flags alone */
+export async function restoreMember(
+  context: Context,
+  given: RestoreOptions,
+): Promise<{ restored: RestoredPoint | undefined; lines: string[] }> {
+  const { flags, lockTimeoutMs } = context;
+  const settings = new MemberSettings(flags.text("config-file"));
+  const { config, account } = settings;
+  const isJoined = config.autoJoin && !flags.has("initial-cluster");
+  const options = optionsOf(context, given, settings, isJoined);
+  const { name, dataDir, walDir } = options;
+  await checkNamedDirectories(context, options);
+  const list = parseInitialCluster(isJoined ? config.initialCluster : options.initialCluster, name);
+  const others = [...list]
+    .filter(([other]) => other !== name)
+    .map(([name, peerUrls]) => ({ name, peerUrls }));
+  if (isJoined) await checkStopped(settings, others);
+  settings.exportS3Variables(process.env);
+  let restored: RestoredPoint | undefined;
+  let standbys: Standbys = [];
+  let bump = 0;
+  const onBump = (amount: number) => (bump = amount);
+  const onStandbys = (found: Standbys) => (standbys = found);
+  const kept = await replaceData({ dataDir, walDir, account, lockTimeoutMs }, async (path) => {
+    const staged = { ...options, dataDir: path, walDir: "", onBump, onStandbys };
+    restored = await restoreBackup(staged, await context.logger("warn"));
+  });
+  const names = others.map((other) => other.name).join(", ");
+  const start = `Start ${name}: systemctl start etcd`;
+  const steps = isJoined
+    ? [
+        start,
+        `On ${names}, do not restore. Move any old data directory away, and start etcd, which joins by itself.`,
+      ]
+    : [
+        `On ${names}, stop etcd, and restore the same state. Copy the backups there if they are not shared:\n` +
+          `     ${commandForOthers(context, { ...options, bumpRevision: bump }, restored)}`,
+        "Start all members: systemctl start etcd",
+      ];
+  const all = [...(others.length === 0 ? [start] : steps), ...standbySteps(standbys)];
+  const lines = [
+    `The data of ${name} is in ${join(dataDir, "member")}.`,
+    ...(kept.length === 0 ? [] : [`Its former data is kept in ${kept.join(" and ")}.`]),
+    "",
+    "Next steps:",
+    ...all.map((step, i) => `${i + 1}. ${step}`),
+  ];
+  return { restored, lines };
+}
+
+function optionsOf(
+  { args, flags }: Context,
+  given: RestoreOptions,
+  settings: MemberSettings,
+  isAlone: boolean,
+): RestoreOptions {
+  const { config, file } = settings;
+  const dataDir = resolve(flags.text("data-dir") || settings.dataDir);
+  const walDir = flags.has("wal-dir") ? given.walDir : settings.walDir;
+  const snapshotPath = args[0] ?? settings.backups;
+  if (snapshotPath === "")
+    throw badArgs(
+      `${args.length > 0 ? "the argument is empty" : `${file} sets no backup location`}: name a snapshot file or a backup location`,
+    );
+  const name = flags.has("name") ? given.name : config.name;
+  const peerUrls = flags.has("initial-advertise-peer-urls")
+    ? given.peerUrls
+    : config.initialAdvertisePeerUrls;
+  const list = flags.has("initial-cluster") ? given.initialCluster : config.initialCluster;
+  return {
+    ...given,
+    snapshotPath,
+    dataDir,
+    walDir: walDir && resolve(walDir),
+    name,
+    peerUrls,
+    initialCluster: isAlone ? peerUrls.map((url) => `${name}=${url}`).join(",") : list,
+    initialClusterToken: flags.has("initial-cluster-token")
+      ? given.initialClusterToken
+      : `restored-${randomBytes(8).toString("hex")}`,
+    autoBump: flags.has("auto-bump") ? flags.bool("auto-bump") : !flags.has("bump-revision"),
+  };
+}
+
+/** Only the directories of the settings are replaced. A restore elsewhere must not take the member's WAL either. */
+async function checkNamedDirectories({ flags }: Context, { dataDir, walDir }: RestoreOptions): Promise<void> {
+  if (!flags.has("data-dir") && !flags.has("wal-dir")) return;
+  checkRestorable(dataDir);
+  if (existsSync(walDir) && (await Wal.exists(new NodeDisk(), walDir)))
+    throw new Error(`wal-dir ${JSON.stringify(walDir)} exists: move it away, or give another --wal-dir`);
+}
+
+async function checkStopped(
+  settings: MemberSettings,
+  others: Parameters<typeof runningMembers>[1],
+): Promise<void> {
+  const tls = peerTlsOf(settings);
+  const running = await withPeerClient(
+    () => tls,
+    (ask) => runningMembers(ask, others),
+  );
+  if (running.length === 0) return;
+  throw new Error(
+    `etcd is running with data on ${running.join(", ")}, so a restore here would create a second cluster. To restore the ` +
+      "whole cluster, stop all members first. To join the running ones instead, start this member on an empty data directory",
+  );
+}
+
+function commandForOthers(
+  { flags }: Context,
+  options: RestoreOptions,
+  restored: RestoredPoint | undefined,
+): string {
+  const { snapshotPath, bumpRevision, initialCluster, initialClusterToken, skipHashCheck } = options;
+  const words = [
+    restored?.pinned ?? [snapshotPath],
+    ["--bump-revision", String(bumpRevision)],
+    bumpRevision > 0 ? ["--mark-compacted"] : [],
+    // The members' own lists differ if some were added later.
+    ["--initial-cluster", initialCluster, "--initial-cluster-token", initialClusterToken],
+    skipHashCheck ? ["--skip-hash-check"] : [],
+    flags.list("identity").flatMap((file) => ["--identity", file]),
+    ["--config-file", flags.text("config-file")],
+  ];
+  return `etcdutl snapshot restore ${words
+    .flat()
+    .map((word) => shellWord(word))
+    .join(" ")}`;
+}

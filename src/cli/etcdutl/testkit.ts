@@ -1,0 +1,66 @@
+// Members in this process, on real disks and sockets, for the tests of `etcdutl recover` and `snapshot restore`.
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Etcd } from "#embed";
+import { ZapShapedLogger } from "#observability";
+import { freePort, until } from "#testing";
+import { runEtcdutl } from "./run.js";
+
+export let root = "";
+export let urls: string[] = [];
+export const running = new Map<number, Etcd>();
+
+export async function setUp(): Promise<void> {
+  root = mkdtempSync(join(tmpdir(), "etcd-recover-"));
+  urls = [];
+  for (let i = 0; i < 3; i++) urls.push(`http://127.0.0.1:${await freePort()}`);
+}
+
+export async function tearDown(): Promise<void> {
+  await stop(...running.keys());
+  rmSync(root, { recursive: true, force: true });
+}
+
+export const path = (name: string): string => join(root, name);
+
+export async function start(i: number, list: number[], more = {}): Promise<ReturnType<Etcd["client"]>> {
+  const config = {
+    name: `m${i}`,
+    dataDir: path(`d${i}`),
+    initialCluster: list.map((n) => `m${n}=${urls[n]}`).join(),
+    listenPeerUrls: [urls[i]],
+    initialAdvertisePeerUrls: [urls[i]],
+    listenClientUrls: ["http://127.0.0.1:0"],
+    heartbeatIntervalMs: 50,
+    electionTimeoutMs: 500,
+    ...more,
+  };
+  const member = await Etcd.start(config, { logger: new ZapShapedLogger("error", "json", { write() {} }) });
+  running.set(i, member);
+  await until(() => member["server"].history.current !== null);
+  return member.client();
+}
+
+export async function stop(...places: number[]): Promise<void> {
+  await Promise.all(places.map((i) => running.get(i)?.stop()));
+  for (const i of places) running.delete(i);
+}
+
+export async function etcdutl(...args: string[]): Promise<string> {
+  let text = "";
+  const write = (chunk: string | Uint8Array) => {
+    text += chunk;
+  };
+  const code = await runEtcdutl(args, {
+    out: write,
+    err: write,
+  });
+  return `${text}exit ${code}`;
+}
+
+export async function keysOf(i: number): Promise<string[]> {
+  const { kvs } = await running.get(i)!.client().kv.get("", { prefix: true });
+  return kvs.map(({ key }) => Buffer.from(key).toString());
+}
