@@ -395,6 +395,11 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     return !this.isStopped && this.node.isLeader;
   }
 
+  /** Whether this leader has begun to transfer its leadership. */
+  get isTransferring(): boolean {
+    return this.node.isTransferring;
+  }
+
   /** The index of the oldest entry in memory. The WAL has durably committed the ones before it. */
   get firstIndexInMemory(): number {
     return this.storage.firstIndex();

@@ -34,6 +34,7 @@ class PlayedServer {
     { ttlMin: 2, revokeRetryMs: 7000, checkpoints: true, storesCheckpoints: () => true },
   );
   isLeader = true;
+  isTransferring = false;
   leadsForCertain = true;
   readableNow = false;
   readonly reads: ReadWaiter[] = [];
@@ -154,6 +155,19 @@ describe("KeepAliveStream", () => {
     // Room for responses that comes late finds the stream ended.
     stream.onDrain();
     expect([responses.length, forgotten > 0]).toEqual([1, true]);
+  });
+
+  test("does not renew on its own authority once it has begun a transfer", async () => {
+    server.isTransferring = true;
+    ask(1);
+    const batch = renewBatch([1n]);
+    await settled();
+    expect(responses).toEqual([]);
+    server.isLeader = false;
+    for (const read of server.reads) read.onReady(0);
+    await settled();
+    expect(responses).toEqual(["1: 9"]);
+    expect(await batch).toHaveProperty("error.name", "NotLeader");
   });
 
   test("gives up if the confirmation took so long that it is stale", async () => {

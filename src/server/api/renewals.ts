@@ -23,7 +23,10 @@ import type { RevokeLeases } from "../tasks/revoke-leases.js";
 export class Renewals {
   constructor(
     private readonly leases: Lessor,
-    private readonly replica: Pick<Replica, "isLeader" | "leadsForCertain" | "readableNow" | "read"> &
+    private readonly replica: Pick<
+      Replica,
+      "isLeader" | "isTransferring" | "leadsForCertain" | "readableNow" | "read"
+    > &
       Proposer,
     private readonly revokeLeases: Pick<RevokeLeases, "committed" | "nowAfterPause" | "onceGone">,
     private readonly clock: Clock,
@@ -37,12 +40,17 @@ export class Renewals {
     return this.replica.isLeader;
   }
 
+  /** The target of a transfer is elected without waiting for a timeout, and may already have revoked the lease. */
+  private get needsNoConfirmation(): boolean {
+    return this.replica.leadsForCertain && !this.replica.isTransferring;
+  }
+
   /**
    * Renews a lease if that needs no waiting. Returns its TTL in seconds, 0 if it does not exist, or undefined
    * if the caller must use `renew`.
    */
   renewAtOnce(id: LeaseId): number | undefined {
-    return this.replica.leadsForCertain ? this.renewConfirmed(id) : undefined;
+    return this.needsNoConfirmation ? this.renewConfirmed(id) : undefined;
   }
 
   /** @param askedMs see `certainTtl`; undefined if this member leads for certain now */
@@ -58,7 +66,7 @@ export class Renewals {
   async renewBatch(ids: readonly LeaseId[]): Promise<Outcome<BatchTtls>> {
     const { replica } = this;
     if (!replica.isLeader) return { ok: false, error: ErrNotLeader };
-    const isReady = replica.leadsForCertain && this.leases.isPrimary;
+    const isReady = this.needsNoConfirmation && this.leases.isPrimary;
     const askedMs = this.clock.now();
     // A long entry may take seconds, so only a new leader waits for its entries to be applied.
     const error = isReady ? undefined : await confirmed(replica, !this.leases.isPrimary, true);
@@ -81,7 +89,7 @@ export class Renewals {
     const isAbandoned = isCancelled ?? (() => this.clock.now() - askedMs >= REQUEST_TIMEOUT_MS);
     let isConfirmed = false;
     while (error === undefined && replica.isLeader) {
-      if (!replica.leadsForCertain && !isConfirmed) {
+      if (!this.needsNoConfirmation && !isConfirmed) {
         error = await confirmed(replica, false, true);
         isConfirmed = true;
         continue;
