@@ -127,10 +127,13 @@ export class Ask {
   renewLease(urls: readonly string[], id: bigint, inTurn?: InTurn): Promise<Outcome<number>> {
     const to = urls.join();
     if (this.renewals?.to !== to) {
-      const forwarder = new RenewalForwarder({
-        renewLease: (one) => this.renewSingle(urls, one),
-        renewLeases: (ids) => this.renewLeases(urls, ids),
-      });
+      const forwarder = new RenewalForwarder(
+        {
+          renewLease: (one) => this.renewSingle(urls, one),
+          renewLeases: (ids) => this.renewLeases(urls, ids),
+        },
+        () => this.client.renewalChannelAt(urls) !== undefined,
+      );
       this.renewals = { to, forwarder };
     }
     return this.renewals.forwarder.renew(id, inTurn);
@@ -145,6 +148,8 @@ export class Ask {
 
   /** Asks the leader to renew up to RENEWAL_BATCH_MAX leases. The Go etcd and earlier releases renew none. */
   renewLeases(urls: readonly string[], ids: readonly bigint[]): Promise<Outcome<BatchTtls>> {
+    const channel = this.client.renewalChannelAt(urls);
+    if (channel !== undefined) return channel.renew(ids);
     const question = messageBytes(rpcpb.LeaseLeasesResponseSchema, { leases: ids.map((ID) => ({ ID })) });
     const read: Read<BatchTtls> = ({ body }) =>
       Object.values(objectIn(body)).map((ttl) => (typeof ttl === "number" ? ttl : undefined));

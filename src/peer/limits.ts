@@ -28,7 +28,7 @@ export const RESPONSE_HEADER_BYTES_MAX = 16 * KIB;
 export const LEASE_BODY_BYTES_MAX = 64 * KIB;
 /** The maximum number of leases that one request renews. Each takes up to 13 bytes. */
 export const RENEWAL_BATCH_MAX = LEASE_BODY_BYTES_MAX / 16;
-/** With this many renewals in flight, further ones are merged into batches, of which as many may be in flight. */
+/** How many batches of renewals may be in flight as HTTP requests. */
 export const RENEWAL_REQUESTS_MAX = 8;
 
 /**

@@ -4,8 +4,8 @@
 //   u64 length | raft Message
 //
 // The stream also carries link heartbeats to keep it alive. They are Heartbeat messages from member 0 to
-// member 0, and are never passed to Raft. The message that precedes a database snapshot uses the same
-// framing.
+// member 0, and are never passed to Raft. Between our members, some carry lease renewals (renewal-channel.ts).
+// The message that precedes a database snapshot uses the same framing.
 
 import { WireWriter, writeUint64BE } from "#base";
 import { decodeMessage, encodeMessage, MessageType, NO_MEMBER, RaftMessage } from "#proto";
@@ -73,11 +73,11 @@ export class MessageStreamReader extends MessageReader {
   protected override *read(): Generator<RaftMessage | undefined, never, void> {
     for (;;) {
       const message = yield* this.readWhole();
-      if (!isLinkHeartbeat(message)) yield message;
+      if (!isLinkHeartbeat(message) || message.index + message.commit > 0) yield message;
     }
   }
 }
 
-function isLinkHeartbeat(message: RaftMessage): boolean {
+export function isLinkHeartbeat(message: RaftMessage): boolean {
   return message.type === MessageType.Heartbeat && message.to === NO_MEMBER && message.from === NO_MEMBER;
 }

@@ -3,16 +3,18 @@
 // are independent of each other and all their queues are bounded, so one slow member cannot block the rest.
 
 import type { ServerResponse } from "node:http";
-import type { Socket } from "node:net";
 import { type MemberId, MessageType, type RaftMessage, type SnapshotTransfer } from "#proto";
 import { Activity } from "./activity.js";
 import type { PeerResponse } from "./http-client.js";
+import { RENEWALS_HEADER } from "./identity.js";
 import { POSTED_PROPOSAL_BYTES, PROPOSAL_QUEUE_MAX } from "./limits.js";
+import { isLinkHeartbeat } from "./message-stream.js";
 import type { PeerParts } from "./peer-parts.js";
 import { PeerUrls } from "./peer-urls.js";
 import { Pipeline } from "./pipeline.js";
 import type { PeerAddress } from "./ports.js";
 import { type ClockOffset, Prober } from "./probing.js";
+import { RenewalChannel } from "./renewal-channel.js";
 import { rejectionOf } from "./screen.js";
 import { closeTransfer, SnapshotSender } from "./snapshot-sender.js";
 import { PeerStatistics } from "./statistics.js";
@@ -23,6 +25,7 @@ import { APPENDS, STREAM_KINDS, type StreamKind } from "./streams.js";
 export class Peer {
   readonly id: MemberId;
   readonly statistics: PeerStatistics;
+  readonly renewals: RenewalChannel;
   /** The `Clock.now` time at which the last byte arrived from the member, or 0 if none has. */
   lastHeardMs = 0;
   private readonly idText: string;
@@ -35,6 +38,8 @@ export class Peer {
   private readonly readers: readonly StreamReader[];
   private appends: StreamWriter | undefined;
   private messages: StreamWriter | undefined;
+  /** Whether the process that reads `messages` takes renewal frames. */
+  private takesRenewals = false;
   private isClosed = false;
   /** True if the member has connected since it was last reported as gone. */
   private wasConnected = false;
@@ -63,6 +68,7 @@ export class Peer {
     this.proposals = new Pipeline(urls, parts, onPosted, PROPOSAL_QUEUE_MAX);
     this.snapshots = new SnapshotSender(urls, statistics, parts);
     this.prober = new Prober(urls, parts, statistics, (ms) => parts.host.onDistance?.(this.id, ms));
+    this.renewals = new RenewalChannel((frame) => this.sendRenewals(frame), parts);
     this.readers = (isMember ? STREAM_KINDS : []).map(
       (kind) => new StreamReader(kind, this.id, urls, this, parts),
     );
@@ -88,6 +94,18 @@ export class Peer {
 
   hasStreamAt(url: string): boolean {
     return this.readers.some((reader) => reader.isOpenAt(url));
+  }
+
+  /** Whether this is the member at `urls`, and renewal frames can travel in both directions. */
+  takesRenewalsAt(urls: readonly string[]): boolean {
+    if (!this.takesRenewals || this.messages === undefined) return false;
+    return this.readers.some((reader) => reader.kind !== APPENDS && urls.some((url) => reader.isOpenAt(url)));
+  }
+
+  private sendRenewals(frame: RaftMessage): boolean {
+    if (!this.takesRenewals || this.messages?.write(frame) !== true) return false;
+    this.messages.flush();
+    return true;
   }
 
   setUrls(peerUrls: readonly string[]): void {
@@ -143,17 +161,21 @@ export class Peer {
    */
   accept(kind: StreamKind, response: ServerResponse): void {
     const { clock } = this.parts;
-    clock.setNext(() => clock.setNext(() => this.begin(kind, response.socket)));
+    clock.setNext(() => clock.setNext(() => this.begin(kind, response)));
   }
 
-  private begin(kind: StreamKind, socket: Socket | null): void {
+  private begin(kind: StreamKind, { req, socket }: ServerResponse): void {
     if (socket === null || socket.destroyed || socket.readableEnded) return;
     if (this.isClosed) return void socket.destroy();
     const isAppends = kind === APPENDS;
     (isAppends ? this.appends : this.messages)?.end();
     const writer = new StreamWriter(socket, kind.newFramer(), this.statistics, this.parts.silence.writeMs);
     if (isAppends) this.appends = writer;
-    else this.messages = writer;
+    else {
+      this.messages = writer;
+      this.takesRenewals = RENEWALS_HEADER in req.headers;
+      this.renewals.onStreamLost();
+    }
     socket.once("close", () => this.onWriterClosed(writer));
     this.statistics.openStreams++;
     for (const reader of this.readers) reader.resetBackoff();
@@ -166,6 +188,7 @@ export class Peer {
     this.pipeline.clear();
     this.proposals.clear();
     this.snapshots.close();
+    this.renewals.onStreamLost();
     this.appends?.end();
     this.messages?.end();
     this.appends = undefined;
@@ -186,6 +209,7 @@ export class Peer {
     this.statistics.openStreams--;
     if (failure !== undefined) this.statistics.receivedFailures++;
     this.hasPosted = false;
+    if (kind !== APPENDS) this.renewals.onStreamLost();
     this.activity.onStreamEnd(failure ?? "the member closed the stream");
     this.log("warn", "lost TCP streaming connection with remote peer", kind, failure ?? "EOF");
   }
@@ -208,6 +232,7 @@ export class Peer {
 
   onMessage(message: RaftMessage): void {
     if (this.isClosed) return;
+    if (isLinkHeartbeat(message) && this.renewals.onFrame(message)) return;
     const rejection = rejectionOf(message, this.parts.identity.id);
     if (rejection === undefined) this.parts.host.receive(message);
     else this.reportRejected(message, rejection);
@@ -245,7 +270,10 @@ export class Peer {
     if (this.isClosed) return;
     if (this.appends !== writer && this.messages !== writer) return;
     if (this.appends === writer) this.appends = undefined;
-    else this.messages = undefined;
+    else {
+      this.messages = undefined;
+      this.renewals.onStreamLost();
+    }
     this.onLoss();
   }
 

@@ -63,6 +63,8 @@ export class Peers {
     const { client, logger, checkClient, readTimeoutMs = 0, writeTimeoutMs = 0 } = this.options;
     client.clusterHeader = identity.clusterHeader;
     client.hasStreamAt = (url) => [...this.members.values()].some((peer) => peer.hasStreamAt(url));
+    client.renewalChannelAt = (urls) =>
+      [...this.members.values()].find((peer) => peer.takesRenewalsAt(urls))?.renewals;
     const silence = {
       readMs: Math.max(readTimeoutMs, STREAM_SILENCE_MS),
       writeMs: Math.max(writeTimeoutMs, STREAM_SILENCE_MS),

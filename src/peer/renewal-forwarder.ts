@@ -1,12 +1,13 @@
-// Forwards the renewals of all clients to one leader. Each request in flight takes a connection, and a busy
-// leader accepts new connections only slowly. So beyond a few requests, renewals are merged into batches.
+// Forwards the renewals of all clients to one leader, as one batch per event-loop iteration. Only a leader that
+// takes no batches, such as the Go etcd, gets a request for each.
 //
 // A batch leaves out the leases that have expired or do not exist. After an outage those can be thousands, so
 // they are renewed a few at a time, behind a gate that the other renewals do not pass.
 
+import { NODE_CLOCK } from "#base";
 import type { Outcome } from "#proto";
 import { RENEWAL_BATCH_MAX, RENEWAL_REQUESTS_MAX } from "./limits.js";
-import type { BatchTtls, PeerHost } from "./ports.js";
+import type { PeerHost } from "./ports.js";
 
 /**
  * Delays a renewal that needs its own request, so as to bound those in flight.
@@ -19,53 +20,52 @@ export type InTurn = (
 
 const AT_ONCE: InTurn = (_kind, send) => send();
 
-export class RenewalForwarder {
-  /** The requests in flight, of each kind. */
-  private singles = 0;
-  private batches = 0;
-  /** The leader is asked again after an idle moment, because it may have been upgraded. */
-  private takesBatches = true;
-  private readonly waiting: { id: bigint; inTurn: InTurn; resolve(own: Promise<Outcome<number>>): void }[] =
-    [];
+interface Waiting {
+  readonly id: bigint;
+  readonly inTurn: InTurn;
+  resolve(outcome: Outcome<number> | Promise<Outcome<number>>): void;
+}
 
-  constructor(private readonly leader: Pick<PeerHost, "renewLease" | "renewLeases">) {}
+export class RenewalForwarder {
+  private batches = 0;
+  private takesBatches = true;
+  private readonly waiting: Waiting[] = [];
+
+  /** @param takesFrames whether batches travel on an open stream. Otherwise each one in flight takes a connection. */
+  constructor(
+    private readonly leader: Pick<PeerHost, "renewLease" | "renewLeases">,
+    private readonly takesFrames: () => boolean,
+  ) {}
 
   /** Resolves to the TTL in seconds. */
   renew(id: bigint, inTurn = AT_ONCE): Promise<Outcome<number>> {
-    const isMerging = this.takesBatches && this.batches + this.waiting.length > 0;
-    if (this.singles < RENEWAL_REQUESTS_MAX && !isMerging) return this.sendSingle(id, AT_ONCE);
+    // The leader may have been upgraded.
+    this.takesBatches ||= this.takesFrames();
     if (!this.takesBatches) return this.sendSingle(id, inTurn);
     return new Promise((resolve) => {
-      // A request costs far more than a renewal, so those that arrive together share one.
-      if (this.waiting.push({ id, inTurn, resolve }) === 1) queueMicrotask(() => this.sendBatch());
+      if (this.waiting.push({ id, inTurn, resolve }) === 1) NODE_CLOCK.setNext(() => this.sendBatches());
     });
   }
 
   private sendSingle(id: bigint, inTurn: InTurn): Promise<Outcome<number>> {
-    this.singles++;
-    return inTurn("renewal", () => this.leader.renewLease(id)).finally(() => {
-      if (--this.singles === 0) this.takesBatches = true;
-    });
+    return inTurn(this.takesBatches ? "unsettledRenewal" : "renewal", () => this.leader.renewLease(id));
   }
 
-  private sendBatch(): void {
-    if (this.waiting.length === 0 || this.batches >= RENEWAL_REQUESTS_MAX) return;
-    const batch = this.waiting.splice(0, RENEWAL_BATCH_MAX);
+  private sendBatches(): void {
+    while (this.waiting.length > 0 && (this.batches < RENEWAL_REQUESTS_MAX || this.takesFrames()))
+      void this.sendBatch(this.waiting.splice(0, RENEWAL_BATCH_MAX));
+  }
+
+  private async sendBatch(batch: readonly Waiting[]): Promise<void> {
     this.batches++;
-    const sent = this.leader.renewLeases(batch.map(({ id }) => id)).finally(() => {
-      this.batches--;
-      this.sendBatch();
-    });
-    for (const [i, { id, inTurn, resolve }] of batch.entries())
-      resolve(sent.then((outcome) => (outcome.ok ? this.settle(id, inTurn, outcome.value, i) : outcome)));
-    this.sendBatch();
-  }
-
-  private async settle(id: bigint, inTurn: InTurn, ttls: BatchTtls, i: number): Promise<Outcome<number>> {
-    this.takesBatches = ttls.length > 0;
-    const ttl = ttls.at(i);
-    if (ttl !== undefined) return { ok: true, value: ttl };
-    if (!this.takesBatches) return this.sendSingle(id, inTurn);
-    return inTurn("unsettledRenewal", () => this.leader.renewLease(id));
+    const outcome = await this.leader.renewLeases(batch.map(({ id }) => id));
+    this.batches--;
+    if (outcome.ok) this.takesBatches = outcome.value.length > 0;
+    for (const [i, { id, inTurn, resolve }] of batch.entries()) {
+      const ttl = outcome.ok ? outcome.value.at(i) : undefined;
+      if (ttl !== undefined) resolve({ ok: true, value: ttl });
+      else resolve(outcome.ok ? this.sendSingle(id, inTurn) : outcome);
+    }
+    this.sendBatches();
   }
 }

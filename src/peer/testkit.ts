@@ -148,6 +148,7 @@ export class TestMember {
   private listener: RpcListener | undefined;
   private running: Peers | undefined;
   port = 0;
+  client: PeerHttpClient | undefined;
 
   constructor(
     readonly id: MemberId,
@@ -177,6 +178,7 @@ export class TestMember {
     const identity = { id: this.id, clusterId, version, peerUrls: [this.url] };
     const client = new PeerHttpClient(tls?.client);
     const peers = new Peers({ identity, client, logger, checkClient });
+    this.client = client;
     this.running = peers;
     const http = peers.serve(this.host);
     this.listener = new RpcListener({

@@ -1,0 +1,82 @@
+// Tests that renewals travel on the open streams between two members, and when they do not.
+
+import { expect, onTestFinished, test, vi } from "vitest";
+import { SILENT } from "#base";
+import { ErrLeaseNotFound, ErrNoLeader, ErrNotLeader, ErrTimeout, type RaftMessage } from "#proto";
+import { ManualClock, until } from "#testing";
+import { Ask } from "./ask.js";
+import { PeerHttpClient } from "./http-client.js";
+import { RENEWALS_HEADER } from "./identity.js";
+import { ASK_MS_MAX } from "./limits.js";
+import { RenewalChannel } from "./renewal-channel.js";
+import { connected, startMembers, TestHost } from "./testkit.js";
+
+const TIMED_OUT = { ok: false, error: ErrTimeout };
+
+async function start() {
+  const members = await startMembers(2);
+  onTestFinished(async () => {
+    for (const member of members) await member.stop();
+  });
+  await connected(members);
+  const [{ client }, leader] = members;
+  const { calls } = vi.spyOn(client!, "exchange").mock;
+  const requests = () => calls.map(([, { path }]) => path).filter((path) => path.startsWith("/leases"));
+  return { ask: new Ask(client!, SILENT), leader, urls: [leader.url], requests };
+}
+
+test("only a renewal that its batch has left out takes an HTTP request", async () => {
+  const { ask, leader, urls, requests } = await start();
+  expect(await ask.renewLease(urls, 7n)).toEqual({ ok: true, value: 300 });
+  const outcome = { ok: true, value: [0, undefined, 9e9] } as const;
+  const renewLeases = vi.spyOn(leader.host, "renewLeases").mockResolvedValueOnce(outcome);
+  const ids = [-(2n ** 63n), 0n, 2n ** 63n - 1n];
+  expect(await ask.renewLeases(urls, ids)).toEqual(outcome);
+  expect(renewLeases).toHaveBeenCalledWith(ids);
+  renewLeases.mockResolvedValueOnce({ ok: false, error: ErrNoLeader });
+  expect(await ask.renewLease(urls, 7n)).toEqual({ ok: false, error: ErrNotLeader });
+  expect(requests()).toEqual([]);
+  expect(await ask.renewLease(urls, 8n)).toEqual({ ok: false, error: ErrLeaseNotFound });
+  expect(requests()).toEqual(["/leases"]);
+});
+
+test("a leader that has not asked for frames gets HTTP requests", async () => {
+  const { getRaw } = PeerHttpClient.prototype;
+  using dial = vi.spyOn(PeerHttpClient.prototype, "getRaw");
+  dial.mockImplementation(function (this: PeerHttpClient, url, request, onRead) {
+    const { [RENEWALS_HEADER]: _asksForFrames, ...headers } = request.headers!;
+    return getRaw.call(this, url, { ...request, headers }, onRead);
+  });
+  const { ask, urls, requests } = await start();
+  expect(await ask.renewLease(urls, 7n)).toEqual({ ok: true, value: 300 });
+  expect(requests()).toEqual(["/leases/batch"]);
+});
+
+test("a renewal fails together with its stream", async () => {
+  const { ask, leader, urls } = await start();
+  const { calls } = vi.spyOn(leader.host, "renewLeases").mockReturnValue(new Promise(() => {})).mock;
+  const settled = vi.fn();
+  void ask.renewLease(urls, 7n).then(settled);
+  await until(() => calls.length > 0);
+  await leader.stop();
+  await ask.version(urls);
+  await vi.waitFor(() => expect(settled).toHaveBeenCalledWith(TIMED_OUT), ASK_MS_MAX - 1000);
+});
+
+test("a request takes neither a malformed response nor one to an earlier process, and times out", async () => {
+  const parts = { clock: new ManualClock(), host: new TestHost(), logger: SILENT };
+  const frames: RaftMessage[] = [];
+  const [earlier, leader, restarted] = [0, 1, 2].map(
+    () => new RenewalChannel((one) => frames.push(one) > 0, parts),
+  );
+  void earlier.renew([7n]);
+  leader.onFrame(frames[0]);
+  await until(() => frames.length === 2);
+  const outcome = restarted.renew([8n]);
+  expect(restarted.onFrame(frames[1])).toBe(true);
+  expect(restarted.onFrame({ ...frames[1], commit: frames[2].index, context: Uint8Array.of(128) })).toBe(
+    false,
+  );
+  parts.clock.advance(ASK_MS_MAX);
+  expect(await outcome).toEqual(TIMED_OUT);
+});
