@@ -53,9 +53,9 @@ test.each([
   },
 );
 
-test("the distance ignores a slow probe, and follows a lasting change", async () => {
+test("the distance ignores a slow probe, and follows a change that lasts for three probes", async () => {
   const clock = new ManualClock();
-  const roundTripsMs = [90, 30, 500, ...Array(40).fill(60)];
+  const roundTripsMs = [90, 30, 500, ...Array(3).fill(60)];
   const client = new PeerHttpClient();
   client.exchange = async () => {
     clock.advance(roundTripsMs.shift());

@@ -9,8 +9,11 @@ import type { PeerStatistics } from "./statistics.js";
 
 /** One warning is logged per this many failed probes, which is about every 30 s. */
 const FAILURES_PER_WARNING = 9;
-/** The distance is the shortest of this many round trips, because handshakes and load lengthen the others. */
-const ROUND_TRIPS_KEPT = 32;
+/**
+ * The distance is the shortest of this many round trips, because handshakes and load lengthen the others. A link
+ * that has slowed is therefore noticed after ten seconds.
+ */
+const ROUND_TRIPS_KEPT = 3;
 /** A larger clock drift makes it hard to compare log lines and leases across members. */
 const CLOCK_DRIFT_MS_MAX = 1000;
 
