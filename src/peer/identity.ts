@@ -9,8 +9,8 @@ import type { PeerAddress } from "./ports.js";
 /** Carries the sender's history claim (server/history). The Go etcd ignores it. */
 export const HISTORY_HEADER = "x-etcd-ts-history";
 
-/** In the request for a stream, it says that the reader takes the frames of renewal-channel.ts. */
-export const RENEWALS_HEADER = "x-etcd-ts-renewals";
+/** In the request for a stream, it says that the reader knows renewal-channel.ts and raft/witnesses.ts. */
+export const EXTENSIONS_HEADER = "x-etcd-ts-extensions";
 
 /** The oldest version from which this member accepts messages. */
 const MIN_VERSION = "3.0.0";

@@ -3,10 +3,16 @@
 // are independent of each other and all their queues are bounded, so one slow member cannot block the rest.
 
 import type { ServerResponse } from "node:http";
-import { type MemberId, MessageType, type RaftMessage, type SnapshotTransfer } from "#proto";
+import {
+  isWitnessMessage,
+  type MemberId,
+  MessageType,
+  type RaftMessage,
+  type SnapshotTransfer,
+} from "#proto";
 import { Activity } from "./activity.js";
 import type { PeerResponse } from "./http-client.js";
-import { RENEWALS_HEADER } from "./identity.js";
+import { EXTENSIONS_HEADER } from "./identity.js";
 import { POSTED_PROPOSAL_BYTES, PROPOSAL_QUEUE_MAX } from "./limits.js";
 import { isLinkHeartbeat } from "./message-stream.js";
 import type { PeerParts } from "./peer-parts.js";
@@ -38,8 +44,8 @@ export class Peer {
   private readonly readers: readonly StreamReader[];
   private appends: StreamWriter | undefined;
   private messages: StreamWriter | undefined;
-  /** Whether the process that reads `messages` takes renewal frames. */
-  private takesRenewals = false;
+  /** Whether the process that reads `messages` takes renewal frames and the messages of read witnesses. */
+  private takesExtensions = false;
   private isClosed = false;
   /** True if the member has connected since it was last reported as gone. */
   private wasConnected = false;
@@ -98,12 +104,12 @@ export class Peer {
 
   /** Whether this is the member at `urls`, and renewal frames can travel in both directions. */
   takesRenewalsAt(urls: readonly string[]): boolean {
-    if (!this.takesRenewals || this.messages === undefined) return false;
+    if (!this.takesExtensions || this.messages === undefined) return false;
     return this.readers.some((reader) => reader.kind !== APPENDS && urls.some((url) => reader.isOpenAt(url)));
   }
 
   private sendRenewals(frame: RaftMessage): boolean {
-    if (!this.takesRenewals || this.messages?.write(frame) !== true) return false;
+    if (!this.takesExtensions || this.messages?.write(frame) !== true) return false;
     this.messages.flush();
     return true;
   }
@@ -115,6 +121,8 @@ export class Peer {
 
   /** Buffers a message for the next `flush`, or posts it if no suitable stream is open. */
   send(message: RaftMessage): void {
+    // Raft does without a witness that stays silent.
+    if (isWitnessMessage(message) && (!this.takesExtensions || this.messages === undefined)) return;
     // Post large proposals, unless the member cannot be dialled, in which case the stream is the only route.
     if (this.activeSinceMs !== undefined && isBulky(message)) {
       if (!this.proposals.send(message)) this.onLoss();
@@ -173,7 +181,7 @@ export class Peer {
     if (isAppends) this.appends = writer;
     else {
       this.messages = writer;
-      this.takesRenewals = RENEWALS_HEADER in req.headers;
+      this.takesExtensions = EXTENSIONS_HEADER in req.headers;
       this.renewals.onStreamLost();
     }
     socket.once("close", () => this.onWriterClosed(writer));

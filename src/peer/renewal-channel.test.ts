@@ -2,11 +2,11 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { SILENT } from "#base";
-import { ErrLeaseNotFound, ErrNoLeader, ErrNotLeader, ErrTimeout, type RaftMessage } from "#proto";
+import { ErrLeaseNotFound, ErrNoLeader, ErrNotLeader, ErrTimeout, MessageType, RaftMessage } from "#proto";
 import { ManualClock, until } from "#testing";
 import { Ask } from "./ask.js";
 import { PeerHttpClient } from "./http-client.js";
-import { RENEWALS_HEADER } from "./identity.js";
+import { EXTENSIONS_HEADER } from "./identity.js";
 import { ASK_MS_MAX } from "./limits.js";
 import { RenewalChannel } from "./renewal-channel.js";
 import { connected, startMembers, TestHost } from "./testkit.js";
@@ -19,10 +19,11 @@ async function start() {
     for (const member of members) await member.stop();
   });
   await connected(members);
-  const [{ client }, leader] = members;
+  const [follower, leader] = members;
+  const { client } = follower;
   const { calls } = vi.spyOn(client!, "exchange").mock;
   const requests = () => calls.map(([, { path }]) => path).filter((path) => path.startsWith("/leases"));
-  return { ask: new Ask(client!, SILENT), leader, urls: [leader.url], requests };
+  return { ask: new Ask(client!, SILENT), follower, leader, urls: [leader.url], requests };
 }
 
 test("only a renewal that its batch has left out takes an HTTP request", async () => {
@@ -40,14 +41,18 @@ test("only a renewal that its batch has left out takes an HTTP request", async (
   expect(requests()).toEqual(["/leases"]);
 });
 
-test("a leader that has not asked for frames gets HTTP requests", async () => {
+test("a leader that has not asked for extensions gets HTTP requests, and no message of a read witness", async () => {
   const { getRaw } = PeerHttpClient.prototype;
   using dial = vi.spyOn(PeerHttpClient.prototype, "getRaw");
   dial.mockImplementation(function (this: PeerHttpClient, url, request, onRead) {
-    const { [RENEWALS_HEADER]: _asksForFrames, ...headers } = request.headers!;
+    const { [EXTENSIONS_HEADER]: _asksForFrames, ...headers } = request.headers!;
     return getRaw.call(this, url, { ...request, headers }, onRead);
   });
-  const { ask, urls, requests } = await start();
+  const { ask, follower, leader, urls, requests } = await start();
+  const read = (reject: boolean) => Object.assign(new RaftMessage(MessageType.ReadIndex, 2n, 1n), { reject });
+  follower.peers.send([read(true), read(false)]);
+  await until(() => leader.host.received.length > 0);
+  expect(leader.host.received).toMatchObject([{ reject: false }]);
   expect(await ask.renewLease(urls, 7n)).toEqual({ ok: true, value: 300 });
   expect(requests()).toEqual(["/leases/batch"]);
 });

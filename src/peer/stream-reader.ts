@@ -6,7 +6,7 @@ import type { Socket } from "node:net";
 import { type Backoff, backoffMs, errorCode, type Timer, utf8Text } from "#base";
 import type { MemberId, RaftMessage } from "#proto";
 import { FELL_SILENT, reasonOf } from "./http-client.js";
-import { RENEWALS_HEADER } from "./identity.js";
+import { EXTENSIONS_HEADER } from "./identity.js";
 import { DIAL_MS_MAX, REDIAL_MS_MAX, REDIAL_MS_MIN } from "./limits.js";
 import type { MessageReader } from "./message-stream.js";
 import type { PeerParts } from "./peer-parts.js";
@@ -172,7 +172,7 @@ export class StreamReader {
     const { client, identity } = this.parts;
     const request = {
       path: `/raft/stream/${this.kind.name}/${identity.id.toString(16)}`,
-      headers: { ...identity.headers, "X-Raft-To": this.from.toString(16), [RENEWALS_HEADER]: "1" },
+      headers: { ...identity.headers, "X-Raft-To": this.from.toString(16), [EXTENSIONS_HEADER]: "1" },
       silenceMs: DIAL_MS_MAX,
     };
     // Ignore late events from a socket that has been replaced.

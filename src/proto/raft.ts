@@ -126,6 +126,11 @@ export class RaftMessage {
   ) {}
 }
 
+/** Whether this is a request or response of raft/witnesses.ts, which etcd and earlier releases do not know. */
+export function isWitnessMessage({ reject, type }: RaftMessage): boolean {
+  return reject && (type === MessageType.ReadIndex || type === MessageType.ReadIndexResp);
+}
+
 export const NO_MESSAGES: readonly RaftMessage[] = Object.freeze([]);
 
 export const ConfChangeType = { AddNode: 0, RemoveNode: 1, UpdateNode: 2, AddLearnerNode: 3 } as const;

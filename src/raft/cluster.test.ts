@@ -515,7 +515,11 @@ class Cluster {
 function optionsOf(seed: number): Options {
   const random = new SeededRandom(seed * 7919);
   const flag = () => random.below(2) === 0;
-  const shortcuts = { followerConfirmsReads: seed % 2 === 0, earlyCommit: seed % 2 === 0 };
+  const shortcuts = {
+    followerConfirmsReads: seed % 2 === 0,
+    earlyCommit: seed % 2 === 0,
+    readWitnesses: seed % 2 === 0,
+  };
   if (seed % 3 !== 0) {
     const isStorm = seed % 3 === 1;
     const voters = [3, 3, 5][random.below(3)];

@@ -88,6 +88,11 @@ export interface RaftConfig {
    */
   readonly followerConfirmsReads?: boolean;
   /**
+   * Saves that round trip with more voters, by asking other followers for their term. A read's context must never
+   * be used again, not even after a restart, and it may get two ReadStates. Default false.
+   */
+  readonly readWitnesses?: boolean;
+  /**
    * With three voters, a follower commits what it and the leader have on disk. The application must then rely on
    * the leader's `visibleIndex` instead of its commit index. A ReadState may have an uncommitted index: a second one
    * may lower it, and if the term changes first, the read must be requested again. See "Writes in one round trip" in
@@ -129,6 +134,7 @@ const DEFAULTS = {
   asyncStorageWrites: false,
   runAheadOfStorage: false,
   followerConfirmsReads: false,
+  readWitnesses: false,
   earlyCommit: false,
   disableProposalForwarding: false,
   disableConfChangeValidation: false,

@@ -9,6 +9,7 @@ import type { Raft } from "./raft.js";
 import { ReadState } from "./read-queue.js";
 import { handleAppend, handleHeartbeat, handleSnapshot } from "./receive.js";
 import { StepResult } from "./role.js";
+import { askWitnesses, onOrdinaryResponse } from "./witnesses.js";
 
 /** Handles a message of the current term as a follower. */
 export function stepFollower(raft: Raft, m: RaftMessage): StepResult {
@@ -30,8 +31,11 @@ export function stepFollower(raft: Raft, m: RaftMessage): StepResult {
       handleSnapshot(raft, m);
       return StepResult.Ok;
     case MessageType.TransferLeader:
-    case MessageType.ReadIndex:
       if (raft.leader !== NO_MEMBER) forward(raft, m, m.entries);
+      return StepResult.Ok;
+    case MessageType.ReadIndex:
+      if (raft.leader === NO_MEMBER) return StepResult.Ok;
+      if (m.from !== NO_MEMBER || !askWitnesses(raft, m.entries)) forward(raft, m, m.entries);
       return StepResult.Ok;
     case MessageType.ForgetLeader:
       // Lease-based reads are safe only while followers remember the leader.
@@ -42,6 +46,7 @@ export function stepFollower(raft: Raft, m: RaftMessage): StepResult {
       hup(raft, Campaign.Transfer);
       return StepResult.Ok;
     case MessageType.ReadIndexResp:
+      onOrdinaryResponse(raft, m);
       raft.readStates.push(new ReadState(m.index, m.entries[0].data));
       return StepResult.Ok;
     default:

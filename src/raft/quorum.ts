@@ -109,6 +109,11 @@ export class JointQuorum {
     return VoteResult.Pending;
   }
 
+  /** Whether the voters among these members are a quorum. */
+  isQuorum(ids: readonly MemberId[]): boolean {
+    return this.committedIndex({ ackedIndex: (id) => Number(ids.includes(id)) }) > 0;
+  }
+
   describe(): string {
     const incoming = this.incoming.describe();
     return this.isJoint ? `${incoming}&&${this.outgoing.describe()}` : incoming;

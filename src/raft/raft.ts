@@ -14,13 +14,13 @@ import type { ResolvedConfig } from "./config.js";
 import { Configuration } from "./configuration.js";
 import { type LogPosition, RaftLog } from "./log.js";
 import { DEPENDS_ON_DISK, describeMember } from "./messages.js";
-import { type OpenRead, ReadIndexQueue, type ReadState } from "./read-queue.js";
+import { type OpenRead, ReadIndexQueue, type ReadState, Witnesses } from "./read-queue.js";
 import { ROLE_NAMES, Role } from "./role.js";
 import { Tracker } from "./tracker.js";
 
 /** How often a member has saved a round trip. */
 export interface Shortcuts {
-  /** As the leader: read requests that needed no heartbeats (`followerConfirmsReads`). */
+  /** Reads confirmed without heartbeats: as the leader (`followerConfirmsReads`), or as a follower (`readWitnesses`). */
   reads: number;
   /** As a follower: entries that it committed before the leader said so (`earlyCommit`). */
   commits: number;
@@ -49,6 +49,8 @@ export class Raft {
   readsBeforeCommit: RaftMessage[] = [];
   /** Leader only: confirmed reads whose index is announced, but not committed. */
   openReads: OpenRead[] = [];
+  /** Follower only: the reads that it confirms itself. */
+  witnesses = new Witnesses();
   /** Leader only: the last term in which another member also claimed to be the leader. */
   rivalTerm = 0;
 
@@ -176,6 +178,7 @@ export class Raft {
     this.uncommittedBytes = 0;
     this.reads = new ReadIndexQueue();
     this.readsBeforeCommit = [];
+    this.witnesses = new Witnesses();
   }
 
   becomeFollower(term: number, leader: MemberId): void {

@@ -4,7 +4,7 @@
 //
 // DESIGN.md explains when the heartbeats are not needed, and when the index is above the commit index.
 
-import { type MemberId, MessageType, NO_MEMBER, RaftMessage } from "#proto";
+import { MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { ReadOnlyMode } from "./config.js";
 import { visibleIndex } from "./early-commit.js";
 import type { Raft } from "./raft.js";
@@ -40,8 +40,7 @@ function beginRead(raft: Raft, m: RaftMessage): void {
 /** Whether the sender was in this term after its read began, and is a quorum together with the leader. */
 function isConfirmedBySender(raft: Raft, m: RaftMessage): boolean {
   if (!raft.config.followerConfirmsReads || m.logTerm !== raft.term) return false;
-  const pair = { ackedIndex: (id: MemberId): number => Number(id === raft.id || id === m.from) };
-  return raft.tracker.configuration.voters.committedIndex(pair) > 0;
+  return raft.tracker.configuration.voters.isQuorum([raft.id, m.from]);
 }
 
 /** Continues the reads that were waiting for a commit. */

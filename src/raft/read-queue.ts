@@ -7,7 +7,7 @@
 // The queue is discarded when the leader steps down.
 
 import { EMPTY_BYTES, Ring } from "#base";
-import type { MemberId, RaftMessage } from "#proto";
+import type { Entry, MemberId, RaftMessage } from "#proto";
 import type { AckedIndexes, JointQuorum } from "./quorum.js";
 
 /** A read that may be served once the state machine has applied `index`. */
@@ -33,6 +33,29 @@ export interface OpenRead extends WaitingRead {
   readonly tick: number;
   /** Whether the requester has been sent that index already. */
   readonly hasResponse: boolean;
+}
+
+/** A read for which a follower collects a quorum itself (witnesses.ts). */
+export interface WitnessedRead {
+  /** Its only entry has the caller's context. */
+  readonly entries: readonly Entry[];
+  /** The follower's view, which counts only if the leader's is the same. */
+  readonly voters: JointQuorum;
+  /** Whether it went to all voters, and as an ordinary request too. */
+  readonly isRace: boolean;
+  /** In the order of their responses. */
+  readonly confirmedBy: MemberId[];
+  /** Undefined until the leader has responded. */
+  index: number | undefined;
+  ticks: number;
+}
+
+/** What a follower keeps for such reads during one term. */
+export class Witnesses {
+  reads: WitnessedRead[] = [];
+  /** The quorum that won the last race. It is empty if the ordinary request did. */
+  chosen: readonly MemberId[] = [];
+  ticksToRace = 0;
 }
 
 const CONTEXT_BYTES = 8;

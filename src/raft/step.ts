@@ -2,7 +2,7 @@
 // message. `step` first applies the rules about terms (§5.1): a higher term is adopted, and a message from a
 // lower term is ignored. It then dispatches to follower.ts, candidate.ts or leader.ts.
 
-import { MessageType, NO_MEMBER, RaftMessage } from "#proto";
+import { isWitnessMessage, MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { hup, repeatPreVote, stepCandidate } from "./candidate.js";
 import { tickCandidateContact } from "./contact.js";
 import { stepFollower } from "./follower.js";
@@ -11,10 +11,12 @@ import type { Raft } from "./raft.js";
 import { Role, StepResult } from "./role.js";
 import { onApplied, onStorageAppendResponse } from "./storage-messages.js";
 import { inLeaderLease, respondToVoteRequest } from "./vote.js";
+import { onWitnessResponse, respondAsWitness, tickWitnesses } from "./witnesses.js";
 
 export function tick(raft: Raft): void {
   if (raft.role === Role.Leader) return tickLeader(raft);
   tickCandidateContact(raft);
+  tickWitnesses(raft);
   raft.electionElapsed++;
   if (raft.promotable && raft.electionElapsed >= raft.electionTimeout) {
     raft.electionElapsed = 0;
@@ -34,6 +36,14 @@ export function step(raft: Raft, m: RaftMessage): StepResult {
     case MessageType.Vote:
     case MessageType.PreVote:
       respondToVoteRequest(raft, m);
+      return StepResult.Ok;
+    case MessageType.ReadIndex:
+      if (!isWitnessMessage(m)) break;
+      respondAsWitness(raft, m);
+      return StepResult.Ok;
+    case MessageType.ReadIndexResp:
+      if (!isWitnessMessage(m)) break;
+      onWitnessResponse(raft, m);
       return StepResult.Ok;
     case MessageType.StorageAppendResp:
       onStorageAppendResponse(raft, m);

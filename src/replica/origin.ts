@@ -48,6 +48,7 @@ export function createNode(
     asyncStorageWrites: true,
     runAheadOfStorage: true,
     followerConfirmsReads: true,
+    readWitnesses: true,
     earlyCommit: featureEnabled(config, "EarlyCommit"),
     termsSkippedMax: TERMS_SKIPPED_MAX,
     inflightBytesMax: lowered(INFLIGHT_BYTES_MAX, bounds?.memory?.inflightBytes),

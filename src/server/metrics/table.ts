@@ -125,7 +125,7 @@ function replicaMetrics(replica: Replica): MetricRows {
       ["etcd_server_slow_apply_total", "Applies over the warning threshold.", () => statistics.slowApplies],
       ["etcd_server_slow_read_indexes_total", "Read indexes that took too long.", () => reads.slowReads],
       ["etcd_server_read_indexes_failed_total", "Read indexes that failed because the leader changed.", () => reads.failedReads],
-      ["etcd_server_read_indexes_immediate_total", "Read indexes that this leader gave to a follower without a round of heartbeats.", () => replica.node.shortcuts.reads],
+      ["etcd_server_read_indexes_immediate_total", "Read indexes of followers that this member confirmed without a round of heartbeats.", () => replica.node.shortcuts.reads],
       ["etcd_server_proposals_committed_early_total", "Entries that this follower committed before the leader reported their commit.", () => replica.node.shortcuts.commits],
       ["etcd_server_heartbeat_send_failures_total", "Ticks of a leader that came too late.", () => replica.driver.lateTicks],
     ],

@@ -32,7 +32,7 @@ export const PLANTED_IN_SHORTCUTS = [
     bug: {
       name: "learnerConfirmsRead",
       breaks: "the request of a learner counts as a confirmation of the leader",
-      patches: [{ file: READ, find: "voters.committedIndex(pair) > 0", replace: "has(m.from)" }],
+      patches: [{ file: READ, find: "voters.isQuorum([raft.id, m.from])", replace: "has(m.from)" }],
     },
     bounds: { ...SERVING, ...WITH_LEARNER, messages: 1, timeouts: 1, reads: 1 },
   },
