@@ -149,7 +149,7 @@ export class Ask {
   /** Asks the leader to renew up to RENEWAL_BATCH_MAX leases. The Go etcd and earlier releases renew none. */
   renewLeases(urls: readonly string[], ids: readonly bigint[]): Promise<Outcome<BatchTtls>> {
     const channel = this.client.renewalChannelAt(urls);
-    if (channel !== undefined) return channel.renew(ids);
+    if (channel !== undefined) return channel.renewLeases(ids);
     const question = messageBytes(rpcpb.LeaseLeasesResponseSchema, { leases: ids.map((ID) => ({ ID })) });
     const read: Read<BatchTtls> = ({ body }) =>
       Object.values(objectIn(body)).map((ttl) => (typeof ttl === "number" ? ttl : undefined));

@@ -17,8 +17,7 @@ import { bracketed, EMPTY_BYTES, errorCode, errorText, splitUrl } from "#base";
 import { ADDRESSES, type DialOptions, explainTlsError } from "#rpc";
 import { HISTORY_HEADER } from "./identity.js";
 import { BODY_BYTES_MAX, IDLE_CONNECTION_MS } from "./limits.js";
-import type { NoResponseCause } from "./ports.js";
-import type { RenewalChannel } from "./renewal-channel.js";
+import type { NoResponseCause, PeerHost } from "./ports.js";
 import { closingStaleConnections } from "./stale-connections.js";
 import { TlsAgent } from "./tls-agent.js";
 
@@ -64,7 +63,7 @@ export class PeerHttpClient {
   /** Whether a stream of Raft messages is open at this URL, which shows that it can be reached. */
   hasStreamAt = (_url: string): boolean => false;
   /** Returns the channel to the member at these URLs, while it can carry lease renewals. */
-  renewalChannelAt = (_urls: readonly string[]): RenewalChannel | undefined => undefined;
+  renewalChannelAt = (_urls: readonly string[]): Pick<PeerHost, "renewLeases"> | undefined => undefined;
   private readonly plain: HttpAgent;
   private readonly localAddress: string | undefined;
   private secure: TlsAgent | undefined;

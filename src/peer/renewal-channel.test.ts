@@ -74,10 +74,10 @@ test("a request takes neither a malformed response nor one to an earlier process
   const [earlier, leader, restarted] = [0, 1, 2].map(
     () => new RenewalChannel((one) => frames.push(one) > 0, parts),
   );
-  void earlier.renew([7n]);
+  void earlier.renewLeases([7n]);
   leader.onFrame(frames[0]);
   await until(() => frames.length === 2);
-  const outcome = restarted.renew([8n]);
+  const outcome = restarted.renewLeases([8n]);
   expect(restarted.onFrame(frames[1])).toBe(true);
   expect(restarted.onFrame({ ...frames[1], commit: frames[2].index, context: Uint8Array.of(128) })).toBe(
     false,

@@ -34,7 +34,7 @@ export class RenewalChannel {
     private readonly parts: Pick<PeerParts, "clock" | "host" | "logger">,
   ) {}
 
-  renew(ids: readonly bigint[]): Promise<Outcome<BatchTtls>> {
+  renewLeases(ids: readonly bigint[]): Promise<Outcome<BatchTtls>> {
     const number = ++this.lastNumber;
     const request = frameOf(ids);
     request.index = number;
