@@ -2,8 +2,12 @@
 
 import { test } from "vitest";
 import { have } from "../../support/index.js";
-import { expectShortcutsBeside } from "./round-trips.js";
+import { expectShortcutsBeside, expectWitnessesBeside } from "./round-trips.js";
 
 test.runIf(have("reference"))("round trips are saved beside the Go etcd where that is safe", () =>
   expectShortcutsBeside("reference"),
+);
+
+test.runIf(have("reference"))("with five voters, only our members are asked to witness a read", () =>
+  expectWitnessesBeside("reference"),
 );

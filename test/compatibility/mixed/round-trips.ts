@@ -30,8 +30,24 @@ export async function expectShortcutsBeside(other: ProcessKind): Promise<void> {
   await expect.poll(commits, { timeout: 60_000, message: "after the upgrade" }).toBeGreaterThan(0);
 }
 
+/** With five voters, a follower's read needs the leader and one more member to know about witnesses. */
+export async function expectWitnessesBeside(other: ProcessKind): Promise<void> {
+  const cluster = await TestCluster.start(
+    ["process", "process", "process", other, other],
+    ["--election-timeout=3000"],
+  );
+  onTestFinished(() => cluster.destroy());
+  const readsUnder = async (leader: number): Promise<number> =>
+    (await shortcutsUnder(cluster, leader, 2)).reads;
+  expect(await readsUnder(4), "with the other one as the leader").toBe(0);
+  // On a busy machine, the leader's heartbeats may be faster than the only witness.
+  await expect.poll(() => readsUnder(0), { timeout: 60_000 }).toBeGreaterThan(0);
+  await cluster.exchange(2, other, "kill");
+  expect(await readsUnder(0), "after a rollback").toBe(0);
+}
+
 /** Makes a member the leader, uses all members at once, and returns the shortcuts that this took. */
-async function shortcutsUnder(cluster: TestCluster, leader: number): Promise<Shortcuts> {
+async function shortcutsUnder(cluster: TestCluster, leader: number, rounds = ROUNDS): Promise<Shortcuts> {
   const clients = cluster.endpoints.map((endpoint) => new TestClient(endpoint));
   onTestFinished(() => {
     for (const client of clients) client.close();
@@ -47,7 +63,7 @@ async function shortcutsUnder(cluster: TestCluster, leader: number): Promise<Sho
     return all.reduce((a, b) => ({ reads: a.reads + b.reads, commits: a.commits + b.commits }));
   };
   const before = await total();
-  await Promise.all(clients.map((writer, i) => writeAndRead(writer, clients, utf8(`k${i}`))));
+  await Promise.all(clients.map((writer, i) => writeAndRead(writer, clients, utf8(`k${i}`), rounds)));
   const { reads, commits } = await total();
   return { reads: reads - before.reads, commits: commits - before.commits };
 }
@@ -56,14 +72,15 @@ async function writeAndRead(
   writer: TestClient,
   readers: readonly TestClient[],
   key: Uint8Array,
+  rounds: number,
 ): Promise<void> {
   const leases = () =>
     Promise.all(readers.map(async (reader) => (await reader.must(KV.method.range, { key })).kvs[0]?.lease));
-  for (let round = 0; round < ROUNDS; round++) {
+  for (let round = 0; round < rounds; round++) {
     const { ID } = await writer.must(Lease.method.leaseGrant, { TTL: 600n });
     await writer.must(KV.method.put, { key, lease: ID });
-    expect(await leases()).toEqual([ID, ID, ID]);
+    expect(await leases()).toEqual(readers.map(() => ID));
     await writer.must(Lease.method.leaseRevoke, { ID });
-    expect(await leases()).toEqual([undefined, undefined, undefined]);
+    expect(await leases()).toEqual(readers.map(() => undefined));
   }
 }
