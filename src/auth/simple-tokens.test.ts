@@ -1,4 +1,4 @@
-// Tests whose simple tokens are evicted when a member has too many.
+// Tests the order in which simple tokens expire, and whose are evicted when a member has too many.
 
 import { expect, test } from "vitest";
 import { SimpleTokens } from "./simple-tokens.js";
@@ -17,4 +17,18 @@ test("a user who logs in over and over loses only its own oldest tokens", () => 
     "heavy",
     "heavy",
   ]);
+});
+
+test("every use extends a token's life, but it changes its place only once per second", () => {
+  const tokens = new SimpleTokens(() => 0, 1);
+  const [busy] = ["busy", "idle"].map((user, i) =>
+    String(tokens.issue({ user, index: i + 1, prefix: tokens.prefix(), revision: 1, isAsked: true }, 0)),
+  );
+  const orderAfterUse = (nowMs: number): string[] => {
+    expect(tokens.identify(busy, 1, nowMs)?.user).toBe("busy");
+    return tokens.save(nowMs).map(({ user }) => user);
+  };
+  expect(orderAfterUse(900)).toEqual(["busy", "idle"]);
+  expect(orderAfterUse(1900)).toEqual(["idle", "busy"]);
+  expect(tokens.identify(busy, 1, 2901)).toBeUndefined();
 });

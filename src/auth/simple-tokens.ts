@@ -3,7 +3,9 @@
 // derives the same token from the login entry, so a client can use it with any member. Each member expires a
 // token that it has not seen for the TTL.
 //
-// The map is kept in least-recently-used order, so its first token is always the next to expire.
+// The map is kept in least-recently-used order, to within a second, so the tokens that expire next come first.
+// V8 leaves a deleted entry in its hash chain until the table is rebuilt. Moving a busy token on every use would
+// therefore cost time in proportion to the number of tokens.
 
 import { ErrAuthFailed, type RpcError } from "#proto";
 import { Identity } from "./identity.js";
@@ -17,6 +19,8 @@ export const TOKEN_TTL_SECONDS = 300;
 export const SIMPLE_TOKENS_MAX = 100_000;
 /** An eviction visits all tokens, so it makes room for many logins. */
 const KEPT_PART = 0.98;
+/** A token moves to the end of the map at its first use in each period of this length. */
+const ORDER_PERIOD_MS = 1000;
 
 interface SimpleToken {
   identity: Identity;
@@ -66,9 +70,11 @@ export class SimpleTokens implements TokenProvider {
   identify(token: string, revision: number, nowMs: number): Identity | undefined {
     const found = this.tokens.get(token);
     if (found === undefined || this.hasExpired(found, nowMs)) return undefined;
+    if (Math.floor(nowMs / ORDER_PERIOD_MS) !== Math.floor(found.usedMs / ORDER_PERIOD_MS)) {
+      this.tokens.delete(token);
+      this.tokens.set(token, found);
+    }
     found.usedMs = nowMs;
-    this.tokens.delete(token);
-    this.tokens.set(token, found);
     // A simple token always represents the user at the current auth revision. Changes that must invalidate it
     // delete it instead.
     if (found.identity.revision !== revision) found.identity = new Identity(found.identity.user, revision);
