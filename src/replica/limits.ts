@@ -3,13 +3,15 @@
 // startup. Every queue in this module must have a limit here.
 
 import { assert } from "#base";
+import { REQUEST_COST, WINDOW_MAX } from "#fairness";
 
 /**
- * How many requests may wait for their log entry, and how many bytes may wait to be proposed, before further
- * ones are rejected.
+ * The most that a gate lets in: its window, and the reserve of light clients. The limits on proposals and reads
+ * are above it, so that clients wait at the gate instead of being rejected behind it.
  */
-export const PROPOSALS_MAX = 100_000;
-export const PROPOSAL_BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
+const GATE_COST_MAX = 2 * WINDOW_MAX;
+/** How many requests may wait for their log entry before further ones are rejected. */
+export const PROPOSALS_MAX = 150_000;
 /**
  * The total size of the requests that wait for their entry. Each is retained, in case it must be proposed
  * again.
@@ -21,8 +23,8 @@ export const PROPOSED_BYTES_MAX = 256 * 1024 * 1024;
  * its own disk.
  */
 export const HELD_MESSAGES_MAX = 10_000;
-/** How many linearizable reads may wait for a confirmation before further ones are rejected. */
-export const READS_MAX = 100_000;
+/** How many linearizable reads may wait for a confirmation. A read costs half as much at its gate as a write. */
+export const READS_MAX = 2 * PROPOSALS_MAX;
 
 /** How many terms the first leader after a restart may skip. More would only make terms harder to read. */
 export const TERMS_SKIPPED_MAX = 1000;
@@ -135,7 +137,10 @@ export const WAL_STALL_MS = 50;
 export const DATABASE_STALL_MS = 1000;
 
 assert(4 * BACKEND_BACKLOG_BYTES_MAX < DISK_BACKLOG_BYTES_MAX, "a healthy leader stays far below the bound");
-assert(PROPOSAL_BACKLOG_BYTES_MAX < PROPOSED_BYTES_MAX, "what is not proposed yet waits for its entry too");
+assert(
+  GATE_COST_MAX < Math.min(PROPOSED_BYTES_MAX, PROPOSALS_MAX * REQUEST_COST),
+  "what has passed the gate is not rejected",
+);
 assert(
   CATCHUP_LOG_BYTES < SNAPSHOT_LOG_BYTES,
   "the kept log must be shorter than the log that triggers a snapshot",

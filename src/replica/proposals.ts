@@ -25,7 +25,6 @@ import {
 } from "#proto";
 import { type RawNode, StepResult } from "#raft";
 import {
-  PROPOSAL_BACKLOG_BYTES_MAX,
   PROPOSAL_BATCH_BYTES_MAX,
   PROPOSAL_BATCH_ENTRIES_MIN,
   PROPOSALS_MAX,
@@ -41,7 +40,6 @@ export class Proposals {
   now: number;
   /** The entries that Raft gets in the next round, or as soon as there is a leader, ordered by counter. */
   queued: Waiter[] = [];
-  private queuedBytes = 0;
   /** Whether any queued entry may be bound to a term. */
   private hasBound = false;
   /** The size of the last batch. */
@@ -93,9 +91,11 @@ export class Proposals {
     // A leader's own decision, such as that a lease has expired, must not be forwarded to a later leader.
     waiter.boundTo = onlyAsLeader ? this.node.term : 0;
     this.hasBound ||= onlyAsLeader;
+    // A waiter may be used again once it has its outcome.
+    waiter.givenIn = 0;
+    waiter.mayBeInSnapshot = false;
     this.waiters.add(sequence, waiter, this.now);
     this.queued.push(waiter);
-    this.queuedBytes += waiter.data.length;
     return undefined;
   }
 
@@ -121,7 +121,6 @@ export class Proposals {
     if (this.stopped) return ErrStopped;
     if (requiresLeader && this.node.isCutOff) return ErrNoLeader;
     if (this.waiters.size >= PROPOSALS_MAX) return ErrRequestTooManyRequests;
-    if (this.queuedBytes + bytes > PROPOSAL_BACKLOG_BYTES_MAX) return ErrRequestTooManyRequests;
     if (this.waiters.bytes + bytes > PROPOSED_BYTES_MAX) return ErrRequestTooManyRequests;
     return undefined;
   }
@@ -146,7 +145,6 @@ export class Proposals {
       bytes += waiter.data.length;
       waiter.givenIn = this.node.term;
     }
-    this.queuedBytes -= bytes;
     const batch = this.queued;
     this.queued = batch.splice(payloads.length);
     this.lastGiven = payloads.length;
@@ -176,7 +174,6 @@ export class Proposals {
   private unqueue(isMeant: (waiter: Waiter) => boolean): Waiter[] {
     const removed = this.queued.filter(isMeant);
     if (removed.length > 0) this.queued = this.queued.filter((waiter) => !isMeant(waiter));
-    for (const { data } of removed) this.queuedBytes -= data.length;
     return removed;
   }
 
@@ -227,7 +224,6 @@ export class Proposals {
     if (repeated.length === 0) return;
     for (const waiter of repeated) {
       waiter.givenIn = 0;
-      this.queuedBytes += waiter.data.length;
       this.hasBound ||= waiter.boundTo > 0;
     }
     this.queued = [...repeated, ...this.queued].sort((a, b) => a.counter - b.counter);
@@ -273,8 +269,7 @@ export class Proposals {
   private withdraw(below: number): void {
     const { queued } = this;
     let count = 0;
-    for (; count < queued.length && queued[count].counter < below; count++)
-      this.queuedBytes -= queued[count].data.length;
+    while (count < queued.length && queued[count].counter < below) count++;
     queued.splice(0, count);
   }
 
