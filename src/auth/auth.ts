@@ -60,12 +60,6 @@ export interface LoggedPassword {
   readonly plain: Secret;
 }
 
-/** A user's password hash, together with the auth revision at which it was read. */
-export interface Credentials {
-  readonly passwordHash: Secret;
-  readonly revision: number;
-}
-
 export class Auth {
   /** While false, every check passes. */
   enabled = false;
@@ -231,11 +225,11 @@ export class Auth {
    * Returns the hash against which a password must be verified before a login is proposed. An unknown user
    * gets a hash that matches no password, so that the response time does not reveal which users exist.
    */
-  credentials(name: string): Credentials | RpcError {
+  passwordHash(name: string): Secret | RpcError {
     if (!this.enabled) return ErrAuthNotEnabled;
     const user = this.users.get(name);
     if (user?.noPassword) return ErrNoPasswordUser;
-    return { passwordHash: user?.passwordHash ?? NO_HASH, revision: this.revision };
+    return user?.passwordHash ?? NO_HASH;
   }
 
   /** Returns the random part of a new token, which is replicated in the login's log entry. */

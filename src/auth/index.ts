@@ -2,7 +2,7 @@
 // it. Start reading at DESIGN.md and auth.ts.
 
 export { Access, accessesOf } from "./access.js";
-export { Auth, type Credentials, type LoggedPassword } from "./auth.js";
+export { Auth, type LoggedPassword } from "./auth.js";
 export { ANONYMOUS, Identity, ROOT } from "./identity.js";
 export { AUTH_OPERATIONS, type AuthEntry, ROOT_OPERATIONS } from "./operations.js";
 export { type Permission, PermissionType, type Role, type User } from "./record.js";

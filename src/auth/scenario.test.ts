@@ -204,9 +204,9 @@ class Session {
   }
 
   private credentials(name: string): string {
-    const found = this.auth.credentials(name);
+    const found = this.auth.passwordHash(name);
     if ("message" in found) return found.message;
-    return `${found.passwordHash} "${found.passwordHash.reveal()}" at ${found.revision}`;
+    return `${found} "${found.reveal()}"`;
   }
 
   /** `of alice` is her last token; anything else is the token itself, which may have a scheme before it. */

@@ -1,7 +1,7 @@
 // Test helpers for this module. They run a real single-member server, with its WAL and database, on a disk in
 // memory.
 
-import { SimpleTokens } from "#auth";
+import { SimpleTokens, type TokenProvider } from "#auth";
 import { type Clock, type Disk, Failure, NODE_CLOCK, SeededRandom, SILENT, utf8, WireWriter } from "#base";
 import { type Bounds, defaultConfig, type EtcdConfig, type MemoryPlan } from "#config";
 import { Ask, PeerHttpClient } from "#peer";
@@ -37,6 +37,7 @@ export interface LifeOptions {
   readonly leafCacheBytes?: number;
   readonly config?: Partial<EtcdConfig>;
   readonly clock?: Clock;
+  readonly tokens?: TokenProvider;
   readonly slices?: Pick<Bounds, "sliceMs" | "stepKeys">;
 }
 
@@ -72,7 +73,7 @@ export class Life {
       disk,
       openBackend: (directory) => BboltBackend.open({ disk, path: `${directory}/db`, inProcess: true }),
     });
-    const tokens = new SimpleTokens((below) => random.below(below), 0);
+    const tokens = options.tokens ?? new SimpleTokens((below) => random.below(below), 0);
     const passwords = new PasswordHasher(4);
     const server = await openServer(booted, { links: NO_PEERS, ask }, { tokens, passwords }, environment);
     const life = new Life(server, booted.origin.backend);

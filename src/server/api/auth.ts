@@ -3,8 +3,8 @@
 // log: it hashes passwords before they are proposed, and verifies them at login.
 
 import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
-import type { Credentials } from "#auth";
-import { EMPTY_BYTES, Secret } from "#base";
+import { ANONYMOUS } from "#auth";
+import { Secret } from "#base";
 import type { Environment } from "#config";
 import {
   type EntryOutcome,
@@ -100,11 +100,11 @@ export class AuthService {
   }
 
   private readonly logIn = (call: UnaryCall, login: Login): void => {
-    const credentials = this.state.auth.credentials(login.name);
-    if (!("passwordHash" in credentials)) return failWith(call, credentials);
-    const verified = this.passwords.verify(login.password, credentials.passwordHash, this.claimantOf(call));
+    const hash = this.state.auth.passwordHash(login.name);
+    if (!(hash instanceof Secret)) return failWith(call, hash);
+    const verified = this.passwords.verify(login.password, hash, this.claimantOf(call));
     this.after(call, verified, (isRight) => {
-      if (isRight === true) return this.proposeLogin(call, login, credentials);
+      if (isRight === true) return this.proposeLogin(call, login, hash);
       // The name of a user who does not exist may be a mistyped password.
       const user = this.state.auth.users.get(login.name) === undefined ? "" : login.name;
       if (isRight === false) this.environment.logger.warn("invalid authentication was requested", { user });
@@ -112,17 +112,18 @@ export class AuthService {
     });
   };
 
-  /** Issues a token only if the auth revision has not changed since the password was verified. */
-  private proposeLogin(call: UnaryCall, login: Login, { revision }: Credentials): void {
+  /** Issues a token only if the user's password is still the one that was verified. */
+  private proposeLogin(call: UnaryCall, login: Login, hash: Secret): void {
     const { auth } = this.state;
     const entry = Operation.Authenticate.encode({ name: login.name, simpleToken: auth.tokenPrefix() });
     const reply = new WriteReply(call, this.responder);
     const onApplied = (outcome: EntryOutcome): void => {
-      if (auth.revision === revision || outcome.error !== undefined) reply.onApplied(outcome);
+      const isSame = auth.users.get(login.name)?.passwordHash.reveal() === hash.reveal();
+      if (isSame || outcome.error !== undefined) reply.onApplied(outcome);
       else this.logIn(call, login);
     };
     const waiter = new OutcomeCallbacks(onApplied, (error) => reply.onFailed(error));
-    this.responder.scheduler.propose(call, Operation.Authenticate, entry, waiter, EMPTY_BYTES);
+    this.responder.scheduler.propose(call, Operation.Authenticate, entry, waiter, ANONYMOUS);
   }
 
   private claimantOf(call: Unauthorized<UnaryCall>): Claimant {
@@ -130,11 +131,10 @@ export class AuthService {
     return { account: accountOf(call), call, rejection };
   }
 
+  /** Continues in the client's turn, because one verified password can end the wait of thousands of logins. */
   private after<T>(call: Unauthorized<UnaryCall>, work: Promise<T>, then: (result: T) => void): void {
     work
-      .then((result) => {
-        if (!call.cancelled) then(result);
-      })
+      .then((result) => this.responder.scheduler.resume(call, () => then(result)))
       .catch((error: unknown) => this.environment.failure.report(error));
   }
 }

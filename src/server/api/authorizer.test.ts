@@ -78,7 +78,7 @@ test("a long range is returned if nothing has changed", async () => {
   expect(await call("/etcdserverpb.KV/Range", rpcpb.RangeRequestSchema, everything)).toBe("permitted");
 });
 
-test("a long range is not returned after a change of users", async () => {
+test("a long range is returned after a change of other users", async () => {
   const { auth } = life.server.state;
   const { revision } = auth;
   const changed = call("/etcdserverpb.Auth/RoleAdd", rpcpb.AuthRoleAddRequestSchema, { name: "r" });
@@ -87,7 +87,17 @@ test("a long range is not returned after a change of users", async () => {
   while (auth.revision === revision)
     outcome = await call("/etcdserverpb.KV/Range", rpcpb.RangeRequestSchema, everything);
   expect(await changed).toBe("permitted");
-  expect(outcome).toBe("etcdserver: revision of auth store is old");
+  expect(outcome).toBe("permitted");
+});
+
+test("a long range is not returned after the loss of its permission", async () => {
+  const { auth } = life.server.state;
+  const outcome = call("/etcdserverpb.KV/Range", rpcpb.RangeRequestSchema, everything);
+  const root = auth.users.get("root")!;
+  auth.users.put({ ...root, roles: [] });
+  auth.addRole("lost");
+  onTestFinished(() => void auth.grantRole("root", "root"));
+  expect(await outcome).toBe("etcdserver: permission denied");
 });
 
 test.each([

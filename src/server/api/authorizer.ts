@@ -10,14 +10,7 @@
 
 import { Access, ANONYMOUS, type Auth, type Identity } from "#auth";
 import type { Clock } from "#base";
-import {
-  ErrAuthOldRevision,
-  ErrInvalidAuthToken,
-  type LeaseId,
-  type LogOperation,
-  type RequestOp,
-  type RpcError,
-} from "#proto";
+import { ErrInvalidAuthToken, type LeaseId, type LogOperation, type RequestOp, type RpcError } from "#proto";
 import type { Replica, Waiter } from "#replica";
 import type { Scheduler } from "../clients/scheduler.js";
 import { type Caller, failWith, type Unauthorized } from "./call.js";
@@ -57,11 +50,6 @@ export class Authorizer {
   /** The auth revision, which changes with any permission; 0 while authentication is disabled. */
   get epoch(): number {
     return this.auth.enabled ? this.auth.revision : 0;
-  }
-
-  /** Returns an error if permissions have changed since a response was authorized at `epoch`. */
-  epochRejection(epoch: number): RpcError | undefined {
-    return epoch === 0 || epoch === this.auth.revision ? undefined : ErrAuthOldRevision;
   }
 
   /** Returns the same user's identity at the current auth revision. */
@@ -126,11 +114,16 @@ export class Authorizer {
     waiter: Waiter,
     workCost = 0,
   ): void {
-    const identity = this.identify(call);
-    if (identity === undefined) return waiter.onFailed(ErrInvalidAuthToken);
-    const denial = this.earlyDenial(identity, operation, body);
-    if (denial !== undefined) waiter.onFailed(denial);
-    else this.scheduler.propose(call, operation, body, waiter, identity.caller, workCost);
+    const user = this.writerOf(call, operation, body);
+    if ("code" in user) waiter.onFailed(user);
+    else this.scheduler.propose(call, operation, body, waiter, user, workCost, this);
+  }
+
+  /** Returns the identity with which a request is proposed now, or why it must not be proposed. */
+  writerOf(caller: Caller, operation: LogOperation, body: Uint8Array): Identity | RpcError {
+    const identity = this.identify(caller);
+    if (identity === undefined) return ErrInvalidAuthToken;
+    return this.earlyDenial(identity, operation, body) ?? identity;
   }
 
   private judge(caller: Caller, check: (user: Identity) => RpcError | undefined): RpcError | undefined {

@@ -45,7 +45,7 @@ export class Services {
     state: State,
     replica: Replica,
     tasks: BackgroundTasks,
-    passwords: PasswordHasher,
+    private readonly passwords: PasswordHasher,
     environment: Environment & Audited,
   ) {
     const { auditLog, clock, config, logger } = environment;
@@ -95,6 +95,7 @@ export class Services {
   onTick(nowMs: number): void {
     this.scheduler.onTick(nowMs);
     this.throttling.onTick();
+    this.passwords.dropCancelled();
     this.clients.usage.tick(nowMs);
   }
 

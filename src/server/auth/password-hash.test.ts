@@ -1,9 +1,10 @@
 import { expect, test } from "vitest";
 import { Secret } from "#base";
-import { ErrPasswordTooLong, ErrRequestTooManyRequests } from "#proto";
-import { isBcryptCost, PASSWORDS_WAITING_MAX, PasswordHasher, significantPart } from "./password-hash.js";
+import { ErrCanceled, ErrPasswordTooLong, ErrRequestTooManyRequests } from "#proto";
+import { isBcryptCost, PasswordHasher, significantPart } from "./password-hash.js";
 
-const hasher = new PasswordHasher(4);
+const WAITING_MAX = 64;
+const hasher = new PasswordHasher(4, 1, WAITING_MAX);
 
 async function hashOf(password: string): Promise<Secret> {
   const base64 = await hasher.hash(new Secret(password));
@@ -48,8 +49,8 @@ test("what is kept of a long password begins with the bytes that bcrypt uses", (
 });
 
 test("a flood beyond the queue is rejected, and queued requests are served", async () => {
-  const flooded = new PasswordHasher(4, 2);
-  const responses = Array.from({ length: PASSWORDS_WAITING_MAX + 5 }, () => flooded.hash(new Secret("x")));
+  const flooded = new PasswordHasher(4, 2, WAITING_MAX);
+  const responses = Array.from({ length: WAITING_MAX + 5 }, () => flooded.hash(new Secret("x")));
   const refused = (await Promise.all(responses)).filter((response) => response === ErrRequestTooManyRequests);
   expect(refused).toHaveLength(3);
   expect(typeof (await flooded.hash(new Secret("x")))).toBe("string");
@@ -58,9 +59,7 @@ test("a flood beyond the queue is rejected, and queued requests are served", asy
 test("concurrent logins with an already verified password do not wait for each other", async () => {
   const hash = await hashOf("shared");
   expect(await hasher.verify(new Secret("shared"), hash)).toBe(true);
-  const logins = Array.from({ length: PASSWORDS_WAITING_MAX + 5 }, () =>
-    hasher.verify(new Secret("shared"), hash),
-  );
+  const logins = Array.from({ length: WAITING_MAX + 5 }, () => hasher.verify(new Secret("shared"), hash));
   expect(new Set(await Promise.all(logins))).toEqual(new Set([true]));
   expect(await hasher.verify(new Secret("shared"), await hashOf("changed"))).toBe(false);
   // A user without a password, and one that is made of a known hash and its password.
@@ -72,7 +71,7 @@ test("only bcrypt costs from 4 to 31 are valid", () => {
 });
 
 test("a flood of passwords neither delays nor displaces those of another client", async () => {
-  const flooded = new PasswordHasher(4, 1);
+  const flooded = new PasswordHasher(4, 1, WAITING_MAX);
   const served: string[] = [];
   const ask = async (client: string): Promise<void> => {
     const claimant = {
@@ -82,10 +81,19 @@ test("a flood of passwords neither delays nor displaces those of another client"
     };
     if (typeof (await flooded.hash(new Secret("x"), claimant)) === "string") served.push(client);
   };
-  await Promise.all([
-    ...Array.from({ length: 2 * PASSWORDS_WAITING_MAX }, () => ask("greedy")),
-    ask("light"),
-  ]);
-  expect(served).toHaveLength(PASSWORDS_WAITING_MAX + 1);
+  await Promise.all([...Array.from({ length: 2 * WAITING_MAX }, () => ask("greedy")), ask("light")]);
+  expect(served).toHaveLength(WAITING_MAX + 1);
   expect(served.slice(0, 4)).toContain("light");
+});
+
+test("a cancelled call is released before its turn, and keeps no thread", async () => {
+  const call = { cancelled: false };
+  const password = new Secret("x");
+  const running = hasher.hash(password);
+  const waiting = hasher.hash(password, { account: { client: "a" }, call, rejection: () => ErrCanceled });
+  call.cancelled = true;
+  hasher.dropCancelled();
+  expect(await Promise.race([running, waiting])).toBe(ErrCanceled);
+  await running;
+  expect(typeof (await hasher.hash(password))).toBe("string");
 });

@@ -1,7 +1,7 @@
 // Hashes and verifies passwords with bcrypt, which deliberately takes tens of milliseconds. It runs in
 // libuv's thread pool, which WAL writes need as well. So only one or two passwords are processed at a time,
-// the others wait, and those beyond the queue's limit are rejected. A flood of logins therefore delays only
-// logins, and mostly those of the client that causes it.
+// and the others wait in fair shares. A flood of logins therefore delays only logins, and mostly those of the
+// client that causes it.
 //
 // Successful verifications are cached. Many clients share one user, and all of them log in again after a
 // cluster restart. Running bcrypt for each would take longer than their leases last.
@@ -10,7 +10,7 @@ import { createHmac, randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
 import { availableParallelism } from "node:os";
 import type { Secret } from "#base";
-import { type Account, Gate, OWN_ACCOUNT, QUANTUM } from "#fairness";
+import { type Account, Gate, OWN_ACCOUNT, QUANTUM, type Work } from "#fairness";
 import { ErrNoBcrypt, ErrPasswordTooLong, ErrRequestTooManyRequests, type RpcError } from "#proto";
 
 export const BCRYPT_COST_DEFAULT = 10;
@@ -20,8 +20,11 @@ const BCRYPT_COST_MAX = 31;
 /** bcrypt ignores any further bytes. */
 const PASSWORD_BYTES_MAX = 72;
 
-/** How many passwords may wait. At the default cost, the last one waits for about the request timeout. */
-export const PASSWORDS_WAITING_MAX = 64;
+/**
+ * How many passwords may wait, which at the default cost is work for a quarter of an hour. All clients of a
+ * member must fit, because the Go client closes a watch for good if the login for it is rejected.
+ */
+const PASSWORDS_WAITING_MAX = 16_384;
 
 /** How many successful verifications are cached. */
 const KNOWN_MAX = 10_000;
@@ -68,8 +71,30 @@ function loadBcrypt(): Bcrypt | undefined {
   }
 }
 
+/** A place in the queue. It does not refer to its call, so that a cancelled call can be freed before its turn. */
+class Turn implements Work {
+  readonly cost = QUANTUM;
+  readonly bytes = 0;
+  readonly call = { cancelled: false };
+
+  constructor(
+    readonly account: Account,
+    private readonly settle: (hasThread: boolean) => void,
+  ) {}
+
+  start(): void {
+    this.settle(true);
+  }
+
+  drop(): void {
+    this.call.cancelled = true;
+    this.settle(false);
+  }
+}
+
 export class PasswordHasher {
   private readonly threads: Gate;
+  private readonly waiting = new Map<Turn, Claimant>();
   /** The HMACs of the pairs of hash and password that have been verified. */
   private readonly known = new Set<string>();
   /**
@@ -83,11 +108,9 @@ export class PasswordHasher {
   constructor(
     private readonly cost: number,
     atOnce = availableParallelism() > 4 ? 2 : 1,
+    waitingMax = PASSWORDS_WAITING_MAX,
   ) {
-    this.threads = new Gate(atOnce * QUANTUM, 0, {
-      length: PASSWORDS_WAITING_MAX,
-      bytes: Number.POSITIVE_INFINITY,
-    });
+    this.threads = new Gate(atOnce * QUANTUM, 0, { length: waitingMax, bytes: Number.POSITIVE_INFINITY });
   }
 
   /** Returns the `hashedPassword` for a log entry, which is the bcrypt string in base64, or an error. */
@@ -120,6 +143,11 @@ export class PasswordHasher {
     return true;
   }
 
+  /** Frees the cancelled calls, which no longer count as request memory. To be called a few times per second. */
+  dropCancelled(): void {
+    for (const [turn, { call }] of this.waiting) if (call.cancelled) turn.drop();
+  }
+
   private remember(mark: string): void {
     this.known.add(mark);
     if (this.known.size <= KNOWN_MAX) return;
@@ -131,14 +159,16 @@ export class PasswordHasher {
     this.bcrypt ??= loadBcrypt();
     const { bcrypt } = this;
     if (bcrypt === undefined) return ErrNoBcrypt;
-    const { account, call } = claimant;
-    const hasThread = await new Promise((resolve) => {
-      const [start, drop] = [() => resolve(true), () => resolve(false)];
-      this.threads.admit({ account, call, cost: QUANTUM, bytes: 0, start, drop });
+    let turn!: Turn;
+    const hasThread = await new Promise<boolean>((resolve) => {
+      turn = new Turn(claimant.account, resolve);
+      this.waiting.set(turn, claimant);
+      this.threads.admit(turn);
     });
+    this.waiting.delete(turn);
     if (!hasThread) return claimant.rejection();
     try {
-      return await work(bcrypt);
+      return claimant.call.cancelled ? claimant.rejection() : await work(bcrypt);
     } finally {
       this.threads.leave(QUANTUM);
     }

@@ -4,12 +4,14 @@
 // allocates one `Write` per put and one `Read` per get.
 
 import { fromBinary } from "@bufbuild/protobuf";
-import { BytePages, type Clock, copyInto, EMPTY_BYTES, isAlone } from "#base";
+import type { Identity } from "#auth";
+import { BytePages, type Clock, copyBytes, copyInto, EMPTY_BYTES, isAlone } from "#base";
 import type { Environment } from "#config";
 import { type Account, costOf, type PipelineGate, type Work } from "#fairness";
 import type { Lessor } from "#lease";
 import {
   type EntryOutcome,
+  ErrAuthOldRevision,
   ErrCanceled,
   ErrRequestTooManyRequests,
   ErrStopped,
@@ -25,6 +27,12 @@ import { type AuditedCall, auditOf } from "../audit/audited-call.js";
 import { accountOf, sessionOf } from "./session.js";
 
 type Call = Unauthorized<unknown>;
+
+/** Decides as whom a write is proposed. */
+interface WriteAuthorizer {
+  readonly epoch: number;
+  writerOf(call: Call, operation: LogOperation, body: Uint8Array): Identity | RpcError;
+}
 
 /** Holds the bodies of queued requests. */
 const pages = new BytePages();
@@ -60,18 +68,21 @@ export class Scheduler {
   /**
    * Calls `Replica.propose` when it is the client's turn.
    * @param workCost the cost of applying the write, beyond what its size suggests
+   * @param authorizer is asked again if users or roles change before the write is applied
    */
   propose(
     call: Call,
     operation: LogOperation,
     body: Uint8Array,
     waiter: Waiter,
-    caller: Uint8Array,
+    user: Identity,
     workCost = 0,
+    authorizer?: WriteAuthorizer,
   ): void {
     bindToCall(waiter, call);
     this.reads.lightClients.noteDependentClient();
-    const write = new Write(this, call, operation, body, waiter, caller, costOf(body.length) + workCost);
+    const cost = costOf(body.length) + workCost;
+    const write = new Write(this, call, operation, body, waiter, user, cost, authorizer);
     if (this.writes.tryEnter(write.account, write.cost)) return write.propose();
     write.keepBody();
     this.writes.enqueue(write);
@@ -122,6 +133,8 @@ class Write extends Waiter implements Work {
   readonly account: Account;
   readonly bytes: number;
   private enteredMs = 0;
+  /** The deadline of the first proposal, after which there is no further one. */
+  private firstDeadline = 0;
 
   constructor(
     private readonly scheduler: Scheduler,
@@ -129,8 +142,9 @@ class Write extends Waiter implements Work {
     private readonly operation: LogOperation,
     private body: Uint8Array,
     private readonly waiter: Waiter,
-    private readonly caller: Uint8Array,
+    private user: Identity,
     readonly cost: number,
+    private readonly authorizer: WriteAuthorizer | undefined,
   ) {
     super();
     this.account = accountOf(call);
@@ -155,9 +169,36 @@ class Write extends Waiter implements Work {
   }
 
   start(): void {
-    const rejection = this.waiter.recheck?.();
+    const rejection = this.authorizeAgain() ?? this.waiter.recheck?.();
     if (rejection === undefined) this.propose();
     else this.onFailed(rejection);
+  }
+
+  /** Checks the call's credentials again if users or roles have changed, and takes over the new auth revision. */
+  private authorizeAgain(): RpcError | undefined {
+    const { authorizer } = this;
+    if (authorizer === undefined || authorizer.epoch === this.user.revision) return undefined;
+    const user = authorizer.writerOf(this.call, this.operation, this.body);
+    if ("code" in user) return user;
+    this.user = user;
+    return undefined;
+  }
+
+  /**
+   * Proposes a write again whose entry had an old auth revision. Every member rejects that entry, so the write
+   * takes effect at most once. It keeps its place at the gate, ahead of the writes that wait there.
+   */
+  private retry(): void {
+    const { data, user } = this;
+    this.firstDeadline ||= this.deadline;
+    if (this.call.cancelled || this.scheduler.clock.now() >= this.firstDeadline)
+      return this.onFailed(ErrAuthOldRevision);
+    // An entry ends with its request.
+    this.body = copyBytes(data.subarray(data.length - this.bytes));
+    const rejection = this.authorizeAgain();
+    // A JWT keeps the auth revision of its login.
+    if (this.user.revision === user.revision) this.onFailed(rejection ?? ErrAuthOldRevision);
+    else this.start();
   }
 
   propose(): void {
@@ -165,7 +206,7 @@ class Write extends Waiter implements Work {
     this.body = EMPTY_BYTES;
     this.enteredMs = scheduler.clock.now();
     this.audit?.onProposed();
-    scheduler.replica.propose(this.operation, body, this, this.caller);
+    scheduler.replica.propose(this.operation, body, this, this.user.caller);
   }
 
   drop(): void {
@@ -173,6 +214,7 @@ class Write extends Waiter implements Work {
   }
 
   onApplied(outcome: EntryOutcome): void {
+    if (outcome.error === ErrAuthOldRevision) return this.retry();
     const { call, scheduler } = this;
     if (this.operation === Operation.LeaseGrant && outcome.error === undefined)
       scheduler.onGranted(call, outcome);

@@ -10,7 +10,7 @@
 import { WireWriter } from "#base";
 import type { Account, Task } from "#fairness";
 import type { RangeSource } from "#mvcc";
-import type { RangeRequest } from "#proto";
+import type { RangeRequest, RpcError } from "#proto";
 import type { CallObserver } from "#rpc";
 import { accountOf } from "../../clients/session.js";
 import { RANGE_CHUNK_BYTES } from "../../limits.js";
@@ -58,7 +58,7 @@ export abstract class RangeReply implements Task, CallObserver {
     if (this.isOver || this.client.cancelled) return this.end();
     this.source ??= this.open();
     const isLast = this.source.step(keysMax, this.sliceBytes);
-    const rejection = this.source.error ?? this.ranges.responder.authorizer.epochRejection(this.epoch);
+    const rejection = this.source.error ?? this.authorizeAgain();
     if (rejection !== undefined) {
       slice.reset();
       failWith(this.client, rejection);
@@ -66,6 +66,14 @@ export abstract class RangeReply implements Task, CallObserver {
     }
     const hasRoom = this.write(isLast);
     return isLast ? this.end() : hasRoom;
+  }
+
+  /** Returns an error if a change of users or roles has taken the permission for this range away. */
+  private authorizeAgain(): RpcError | undefined {
+    const { authorizer } = this.ranges.responder;
+    if (this.epoch === 0 || this.epoch === authorizer.epoch) return undefined;
+    this.epoch = authorizer.epoch;
+    return authorizer.requestRejection(this.client, this.request);
   }
 
   /** Discards what was read. The next step starts over, at a newer revision. */
