@@ -9,8 +9,14 @@ import { MESSAGE_BYTES_MAX } from "#rpc";
 
 /** A LeaseKeepAlive stream is ended when it has queued this many more renewals than there are leases. */
 export const KEEPALIVE_QUEUE_MAX = 10_000;
-/** How many messages a stream may send while it waits for admission. */
-export const LATE_MESSAGES_MAX = 1000;
+/**
+ * The memory for the messages of a stream that waits for admission, and what each takes beyond its size. A client
+ * that reconnects sends all its watches or renewals at once, so about 100,000 of them fit.
+ */
+export const LATE_BYTES_MAX = 32 * 1024 * 1024;
+export const LATE_MESSAGE_BYTES = 256;
+/** How many of those messages are handled in one turn of their connection. */
+export const LATE_MESSAGES_PER_TURN = 64;
 
 /** The cost of a read in the fair queue. An empty write costs REQUEST_COST. */
 export const READ_COST = REQUEST_COST / 2;

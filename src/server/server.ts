@@ -190,6 +190,7 @@ export class Server {
       this.announcedTerm = term;
       this.state.watch.header.set(this.booted.clusterId, this.booted.localId, term);
     }
+    this.tasks.leaderLag.release();
     this.services.watch.pump();
     this.output.flush();
   }

@@ -1,9 +1,9 @@
 // The checks that every gRPC call passes before its handler runs. The call is attributed to its client, and
 // is delayed if that client is throttled. Its row in the method table (methods.ts) then decides whether a
 // learner may serve it and whether the user may call the method. A client that requires a leader is rejected
-// while there is none.
+// while there is none. On a leader that lags behind its followers, a call first waits for it (../leader-lag.ts).
 
-import { copyBytes, errorText, Panic } from "#base";
+import { copyBytes } from "#base";
 import { QUANTUM, type RateLimiter } from "#fairness";
 import {
   ErrNoLeader,
@@ -11,9 +11,8 @@ import {
   ErrRequestTooManyRequests,
   ErrStopped,
   type RpcError,
-  StatusCode,
 } from "#proto";
-import { ReadWaiter, type Replica } from "#replica";
+import type { Replica } from "#replica";
 import type { CallObserver } from "#rpc";
 import type { Alarms } from "#state";
 import type { AuditRule } from "../audit/rules.js";
@@ -21,10 +20,11 @@ import type { Clients } from "../clients/clients.js";
 import type { Scheduler } from "../clients/scheduler.js";
 import { accountOf, type MeteredMethod } from "../clients/session.js";
 import type { Throttling } from "../clients/throttling.js";
-import { LATE_MESSAGES_MAX } from "../limits.js";
+import type { LeaderLag, Need } from "../leader-lag.js";
 import type { Authorizer } from "./authorizer.js";
-import { type Caller, failWith, resume, type Unauthorized } from "./call.js";
+import { type Caller, failWith, type Unauthorized } from "./call.js";
 import { metadataOf, UNKNOWN_VERSION } from "./client-metadata.js";
+import { LateCall } from "./late-call.js";
 
 /**
  * How many client versions are counted separately. Clients choose the string, so further versions are counted
@@ -61,6 +61,8 @@ export interface MethodRule extends MeteredMethod {
    * lagging member may not know yet that the alarm has been cleared.
    */
   readonly grows: boolean;
+  /** What the leader must have applied before it serves a call, or a message of its stream. */
+  readonly needs: Need;
   /** What the audit log records of a call. */
   readonly audit: AuditRule | undefined;
 }
@@ -72,6 +74,7 @@ export class Admission {
 
   constructor(
     private readonly replica: Replica,
+    private readonly lag: LeaderLag,
     private readonly authorizer: Authorizer,
     private readonly alarms: Alarms,
     private readonly clients: Clients,
@@ -85,18 +88,35 @@ export class Admission {
   /**
    * Calls the handler of a method, unless the call is rejected.
    * @param message the request; empty for methods that receive a stream
-   * @param isLate whether this member has to catch up before it can check the call
    */
   enter<Call extends Unauthorized<unknown>>(
     method: MethodRule,
     handler: Handler<Call>,
     call: Call,
     message: Uint8Array,
-    isLate = (this.authorizer.auth.enabled && this.authorizer.isLate(call)) ||
-      (method.grows && this.alarms.noSpace),
+  ): CallObserver | undefined {
+    const { authorizer, lag } = this;
+    // Any member may lack the login that issued a token, or the end of an alarm.
+    const needsRead =
+      (authorizer.auth.enabled && authorizer.isLate(call)) || (method.grows && this.alarms.noSpace);
+    const index = needsRead ? 0 : lag.neededIndex(method.needs);
+    const mayHoldMessages = method.kind === "bidi" && method.needs !== "nothing";
+    if (!needsRead && index === 0 && !mayHoldMessages) return this.admit(method, handler, call, message);
+    this.auditor?.onEntered(call, method, message);
+    const late = this.admitLater(method, handler, call, copyBytes(message));
+    if (needsRead) this.replica.read(late);
+    else if (index > 0) lag.wait(index, late);
+    else late.proceed();
+    return late;
+  }
+
+  private admit<Call extends Unauthorized<unknown>>(
+    method: MethodRule,
+    handler: Handler<Call>,
+    call: Call,
+    message: Uint8Array,
   ): CallObserver | undefined {
     this.auditor?.onEntered(call, method, message);
-    if (isLate) return this.enterLater(method, handler, call, copyBytes(message));
     const session = this.clients.attribute(call, method, message);
     const limiter = method.isUrgent ? undefined : this.throttling.delayOf(session, message.length);
     if (limiter === undefined) return this.run(method, handler, call, message);
@@ -122,7 +142,13 @@ export class Admission {
     call: Call,
     message: Uint8Array,
   ): CallObserver {
-    const late = new LateCall(call, () => this.run(method, handler, call, message), this.scheduler);
+    const late = new LateCall(
+      call,
+      () => this.run(method, handler, call, message),
+      this.lag,
+      "nothing",
+      this.scheduler,
+    );
     this.throttling.delay(limiter, {
       account: accountOf(call),
       // The connections of a throttled client take turns after every call.
@@ -139,15 +165,14 @@ export class Admission {
   }
 
   /** Separate from `enter`, so that the usual call creates no closure. */
-  private enterLater<Call extends Unauthorized<unknown>>(
+  private admitLater<Call extends Unauthorized<unknown>>(
     method: MethodRule,
     handler: Handler<Call>,
     call: Call,
     message: Uint8Array,
-  ): CallObserver {
-    const late = new LateCall(call, () => this.enter(method, handler, call, message, false), this.scheduler);
-    this.replica.read(late);
-    return late;
+  ): LateCall {
+    const begin = (): CallObserver | undefined => this.admit(method, handler, call, message);
+    return new LateCall(call, begin, this.lag, method.needs, this.scheduler);
   }
 
   /** Returns the error to fail the call with, or undefined if its handler may run. */
@@ -170,82 +195,5 @@ export class Admission {
     const count = this.requests.get(name) ?? new VersionCount(name);
     this.requests.set(name, count);
     return count;
-  }
-}
-
-/**
- * A call whose handler runs later, either because its client is throttled or because this member must first
- * catch up to check its token or the NOSPACE alarm. Messages that arrive meanwhile are buffered here.
- */
-export class LateCall extends ReadWaiter implements CallObserver {
-  private observer: CallObserver | undefined;
-  private readonly messages: Uint8Array[] = [];
-  private isHalfClosed = false;
-  private isOver = false;
-
-  /** @param begin runs the handler, and returns its observer of the call */
-  constructor(
-    private readonly call: Unauthorized<unknown>,
-    private readonly begin: () => CallObserver | undefined,
-    private readonly scheduler?: Pick<Scheduler, "afterResponse">,
-  ) {
-    super();
-    this.requiresLeader = metadataOf(call).requiresLeader;
-  }
-
-  override get isAbandoned(): boolean {
-    return this.call.cancelled;
-  }
-
-  onReady(): void {
-    resume(this.call, () => this.start());
-  }
-
-  private start(): void {
-    if (this.isOver) return;
-    try {
-      this.observer = this.begin();
-      for (const message of this.messages) this.observer?.onMessage?.(message);
-      if (this.isHalfClosed) this.observer?.onHalfClose?.();
-    } catch (error) {
-      // The RPC server fails a call whose handler throws, but the replica may call this one instead.
-      if (error instanceof Panic) throw error;
-      this.call.fail(StatusCode.Internal, errorText(error));
-      this.onCancel();
-    }
-    this.scheduler?.afterResponse();
-  }
-
-  get backlogBytes(): number {
-    return this.observer?.backlogBytes ?? 0;
-  }
-
-  onFailed(error: RpcError): void {
-    if (!this.isOver && !this.call.cancelled) failWith(this.call, error);
-  }
-
-  onMessage(message: Uint8Array): void {
-    if (this.observer !== undefined) return this.observer.onMessage?.(message);
-    if (this.messages.length < LATE_MESSAGES_MAX) this.messages.push(copyBytes(message));
-    else this.end(ErrRequestTooManyRequests);
-  }
-
-  onHalfClose(): void {
-    this.isHalfClosed = true;
-    this.observer?.onHalfClose?.();
-  }
-
-  onCancel(): void {
-    this.isOver = true;
-    this.observer?.onCancel?.();
-  }
-
-  onDrain(): void {
-    this.observer?.onDrain?.();
-  }
-
-  private end(error: RpcError): void {
-    this.isOver = true;
-    failWith(this.call, error);
   }
 }

@@ -9,6 +9,7 @@ import { type LogOperation, Operation } from "#proto";
 import type { CallObserver, RpcServer } from "#rpc";
 import { auditRuleOf } from "../audit/rules.js";
 import { subjectKindOf } from "../clients/subject.js";
+import type { Need } from "../leader-lag.js";
 import type { Access, Handler, MethodRule } from "./admission.js";
 import type { SharingCall, UnaryCall, Unauthorized } from "./call.js";
 import { reflect } from "./reflection.js";
@@ -49,6 +50,15 @@ const CLIENTS = "etcdtspb.Clients";
 /** The services and methods whose calls are urgent: see `MeteredMethod.isUrgent`. */
 const URGENT = new Set([MAINTENANCE, CLUSTER, HEALTH, CLIENTS, "LeaseKeepAlive", "Authenticate"]);
 
+/** The methods that report the whole local state without a linearizable read. */
+const REPORTS = new Set(["Snapshot", "Hash", "HashKV", "LeaseLeases"]);
+
+function needOf(name: string, access: Access): Need {
+  if (REPORTS.has(name)) return "everything";
+  // A lease could expire while its renewal waits.
+  return access === "open" || name === "LeaseKeepAlive" ? "nothing" : "permissions";
+}
+
 /** The type of call that the handler of a method with this access rule receives. */
 type CallFor<A extends Access, Call> = A extends "request" ? Unauthorized<Call> : Call;
 
@@ -72,7 +82,19 @@ function rowsOf<Call, Result>(kind: MethodRow["kind"]) {
     const isUrgent = URGENT.has(service) || URGENT.has(name);
     const subject = subjectKindOf(name);
     const audit = auditRuleOf(service, name);
-    const row = { service, name, kind, access, ...traits, isUrgent, subject, audit, handler } as MethodRow;
+    const needs = needOf(name, access);
+    const row = {
+      service,
+      name,
+      kind,
+      access,
+      ...traits,
+      isUrgent,
+      needs,
+      subject,
+      audit,
+      handler,
+    } as MethodRow;
     return row;
   };
 }

@@ -68,6 +68,7 @@ export class Services {
     const auditor = auditLog && new Auditor(auditLog, authorizer, config);
     this.admission = new Admission(
       replica,
+      tasks.leaderLag,
       authorizer,
       alarms,
       this.clients,

@@ -195,6 +195,8 @@ class WatchSession implements CallObserver, Task {
   }
 
   onMessage(message: Uint8Array): void {
+    // The session may have ended while the message waited for admission.
+    if (this.stream.closed) return;
     const request = decodeWatchRequest(message);
     if (request instanceof CreateRequest) this.create(request);
     else if (request === "progress") this.stream.requestProgress();

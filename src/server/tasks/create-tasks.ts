@@ -9,6 +9,7 @@ import type { Booted } from "../boot/boot.js";
 import { DiskCheck } from "../disk-check.js";
 import { MemberHistory } from "../history/member-history.js";
 import { Leader } from "../leader.js";
+import { LeaderLag } from "../leader-lag.js";
 import { MaintenanceStatistics } from "../metrics/maintenance-statistics.js";
 import type { AskPeerStatus, OtherMembers } from "../peers.js";
 import { type HashKvOf, hasherOf } from "../store-hashes.js";
@@ -47,6 +48,7 @@ export interface BackgroundTasks {
   readonly hashKv: HashKvOf;
   readonly history: MemberHistory;
   readonly leader: Leader;
+  readonly leaderLag: LeaderLag;
   readonly noSpace: NoSpace;
   readonly placeLeader: PlaceLeader;
   readonly readiness: Readiness;
@@ -90,7 +92,9 @@ export function createBackgroundTasks(
   const noSpace = new NoSpace(state, replica, wal, fullDisk, environment.logger, environment.auditLog);
   const saveLeafCache = new SaveLeafCache(leafCache, backend);
   const defragment = new Defragment(store, backend, noSpace, compact, saveLeafCache, statistics, environment);
-  const revokeLeases = new RevokeLeases(leases, alarms, auth, replica, environment);
+  const leaderLag = new LeaderLag(replica, auth, environment);
+  const revoked = { has: (id: bigint): boolean => leaderLag.revokes(id) };
+  const revokeLeases = new RevokeLeases(leases, alarms, auth, replica, revoked, environment);
   const history = new MemberHistory(booted, state, replica, ask, environment);
   const votingRight = new VotingRight(booted, members, replica, history, ask, environment);
   const removal = new Removal(members, replica.localId, booted.removalMark, environment);
@@ -143,6 +147,7 @@ export function createBackgroundTasks(
     hashKv,
     history,
     leader,
+    leaderLag,
     noSpace,
     placeLeader,
     readiness,

@@ -156,7 +156,14 @@ function leaderWithLease() {
   const replica = { ...leads, propose: vi.fn(), appliedIndex: 0, node: { commitIndex: 0 } };
   const auth = { ownIdentity: () => ANONYMOUS };
   const alarms = { corrupt: false };
-  const task = new RevokeLeases(leases, alarms, auth, replica as unknown as Replica, environmentOf(clock));
+  const task = new RevokeLeases(
+    leases,
+    alarms,
+    auth,
+    replica as unknown as Replica,
+    new Set(),
+    environmentOf(clock),
+  );
   task.onApplied();
   leases.grant(ID, 2, clock.now());
   const run = (ms: number, stepMs = 100): void => {

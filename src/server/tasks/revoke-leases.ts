@@ -16,7 +16,6 @@ import type { Audited } from "../audit/audit-log.js";
 import { outcomeOf } from "../audit/outcome.js";
 import { proposeAsLeader } from "../own-requests.js";
 import type { BackgroundTask } from "./background-task.js";
-import { CommittedRevocations } from "./committed-revocations.js";
 
 interface Waiter {
   callback(): void;
@@ -28,17 +27,16 @@ export class RevokeLeases implements BackgroundTask {
   private readonly waiting = new Map<LeaseId, Waiter[]>();
   /** The last time at which this member is known to have been running. */
   private awakeAtMs = Number.POSITIVE_INFINITY;
-  readonly committed: Pick<CommittedRevocations, "has">;
 
   constructor(
     private readonly leases: Lessor,
     private readonly alarms: Pick<Alarms, "corrupt">,
     private readonly auth: Pick<Auth, "ownIdentity">,
     private readonly replica: Replica,
+    /** The leases whose revocation may be committed, but is not applied. */
+    readonly committed: Pick<ReadonlySet<LeaseId>, "has">,
     private readonly environment: Pick<Environment, "clock" | "config" | "logger"> & Audited,
-  ) {
-    this.committed = new CommittedRevocations(replica);
-  }
+  ) {}
 
   /**
    * Calls back once an expired lease is revoked, or once this member is no longer the leader. If the lease

@@ -9,10 +9,11 @@ import { utf8 } from "#base";
 import { MessageType, type RaftMessage, rpcpb } from "#proto";
 import { RawNode, StepResult } from "#raft";
 import { until } from "#testing";
+import { LeaderLag } from "../../../src/server/leader-lag.js";
 import { newMember, newPlaces, shortcutsOf, TestClient } from "../../support/index.js";
 import { runOurUtl } from "../cli/in-process.js";
 
-const { Auth, KV, Lease } = rpcpb;
+const { Auth, KV, Lease, Maintenance, Watch } = rpcpb;
 const key = utf8("key");
 
 async function start(flags: readonly string[] = [], isOnDisk = false) {
@@ -35,7 +36,9 @@ async function start(flags: readonly string[] = [], isOnDisk = false) {
   });
   // On a busy machine, the first probes would show unlike distances.
   const distances = vi.spyOn(RawNode.prototype, "reportDistance").mockReturnValue();
+  const waits = vi.spyOn(LeaderLag.prototype, "wait");
   onTestFinished(async () => {
+    waits.mockRestore();
     distances.mockRestore();
     steps.mockRestore();
     for (const member of members) await member.destroy();
@@ -58,12 +61,15 @@ async function start(flags: readonly string[] = [], isOnDisk = false) {
     const written = await write();
     expect(node.visibleIndex).toBeGreaterThan(node.commitIndex);
     let isDone = false;
+    waits.mockClear();
     const result = call(written).finally(() => (isDone = true));
-    await until(() => isDone || members[2].etcd.member.readStatistics.confirmedCount > 0);
+    await until(
+      () => isDone || waits.mock.calls.length > 0 || members[2].etcd.member.readStatistics.confirmedCount > 0,
+    );
     lost.clear();
     return result;
   }
-  return { members, clients, node, lost, after, distances };
+  return { members, clients, node, lost, after, distances, waits };
 }
 
 test("the leader's responses reflect what a follower has acknowledged", async () => {
@@ -103,6 +109,65 @@ test("the leader's responses reflect what a follower has acknowledged", async ()
   );
   expect(withToken).toHaveProperty("response");
   await until(() => distances.mock.calls.some(([, ms]) => ms > 0), "the probes reach Raft");
+});
+
+test("the leader's lease lists, hashes and snapshots have what a follower has acknowledged", async () => {
+  const { clients, after } = await start([], true);
+  const [follower, , leader] = clients;
+  const put = (value: string) => () => follower.must(KV.method.put, { key, value: utf8(value) });
+  const { leases } = await after(
+    () => follower.must(Lease.method.leaseGrant, { ID: 1n, TTL: 600n }),
+    () => leader.must(Lease.method.leaseLeases, {}),
+  );
+  expect(leases).toMatchObject([{ ID: 1n }]);
+  expect((await after(put("a"), () => leader.must(Maintenance.method.hashKV, {}))).hashRevision).toBe(2n);
+  const { messages } = await after(put("the last value"), () =>
+    leader.serverStream(Maintenance.method.snapshot, {}).all(),
+  );
+  expect(Buffer.concat(messages.map(({ blob }) => blob)).includes("the last value")).toBe(true);
+});
+
+test("the leader follows the permissions that a follower has acknowledged, but needs no quorum for that", async () => {
+  const { clients, after, lost, waits } = await start();
+  const [follower, , leader] = clients;
+  for (const name of ["root", "app"]) {
+    await follower.must(Auth.method.userAdd, { name, password: "secret" });
+    await follower.must(Auth.method.roleAdd, { name });
+    await follower.must(Auth.method.userGrantRole, { user: name, role: name });
+  }
+  await follower.must(Auth.method.authEnable, {});
+  const logIn = async (name: string) => {
+    const { token } = await leader.must(Auth.method.authenticate, { name, password: "secret" });
+    return { metadata: { token } };
+  };
+  const [root, app] = [await logIn("root"), await logIn("app")];
+  const grant = () =>
+    follower.must(Auth.method.roleGrantPermission, { name: "app", perm: { permType: 2, key } }, root);
+  const revoke = () => follower.must(Auth.method.roleRevokePermission, { role: "app", key }, root);
+  const get = () => leader.unary(KV.method.range, { key, serializable: true }, app);
+  const watch = (stream = leader.bidi(Watch.method.watch, app)) => {
+    stream.send({ requestUnion: { case: "createRequest", value: { key } } });
+    return stream.message();
+  };
+  const open = leader.bidi(Watch.method.watch, app);
+  expect(await watch(open)).toMatchObject({ canceled: true });
+
+  expect(await after(grant, () => watch(open))).toMatchObject({ canceled: false });
+  expect(await after(revoke, get)).toMatchObject({ message: "etcdserver: permission denied" });
+  expect(await after(grant, () => watch())).toMatchObject({ canceled: false });
+  expect(await after(revoke, () => watch())).toMatchObject({ canceled: true });
+  expect(await after(grant, () => leader.unary(KV.method.put, { key }, app))).toHaveProperty("response");
+
+  // From here on the leader commits nothing. Only the first read after a change of roles waits.
+  lost.add(MessageType.AppResp);
+  waits.mockClear();
+  await follower.must(KV.method.put, { key }, root);
+  expect(await get()).toHaveProperty("response");
+  expect(waits).not.toHaveBeenCalled();
+  await follower.must(Auth.method.roleAdd, { name: "other" }, root);
+  lost.add(MessageType.HeartbeatResp);
+  for (let i = 0; i < 3; i++) expect(await get()).toHaveProperty("response");
+  expect(waits).toHaveBeenCalledOnce();
 });
 
 test("reads go on while no follower can persist what the leader has announced", async () => {
