@@ -4,7 +4,7 @@ import { ErrCanceled, ErrPasswordTooLong, ErrRequestTooManyRequests } from "#pro
 import { isBcryptCost, PasswordHasher, significantPart } from "./password-hash.js";
 
 const WAITING_MAX = 64;
-const hasher = new PasswordHasher(4, 1, WAITING_MAX);
+const hasher = new PasswordHasher(4, WAITING_MAX, 1);
 
 async function hashOf(password: string): Promise<Secret> {
   const base64 = await hasher.hash(new Secret(password));
@@ -49,7 +49,7 @@ test("what is kept of a long password begins with the bytes that bcrypt uses", (
 });
 
 test("a flood beyond the queue is rejected, and queued requests are served", async () => {
-  const flooded = new PasswordHasher(4, 2, WAITING_MAX);
+  const flooded = new PasswordHasher(4, WAITING_MAX, 2);
   const responses = Array.from({ length: WAITING_MAX + 5 }, () => flooded.hash(new Secret("x")));
   const refused = (await Promise.all(responses)).filter((response) => response === ErrRequestTooManyRequests);
   expect(refused).toHaveLength(3);
@@ -71,7 +71,7 @@ test("only bcrypt costs from 4 to 31 are valid", () => {
 });
 
 test("a flood of passwords neither delays nor displaces those of another client", async () => {
-  const flooded = new PasswordHasher(4, 1, WAITING_MAX);
+  const flooded = new PasswordHasher(4, WAITING_MAX, 1);
   const served: string[] = [];
   const ask = async (client: string): Promise<void> => {
     const claimant = {

@@ -107,10 +107,13 @@ export class PasswordHasher {
   /** @param cost the binary logarithm of the number of rounds; it must satisfy `isBcryptCost` */
   constructor(
     private readonly cost: number,
-    atOnce = availableParallelism() > 4 ? 2 : 1,
     waitingMax = PASSWORDS_WAITING_MAX,
+    atOnce = availableParallelism() > 4 ? 2 : 1,
   ) {
-    this.threads = new Gate(atOnce * QUANTUM, 0, { length: waitingMax, bytes: Number.POSITIVE_INFINITY });
+    this.threads = new Gate(atOnce * QUANTUM, 0, {
+      length: Math.min(waitingMax, PASSWORDS_WAITING_MAX),
+      bytes: Number.POSITIVE_INFINITY,
+    });
   }
 
   /** Returns the `hashedPassword` for a log entry, which is the bcrypt string in base64, or an error. */
