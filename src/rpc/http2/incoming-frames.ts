@@ -34,6 +34,8 @@ export class IncomingFrames {
   private readonly headers: HeaderAssembler;
   /** The peer's limit on the size of our HPACK dynamic table. */
   private tableBytesMax = DEFAULT_HEADER_TABLE_BYTES;
+  /** The peer's limit on concurrent streams, if it has set one. */
+  private streamsMax: number | undefined = undefined;
 
   constructor(
     private readonly connection: Http2Connection,
@@ -226,8 +228,14 @@ export class IncomingFrames {
     const first = !this.connection.hasSettings;
     if (!first && !this.connection.chargeIdleFrame(BUDGETS.settingsCost)) return;
     this.connection.hasSettings = true;
+    const { out, sender } = this.connection;
+    const windowBefore = sender.initialWindow;
     if (!this.applySettings(buf, start, end)) return;
-    writeSettingsAck(this.connection.out);
+    // The peer counts on its new settings only from the acknowledgement on (§6.5.3), so nothing may use them earlier.
+    writeSettingsAck(out);
+    if (sender.initialWindow > windowBefore) this.onWindowsGrown();
+    if (this.connection.stopped) return;
+    if (this.streamsMax !== undefined) this.connection.onMaxStreams(this.streamsMax);
     if (first) this.connection.onReady();
   }
 
@@ -244,8 +252,7 @@ export class IncomingFrames {
       } else if (id === Setting.InitialWindowSize) {
         if (value > WINDOW_BYTES_MAX)
           this.connectionError(ErrorCode.FlowControlError, "INITIAL_WINDOW_SIZE is too large");
-        else if (!this.setInitialWindow(value))
-          this.connectionError(ErrorCode.FlowControlError, "a stream's window overflows");
+        else this.connection.sender.initialWindow = value;
       } else if (id === Setting.MaxFrameSize) {
         // We never send frames larger than the protocol's minimum limit, so only the range is checked.
         if (value < FRAME_BYTES_MIN || value > FRAME_BYTES_MAX)
@@ -253,22 +260,20 @@ export class IncomingFrames {
       } else if (id === Setting.HeaderTableSize) {
         if (value < this.tableBytesMax) this.connection.out.owesTableUpdate = true;
         this.tableBytesMax = value;
-      } else if (id === Setting.MaxConcurrentStreams) this.connection.onMaxStreams(value);
+      } else if (id === Setting.MaxConcurrentStreams) this.streamsMax = value;
       if (this.connection.stopped) return false;
     }
     return true;
   }
 
-  /** Applies SETTINGS_INITIAL_WINDOW_SIZE, which changes every stream's window. Returns false on overflow. */
-  private setInitialWindow(bytes: number): boolean {
+  /** Resumes the streams after SETTINGS_INITIAL_WINDOW_SIZE has grown. */
+  private onWindowsGrown(): void {
     const { sender, streams } = this.connection;
-    const grows = bytes > sender.initialWindow;
-    sender.initialWindow = bytes;
-    // If the charge fails, the connection is already closed, and the caller notices that.
-    if (!grows || !this.connection.chargeIdleFrame(streams.size / BUDGETS.streamsPerIdleFrame)) return true;
+    if (!this.connection.chargeIdleFrame(streams.size / BUDGETS.streamsPerIdleFrame)) return;
     // Only a stream that was granted more than it has sent can overflow.
     const affected = streams.all(({ hasQueued, sendUsed }) => hasQueued || sendUsed < 0);
-    return affected.every((stream) => sender.grantStream(stream, 0));
+    if (!affected.every((stream) => sender.grantStream(stream, 0)))
+      this.connectionError(ErrorCode.FlowControlError, "a stream's window overflows");
   }
 
   private onPingFrame(flags: number, streamId: number, buf: Buffer, start: number, end: number): void {
