@@ -3,8 +3,8 @@
 // those constants are therefore in force again.
 //
 // No load fills all queues at once, so the shares add up to more than is available. embed/memory-guard.ts
-// watches the sum. When the limit of a running member changes, only the guard and the two classes of request
-// memory follow it. The other shares keep their size until a restart.
+// watches the sum. When the limit of a running member changes, only the guard, request memory and the number
+// of connections follow it. The other shares keep their size until a restart.
 //
 // The shares bound what piles up under load. They do not bound a single write, which is applied as a whole, nor
 // keys, leases, watchers, observers of elections, idle connections or files on a tmpfs.
@@ -30,7 +30,7 @@ export interface MemoryPlan {
   readonly limitBytesMin: number;
   /** What the main thread's heap and buffers may grow to before their garbage is collected. */
   readonly collectAtBytes: number;
-  /** The requests that are being received or served, and those that wait (fairness/memory-budget.ts). */
+  /** The requests that are served, and those that arrive or wait. The guard adds free memory to the latter. */
   readonly requestBytes: number;
   readonly waitingRequestBytes: number;
   /** The number of pipelined HTTP/1.1 requests that wait on one client port. */
@@ -42,8 +42,8 @@ export interface MemoryPlan {
    */
   readonly writeCopyBytes: number;
   /**
-   * The number of connections on each client port. It does not allow for their buffers. An idle connection to
-   * the JSON gateway takes about 75 KB.
+   * The connections that each client port accepts even if little memory is free. It does not allow for their
+   * buffers. An idle connection to the JSON gateway takes about 75 KB.
    */
   readonly connections: number;
   /**

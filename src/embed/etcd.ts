@@ -128,7 +128,7 @@ export class Etcd {
       : undefined;
     try {
       certificates = await loadCertificates(config, logger);
-      listeners = await Listeners.bind(config, certificates, logger, plan?.connections);
+      listeners = await Listeners.bind(config, certificates, logger);
       options.onBound?.(listeners.port("peers", 0), listeners.port("clients", 0));
       if (settings.advertiseClientUrls === undefined) config.advertiseClientUrls = listeners.urls("clients");
       if (config.autoJoin) autoJoin = new AutoJoin(listeners, options.signal, outdated);
@@ -221,7 +221,14 @@ export class Etcd {
   private guardMemory(limit: MemoryLimit): MemoryGuard {
     const connections = this.rpc.group;
     const { store, watch } = this.server.state;
-    const member = { store, watch, connections, requestBytesMax: this.rpc.options.maxReceiveBytes };
+    const { listeners } = this;
+    const member = {
+      store,
+      watch,
+      connections,
+      listeners,
+      requestBytesMax: this.rpc.options.maxReceiveBytes,
+    };
     this.memoryGuard = new MemoryGuard(limit, member, BACKGROUND_CLOCK, this.logger);
     this.server.services.scheduler.afterResponse = this.memoryGuard.afterTraffic;
     connections.afterRead = this.memoryGuard.afterTraffic;

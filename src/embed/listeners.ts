@@ -7,7 +7,7 @@ import type { Server as HttpServer, ServerResponse } from "node:http";
 import { connect } from "node:net";
 import { errorCode, errorText, type Logger, NODE_CLOCK, withDeadline } from "#base";
 import type { ServerCertificates } from "#certificates";
-import { type EtcdConfig, isSecure, lowered, parseMemberUrl } from "#config";
+import { type EtcdConfig, isSecure, parseMemberUrl } from "#config";
 import { openFilesMax } from "#observability";
 import { BoundPort, type ListenAddress, RpcListener, type RpcServer } from "#rpc";
 import { hostUrl } from "./default-host.js";
@@ -45,14 +45,12 @@ export class Listeners {
 
   /**
    * Binds every address.
-   * @param connectionsPlanned the number of connections per client port for which there is memory
    * @throws Error in the form `listen tcp 127.0.0.1:2379: bind: address already in use`
    */
   static async bind(
     config: EtcdConfig,
     certificates: ServerCertificates,
     logger: Logger,
-    connectionsPlanned?: number,
   ): Promise<Listeners> {
     const wanted: readonly (readonly [Audience, readonly string[]])[] = [
       ["peers", config.listenPeerUrls],
@@ -61,7 +59,7 @@ export class Listeners {
       ["metrics", config.listenMetricsUrls],
     ];
     const rows: Row[] = [];
-    const clientsMax = lowered(connectionsMax(), connectionsPlanned);
+    const clientsMax = connectionsMax();
     const reusePort = config.socketReusePort && canReusePort(logger);
     try {
       for (const [audience, urls] of wanted)
@@ -76,6 +74,11 @@ export class Listeners {
       throw error;
     }
     return new Listeners(rows, certificates, logger);
+  }
+
+  /** Closes new connections to a port that has this many. Peers are exempt. */
+  limitConnections(count: number): void {
+    for (const { audience, bound } of this.rows) if (audience !== "peers") bound.limitConnections(count);
   }
 
   /** Returns the port of the n-th listener of an audience. This is useful for URLs with port 0. */

@@ -50,16 +50,17 @@ function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, reques
     void warnings.push(`${message}: ${fields?.["remedy"]}`);
   const logger = Object.assign(Object.create(SILENT), { warn });
   const { counters, memory } = new RpcServer().group;
-  const connections = { counters, memory, shed, windowBytes: 0 };
+  const connections = { counters, memory, shed };
+  const listeners = { most: 0, limitConnections: (count: number): number => (listeners.most = count) };
   const watch = { releaseUnread: () => (heap.unread = 0) };
   const guard = new MemoryGuard(
     limit,
-    { store, watch, connections, requestBytesMax: requestMib * MIB },
+    { store, watch, connections, listeners, requestBytesMax: requestMib * MIB },
     clock,
     logger,
   );
   guard.start();
-  return { heap, store, warnings, clock, plan, guard, counters, limit, memory };
+  return { heap, store, warnings, clock, plan, guard, counters, limit, memory, listeners };
 }
 
 test("collects garbage only above the plan, and closes no connection if that is enough", () => {
@@ -116,6 +117,16 @@ test("follows a limit that is set, lowered and lifted", () => {
     [80, true, false],
     [2048, false, true],
   ]);
+});
+
+test("connections and waiting requests are held to their shares only while memory is in use", () => {
+  const { heap, clock, plan, memory, listeners } = guarded();
+  heap.native = 30 * MIB;
+  clock.advance(1000);
+  expect([listeners.most, Math.round(memory.waiting.limit / MIB)]).toEqual([Number.POSITIVE_INFINITY, 104]);
+  heap.native = 150 * MIB;
+  clock.advance(1000);
+  expect([listeners.most, memory.waiting.limit]).toEqual([plan.connections, plan.waitingRequestBytes]);
 });
 
 test("closes no connection for memory that the key index has not touched", () => {

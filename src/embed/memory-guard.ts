@@ -17,6 +17,8 @@ const ALLOCATED_BYTES_PER_MS = MIB;
 const SAMPLE_MS_MAX = 1000;
 /** A transaction's response is in memory about this many times while it is built and sent. */
 const RESPONSE_COPIES = 4;
+/** Below this fill, waiting requests and connections may exceed their shares. The rest is needed to serve them. */
+const FREE_FILL = 0.6;
 /** Memory is short above this fill. The rest of the limit is for the program's code and for the page cache. */
 const SHORT_FILL = 0.78;
 /**
@@ -51,8 +53,9 @@ export interface GuardedMember {
     readonly indexBytes: number;
     readonly untouchedIndexBytes: number;
   };
-  readonly connections: Pick<ConnectionGroup, "counters" | "memory" | "shed" | "windowBytes">;
+  readonly connections: Pick<ConnectionGroup, "counters" | "memory" | "shed">;
   readonly watch: { releaseUnread(): void };
+  readonly listeners: { limitConnections(count: number): void };
   readonly requestBytesMax: number;
 }
 
@@ -63,6 +66,7 @@ export class MemoryGuard {
   private plan: MemoryPlan;
   /** The value of `trafficBytes` at the last sample. */
   private sampledTrafficBytes = 0;
+  private sampledFill = 0;
   /** The need that the last warning named. The next warning comes when the need has grown by a quarter. */
   private warnedBytes = 0;
   /** The time of the last collection, and the lowest use since. Another one is useless until that has grown. */
@@ -130,8 +134,17 @@ export class MemoryGuard {
   private sample(): void {
     if (this.limit.bytes !== this.limitBytes) this.resize(this.limit.bytes);
     const roomBytes = Number.isFinite(this.limitBytes) ? this.check() : 0;
+    this.lendFreeMemory();
     const intervalMs = Math.max(roomBytes, STEP * this.limitBytes) / ALLOCATED_BYTES_PER_MS;
     this.timer = this.clock.setTimer(Math.min(intervalMs, SAMPLE_MS_MAX), () => this.sample());
+  }
+
+  private lendFreeMemory(): void {
+    const { limitBytes, plan } = this;
+    const { memory } = this.member.connections;
+    const freeBytes = Number.isFinite(limitBytes) ? (FREE_FILL - this.sampledFill) * limitBytes : limitBytes;
+    memory.resize(plan.requestBytes, Math.max(plan.waitingRequestBytes, memory.waiting.bytes + freeBytes));
+    this.member.listeners.limitConnections(freeBytes > 0 ? Number.POSITIVE_INFINITY : plan.connections);
   }
 
   /** Returns by how much the use may grow before the next check. */
@@ -139,6 +152,7 @@ export class MemoryGuard {
     this.sampledTrafficBytes = this.trafficBytes;
     this.checkLimit();
     const { collected, fill, limitBytes, plan, usedBytes } = this;
+    this.sampledFill = fill;
     collected.fill = Math.min(collected.fill, fill);
     collected.usedBytes = Math.min(collected.usedBytes, usedBytes);
     const roomBytes = Math.min(
@@ -181,14 +195,10 @@ export class MemoryGuard {
     this.limitBytes = limitBytes;
     this.plan = planMemory(limitBytes, requestBytesMax);
     connections.memory.resize(this.plan.requestBytes, this.plan.waitingRequestBytes);
-    connections.windowBytes = this.plan.requestBytes / 2;
     const fields = { "limit-bytes": limitBytes, "request-bytes-max": connections.memory.serving.limit };
     if (this.timer !== undefined)
       return this.logger.info("the memory limit has changed; caches keep their size until a restart", fields);
-    this.logger.info("sized caches and queues for the memory limit", {
-      ...fields,
-      "connections-max": this.plan.connections,
-    });
+    this.logger.info("sized caches and queues for the memory limit", fields);
   }
 
   private checkLimit(): void {

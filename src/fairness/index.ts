@@ -15,6 +15,7 @@ export {
 } from "./client-limit.js";
 export { FairQueue } from "./fair-queue.js";
 export { Gate } from "./gate.js";
+export { Intake, Upload, type UploadOwner } from "./intake.js";
 export { prefixLength } from "./key-prefix.js";
 export { Lane, type Task } from "./lane.js";
 export {

@@ -40,6 +40,9 @@ export const SERVING_BYTES = 32 * MIB;
 export const WAITING_BYTES = 2048 * MIB;
 /** What one connection may reserve: its calls in flight, and as much again that arrives meanwhile. */
 export const CONNECTION_SERVING_BYTES = 8 * MIB;
+/** How long an unfinished message may keep its turn, and wait for it (intake.ts). Sweeps are a second apart. */
+export const TURN_SWEEPS = 2;
+export const UPLOAD_WAIT_SWEEPS = 20;
 
 /**
  * The window on top of what the measured latency calls for. It keeps the pipeline busy between two batches.

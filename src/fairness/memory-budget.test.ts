@@ -9,6 +9,10 @@ const MIB = 1024 * 1024;
 const connect = (budget: MemoryBudget, client: string): ConnectionMemory =>
   new ConnectionMemory(budget, { account: { client } });
 
+function claim(request: Reservation, bytes: number, onGranted: () => void): void {
+  if (request.claim(bytes, onGranted)) onGranted();
+}
+
 test.each([false, true])(
   "every claim is granted or withdrawn, and all memory comes back (stalls: %s)",
   (stalls) => {
@@ -27,7 +31,7 @@ test.each([false, true])(
         const request = new Reservation(connection);
         claiming.add(request);
         request.hold(random.below(16_000));
-        request.claim(1 + random.below(2 * MIB), () => {
+        claim(request, 1 + random.below(2 * MIB), () => {
           claiming.delete(request);
           granted.push(request);
         });
@@ -49,7 +53,7 @@ test("clients take turns, however many connections they have", () => {
   const granted: [string, Reservation][] = [];
   for (const client of [...Array<string>(50).fill("heavy"), "light"]) {
     const request = new Reservation(connect(budget, client));
-    request.claim(MIB, () => granted.push([client, request]));
+    claim(request, MIB, () => granted.push([client, request]));
   }
   for (const [, request] of granted) request.release();
   expect(granted.slice(0, 3).map(([client]) => client)).toContain("light");
@@ -62,7 +66,7 @@ test("a burst passes beside a client that fills the budget and gives nothing bac
   const granted: Reservation[] = [];
   for (let i = 0; i < 100; i++) {
     const request = new Reservation(connection);
-    request.claim(MIB, () => granted.push(request));
+    claim(request, MIB, () => granted.push(request));
   }
   for (const request of granted) request.release();
   expect(granted).toHaveLength(100);
@@ -73,7 +77,7 @@ test("a stalled connection holds up no other one, and gets no more itself", () =
   budget.resize(1, 80 * MIB);
   const [stalled, other] = [connect(budget, "a"), connect(budget, "a")];
   const requests = [stalled, stalled, other].map((connection) => new Reservation(connection));
-  for (const request of requests) request.claim(CONNECTION_SERVING_BYTES, () => {});
+  for (const request of requests) claim(request, CONNECTION_SERVING_BYTES, () => {});
   expect(requests.map(({ isServing }) => isServing)).toEqual([true, false, false]);
   stalled.setStalled(true);
   expect(requests.map(({ isServing }) => isServing)).toEqual([true, false, true]);

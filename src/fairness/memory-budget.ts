@@ -4,8 +4,8 @@
 //   waiting  requests that wait for the first class, for their client, or for another request, as a Lock does.
 //            While it is full too, the heaviest clients are rejected.
 //
-// A request reserves all of its memory at once, and nothing in the first class waits for the budget. So that
-// class always drains, and there is no deadlock.
+// Nothing in the first class waits for the budget, and a message that is still arriving stays in it only
+// briefly (intake.ts). So that class always drains.
 
 import { assert } from "#base";
 import type { Account } from "./account.js";
@@ -18,10 +18,18 @@ export class MemoryBudget {
   readonly waiting = new Stock(WAITING_BYTES);
   /** The connections whose oldest claim waits for other connections. */
   readonly claimants = new FairQueue<ConnectionMemory>();
+  /** The full size of the messages that are arriving, and of those that are held. Neither is charged. */
+  announcedBytes = 0;
+  heldBytes = 0;
 
   /** Whether input should be held back, so that nothing has to be rejected. */
   get isTight(): boolean {
     return this.waiting.bytes > this.waiting.limit / 2;
+  }
+
+  /** Whether all held messages could arrive without making memory tight again. */
+  get fitsHeld(): boolean {
+    return this.waiting.bytes + this.heldBytes <= this.waiting.limit / 2;
   }
 
   resize(servingBytes: number, waitingBytes: number): void {
@@ -53,24 +61,15 @@ export class ConnectionMemory {
     this.waiting = new Holding(budget.waiting, owner);
   }
 
-  /** Whether a further large request would probably have to wait. */
-  get isContended(): boolean {
-    return this.claims.size > 0 || this.budget.serving.isFull || this.budget.isTight;
-  }
-
-  get reservedBytes(): number {
-    return this.serving.bytes + this.stalledBytes;
-  }
-
   private get hasRoom(): boolean {
-    return this.reservedBytes < CONNECTION_SERVING_BYTES;
+    return this.serving.bytes + this.stalledBytes < CONNECTION_SERVING_BYTES;
   }
 
   admits(bytes: number): boolean {
     return this.hasRoom && this.serving.admits(bytes);
   }
 
-  /** A client that has stopped sending or reading keeps its reservations, but no request waits for them unless memory is tight. */
+  /** A client that has stopped reading keeps its reservations, but no request waits for them unless memory is tight. */
   setStalled(isStalled: boolean): void {
     const bytes = isStalled ? this.serving.bytes : -this.stalledBytes;
     if (bytes === 0 || (isStalled && this.budget.isTight)) return;
@@ -117,10 +116,6 @@ export class Reservation {
 
   constructor(private readonly memory: ConnectionMemory) {}
 
-  get isClaiming(): boolean {
-    return this.memory.claims.size > 0 && this.memory.claims.has(this);
-  }
-
   /** Counts the request as waiting, with this size. Returns false if it has grown, and should be rejected. */
   hold(bytes: number): boolean {
     if (this.isServing) this.release();
@@ -140,16 +135,21 @@ export class Reservation {
     this.isServing = true;
   }
 
-  /** Reserves the memory now or in the connection's turn, and then calls `onGranted`. */
-  claim(bytes: number, onGranted: () => void): void {
+  /** Reserves the memory and returns true, or else does so in the connection's turn and calls `onGranted`. */
+  claim(bytes: number, onGranted: () => void): boolean {
     const { memory } = this;
     assert(!this.isServing, "a request does not wait for the class that it is in");
     if (memory.claims.size === 0 && memory.admits(bytes)) {
       this.reserve(bytes);
-      return onGranted();
+      return true;
     }
     memory.claims.set(this, { bytes, onGranted });
     memory.awaitTurn();
+    return false;
+  }
+
+  withdraw(): void {
+    this.memory.claims.delete(this);
   }
 
   /** Gives back the memory, and withdraws a claim. */
@@ -158,7 +158,7 @@ export class Reservation {
     this.bytes = 0;
     this.isServing = false;
     if (isServing) return memory.giveBack(bytes);
-    memory.claims.delete(this);
+    this.withdraw();
     if (bytes > 0) memory.waiting.add(-bytes);
   }
 }

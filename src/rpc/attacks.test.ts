@@ -662,16 +662,17 @@ test("a client that ignores the narrowed windows is rejected once its messages e
   expect(memory.waiting.bytes).toBeLessThanOrEqual(5 * MIB);
 });
 
-test("silent clients keep their reservations until memory is tight", async () => {
-  const { serving } = server.group.memory;
-  serving.limit = KIB;
-  for (const isTight of [false, true]) {
-    if (isTight) makeMemoryTight();
-    (await open()).send(headers(1), data(1, message(Buffer.alloc(MIB)).subarray(0, KIB)));
-    await expect.poll(() => serving.isFull).toBe(true);
-    await pass(BUDGETS.socketStallMs / 1_000 + 4);
-    expect([serving.bytes, logLines.length]).toEqual([0, isTight ? 2 : 0]);
-  }
+test("an abandoned message is kept until memory is tight", async () => {
+  const { waiting } = server.group.memory;
+  const client = await open();
+  client.send(headers(1), data(1, message(Buffer.alloc(MIB)).subarray(0, KIB)));
+  await expect.poll(() => waiting.bytes).toBe(17 * KIB);
+  await pass(45);
+  expect([waiting.bytes, logLines]).toEqual([17 * KIB, []]);
+  makeMemoryTight();
+  await pass(45);
+  const refused = await client.until((f) => f.type === RST_STREAM);
+  expect(refused?.payload).toEqual(uint32(ErrorCode.RefusedStream));
 });
 
 function gzipCall(stream: number, body: Buffer, path?: string): Buffer {

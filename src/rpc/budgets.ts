@@ -43,8 +43,8 @@ export const BUDGETS = {
   /** The receive window of a connection. */
   connectionWindowBytes: 2 * MIB,
   /**
-   * A larger message needs its memory reserved before it gets its window. While one waits for that, this is the
-   * receive window of its connection's streams. A connection may always have this much in calls.
+   * The receive window of a stream while memory is tight, so that larger messages wait. A connection may
+   * always have this much in calls.
    */
   smallMessageBytes: 16 * KIB,
   /** The number of concurrent streams on one connection, unless the configuration allows fewer. */

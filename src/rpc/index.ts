@@ -1,7 +1,7 @@
 // The rpc module implements gRPC, HTTP/2 and TLS for both clients and servers, directly on Node's sockets. It
 // knows nothing about etcd's services. DESIGN.md explains its layers.
 
-export { Reservation } from "#fairness";
+export { Reservation, Upload, type UploadOwner } from "#fairness";
 export { BUDGETS, MESSAGE_BYTES_MAX } from "./budgets.js";
 export { ADDRESSES } from "./dns/addresses.js";
 export { canonicalAddress } from "./dns/hosts-file.js";

@@ -1,10 +1,11 @@
 // Splits a request body into a sequence of JSON objects. Reading pauses while the consumer is busy, so a body
-// of any length needs only the memory for one object. A large object is read on once its memory is reserved,
+// of any length needs only the memory for one object. A large object may have to wait while memory is tight,
 // and reading counts toward its client's share of the event loop.
 
 import type { IncomingMessage } from "node:http";
-import { ErrRequestTooManyRequests, StatusCode } from "#proto";
-import { BUDGETS, Reservation, type ServerConnection } from "#rpc";
+import { StatusCode } from "#proto";
+import { BUDGETS, type ServerConnection } from "#rpc";
+import { BodyUpload } from "./body-upload.js";
 import { failure } from "./errors.js";
 
 /**
@@ -22,8 +23,6 @@ const SPACE: ReadonlySet<number> = new Set(Buffer.from(" \t\r\n"));
 export const JSON_BYTES_PER_MS = 128 * 1024;
 /** About how long it takes to translate a request and its response, apart from their bytes. */
 export const REQUEST_MS = 0.5;
-/** The memory of a request whose body waits: its connections, and what Node has read ahead. */
-const WAITING_BODY_BYTES = 192 * 1024;
 /** Small objects that arrive together share a turn, up to this size. A turn for each would starve renewals. */
 const TURN_BYTES = 4096;
 
@@ -40,7 +39,7 @@ export async function* jsonObjects(
 ): AsyncGenerator<Uint8Array> {
   let held: Buffer[] = [];
   let length = 0;
-  const reservation = new Reservation(served.memory);
+  let upload: BodyUpload | undefined;
   let paidBytes = 0;
   const declaredBytes = Number(body.headers["content-length"] ?? 0);
   const bodyBytes = Math.min(declaredBytes || served.maxReceiveBytes, bytesMax);
@@ -62,10 +61,8 @@ export async function* jsonObjects(
         length += part.length;
         if (length > bytesMax) throw tooLong(length, bytesMax);
         if (length > BUDGETS.smallMessageBytes) {
-          if (!reservation.isServing)
-            await reserve(reservation, at === undefined ? bodyBytes : length, body, served);
-          if (length > reservation.bytes) reservation.reserve(length);
-          served.readBytes += part.length;
+          upload ??= new BodyUpload(body, served, at === undefined ? bodyBytes : length);
+          await upload.onArrived(length, at !== undefined);
         }
         if (part.length > paidBytes) {
           paidBytes = part.length + Math.min(rest.length + body.readableLength, TURN_BYTES);
@@ -75,13 +72,14 @@ export async function* jsonObjects(
         if (at === undefined) continue;
         yield Buffer.concat(held);
         held = [];
-        reservation.release();
+        upload?.close();
+        upload = undefined;
         length = 0;
       }
     }
     if (end.isInside) throw failure(StatusCode.InvalidArgument, "unexpected EOF");
   } finally {
-    reservation.release();
+    upload?.close();
   }
 }
 
@@ -130,25 +128,4 @@ class ObjectEnd {
 function tooLong(bytes: number, bytesMax: number): Error {
   const text = `grpc: received message larger than max (${bytes} vs. ${bytesMax})`;
   return failure(StatusCode.ResourceExhausted, text);
-}
-
-/** Waits for the memory of an object. Throws if there is none to wait with, or if the client has left. */
-async function reserve(
-  reservation: Reservation,
-  bytes: number,
-  body: IncomingMessage,
-  served: ServerConnection,
-): Promise<void> {
-  let settle = (): void => {};
-  const settled = new Promise<void>((resolve) => (settle = resolve));
-  reservation.claim(bytes, settle);
-  if (reservation.isServing) return;
-  if (!reservation.hold(WAITING_BODY_BYTES)) {
-    served.group.overloadLog.rejected(served.account, "request memory");
-    throw failure(StatusCode.ResourceExhausted, ErrRequestTooManyRequests.message);
-  }
-  body.socket.once("close", settle);
-  await settled;
-  body.socket.off("close", settle);
-  if (!reservation.isServing) throw failure(StatusCode.Canceled, "context canceled");
 }

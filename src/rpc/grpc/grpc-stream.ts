@@ -104,7 +104,7 @@ export abstract class GrpcStream extends Http2Stream {
     const grown = partial.bytes.length - partial.counted;
     partial.counted += grown;
     this.connection.assemblyBytes += grown;
-    if (grown > 0) this.onGrown(partial);
+    this.onGrown(partial);
     return pos;
   }
 
@@ -113,7 +113,7 @@ export abstract class GrpcStream extends Http2Stream {
     partial.isExpected = true;
   }
 
-  /** Called when the buffer of such a message has grown. */
+  /** Called when such a message has grown, and is still incomplete. */
   protected onGrown(_partial: PartialMessage): void {}
 
   private failReceive(text: string): void {
@@ -208,7 +208,7 @@ export class PartialMessage {
   /** The length of prefix and body, or of the prefix alone until `expectBody` is called. */
   need = MESSAGE_PREFIX_BYTES;
   bodyExpected = false;
-  /** Whether there is memory for all of it. Until then, its buffer only doubles. */
+  /** Whether its buffer may grow far ahead of its bytes. Otherwise it only doubles. */
   isExpected = false;
   /** Its part of the connection's `assemblyBytes`. */
   counted = 0;

@@ -4,12 +4,12 @@
 //
 // Backpressure works end to end: the client's window is replenished only when the HTTP server has read the
 // body, and a response is paused while the client does not read it. A request may be a watch, and the
-// gateway reserves the memory for its body, so it always counts as waiting (fairness/memory-budget.ts).
+// gateway counts the memory of its body, so it always counts as waiting (fairness/memory-budget.ts).
 
 import { type ClientRequest, type Server as HttpServer, type IncomingMessage, request } from "node:http";
 import { type Duplex, duplexPair } from "node:stream";
 import type { TLSSocket } from "node:tls";
-import { type ConnectionMemory, Reservation } from "#fairness";
+import { type ConnectionMemory, type Intake, Reservation } from "#fairness";
 import { BUDGETS } from "../budgets.js";
 import type { Http2Connection } from "../http2/connection.js";
 import { writeHeaders } from "../http2/frame-writer.js";
@@ -35,7 +35,7 @@ const PATH = /^\/[\x21-\xff]*$/;
 /** The part of `ServerConnection` that a bridged stream uses. */
 interface BridgeOwner extends Http2Connection {
   readonly memory: ConnectionMemory;
-  narrowWindows(): void;
+  readonly intake: Intake;
   refuse(stream: Http2Stream): void;
   countHead(head: RequestHead, by: 1 | -1): number;
 }
@@ -65,7 +65,7 @@ export class HttpBridgeStream extends Http2Stream {
   /** Counts more memory. Without any, a request that has not started is rejected, and false is returned. */
   count(bytes: number): boolean {
     const { connection, reservation } = this;
-    if (connection.memory.isContended) connection.narrowWindows();
+    connection.intake.holdIfTight();
     if (reservation.hold(reservation.bytes + bytes)) return true;
     if (this.outgoing === undefined) connection.refuse(this);
     return !this.closed;

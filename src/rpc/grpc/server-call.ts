@@ -9,7 +9,7 @@
 // effect.
 
 import { assert, EMPTY_BYTES, errorStack, errorText, Panic, WireError } from "#base";
-import { type ConnectionMemory, Reservation } from "#fairness";
+import { type ConnectionMemory, type Intake, Reservation, Upload, type UploadOwner } from "#fairness";
 import { messageTooLarge, type RpcError, StatusCode } from "#proto";
 import { BUDGETS } from "../budgets.js";
 import type { Http2Connection } from "../http2/connection.js";
@@ -108,6 +108,7 @@ const UNMARSHAL_STREAM = "grpc: failed to unmarshal the received message";
 interface CallOwner extends Http2Connection, ConnectionSlot {
   readonly relay: object | undefined;
   readonly memory: ConnectionMemory;
+  readonly intake: Intake;
   readonly queue: CallQueue;
   readonly hasMuchUnread: boolean;
   readonly inbox: StreamInbox;
@@ -117,12 +118,11 @@ interface CallOwner extends Http2Connection, ConnectionSlot {
   readonly origin: CallOrigin | undefined;
   readonly onPanic: ((panic: Panic) => void) | undefined;
   awaitTurn(): void;
-  narrowWindows(): void;
   refuse(call: ServerCall): void;
   countHead(head: RequestHead, by: 1 | -1): number;
 }
 
-export class ServerCall extends GrpcStream implements InboxCall {
+export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
   /** Free for use by the handler. */
   context: unknown = undefined;
   /**
@@ -161,6 +161,8 @@ export class ServerCall extends GrpcStream implements InboxCall {
   private isInFlight = false;
   /** The memory of the request, or of the message that a stream is receiving. */
   readonly reservation: Reservation;
+  /** Set for a large request. */
+  private upload: Upload | undefined = undefined;
   private headersSent = false;
   /** How many bytes are still missing from a response that `beginReply` has begun. */
   private pieceBytesLeft = 0;
@@ -498,10 +500,12 @@ export class ServerCall extends GrpcStream implements InboxCall {
     this.pending = message;
     this.messageBytes = message.length;
     this.isCompressed = isCompressed;
-    // A compressed message has claimed too little.
-    if (isCompressed) reservation.release();
-    const isAccepted = reservation.isClaiming ? reservation.hold(message.length) : owner.queue.add(this);
-    if (!isAccepted) owner.refuse(this);
+    if (isCompressed) {
+      // Its real size is known only when it is dispatched.
+      this.upload?.close();
+      reservation.release();
+    } else if (this.upload?.onComplete() === false) return;
+    if (!owner.queue.add(this)) owner.refuse(this);
   }
 
   /** Further messages of a call that takes one are ignored, as in Go's gRPC. */
@@ -510,32 +514,45 @@ export class ServerCall extends GrpcStream implements InboxCall {
   }
 
   protected override get replenishes(): boolean {
-    return super.replenishes && !this.reservation.isClaiming;
+    const { partial, upload } = this;
+    if (upload === undefined || partial === undefined) return super.replenishes;
+    if (upload.state === "reading") return partial.need - partial.length > this.receiveWindow;
+    return upload.state !== "held";
   }
 
-  /** A large request gets the window for its rest once its memory is reserved. */
   protected override onLength(partial: PartialMessage): void {
     if (!this.method.takesOneMessage || partial.need <= BUDGETS.smallMessageBytes) return;
-    const { owner, reservation } = this;
     const bytes = partial.need + BUDGETS.callOverheadBytes;
-    if (owner.relay === undefined) reservation.claim(bytes, () => this.onReserved());
+    if (this.owner.relay === undefined) this.upload = new Upload(this.owner.intake, this, bytes);
     else {
       // A relay has waited for the memory of the body that it translated into this message.
-      reservation.reserve(bytes);
-      this.onReserved();
+      this.reservation.reserve(bytes);
+      this.onResumed();
     }
-    if (reservation.isClaiming) owner.narrowWindows();
+    partial.isExpected = this.upload?.isExpected ?? true;
   }
 
-  private onReserved(): void {
-    const { owner, partial } = this;
-    owner.replenishStreamWindow(this, partial === undefined ? 0 : partial.need - partial.length);
-    if (partial !== undefined) partial.isExpected = true;
-    else if (owner.queue.add(this)) owner.awaitTurn();
+  onResumed(): void {
+    const { partial } = this;
+    if (partial === undefined) return;
+    partial.isExpected = this.upload?.isExpected ?? true;
+    // A window that is granted ahead cannot be narrowed again.
+    const aheadBytes = this.upload?.state === "reading" ? 0 : partial.need - partial.length;
+    this.owner.replenishStreamWindow(this, aheadBytes);
   }
 
-  protected override onGrown({ bytes, need }: PartialMessage): void {
-    const { owner, reservation } = this;
+  onAdmitted(): void {
+    if (this.owner.queue.add(this)) this.owner.awaitTurn();
+  }
+
+  onRejected(): void {
+    this.owner.refuse(this);
+  }
+
+  protected override onGrown({ bytes, length, need }: PartialMessage): void {
+    const { owner, reservation, upload } = this;
+    if (upload !== undefined)
+      return upload.onArrived(Math.max(length, BUDGETS.smallMessageBytes) + BUDGETS.callOverheadBytes);
     if (reservation.isServing || reservation.hold(bytes.length + BUDGETS.callOverheadBytes)) return;
     // A renewal or another small message may happen to span two frames.
     if (need <= BUDGETS.urgentCallBytes || owner.assemblyBytes <= BUDGETS.smallMessageBytes) return;
@@ -610,6 +627,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
       if (queue.length > 0) this.owner.awaitTurn();
     }
     const { cleansUp, stats, timer } = this.method;
+    this.upload?.close();
     if (!cleansUp || !this.dispatched) this.reservation.release();
     stats.handled[code]++;
     this.audit?.onEnded(code, text);

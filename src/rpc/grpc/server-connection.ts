@@ -5,7 +5,7 @@
 import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import type { Panic } from "#base";
-import { type Account, addressOf, ConnectionMemory, targetOf } from "#fairness";
+import { type Account, addressOf, ConnectionMemory, Intake, targetOf } from "#fairness";
 import { BUDGETS, DEFAULTS } from "../budgets.js";
 import type { CutReason } from "../http2/abuse.js";
 import { CLOSED_BY_US } from "../http2/closed-streams.js";
@@ -18,7 +18,7 @@ import type { HeaderBlock } from "../http2/hpack-decoder.js";
 import { literalBlock } from "../http2/hpack-encoder.js";
 import { IncomingFrames } from "../http2/incoming-frames.js";
 import { Keepalive } from "../http2/keepalive.js";
-import { DEFAULT_WINDOW_BYTES, ErrorCode, Setting, STREAM_ID_MAX } from "../http2/protocol.js";
+import { ErrorCode, Setting, STREAM_ID_MAX } from "../http2/protocol.js";
 import { StallWatch } from "../http2/stall-watch.js";
 import type { Http2Stream } from "../http2/stream.js";
 import { commonNameOf } from "../x509/certificate-names.js";
@@ -75,8 +75,7 @@ export class ServerConnection extends Http2Connection {
   readonly inbox: StreamInbox = new StreamInbox(this);
   /** True while the connection waits for a turn of the dispatcher. */
   private awaitsTurn = false;
-  /** True while streams begin with a window of `smallMessageBytes`. */
-  private isNarrow = false;
+  readonly intake: Intake = new Intake(this.group.memory, (isHolding) => this.narrowWindows(isHolding));
   /** So little that narrowing closes no window of a stream whose input is consumed. */
   protected override readonly replenishBytes = BUDGETS.smallMessageBytes / 2;
   /** The memory used by the headers of open streams. */
@@ -94,7 +93,6 @@ export class ServerConnection extends Http2Connection {
   readonly memory: ConnectionMemory;
   private bridges: BridgeQueue | undefined = undefined;
   private readonly keepalive: Keepalive;
-  private readonly inputWatch = new StallWatch(BUDGETS.sweepMs);
   private readonly memoryWatch = new StallWatch(BUDGETS.socketStallMs);
   private readonly queueWatch = new StallWatch(BUDGETS.unreadMs);
   private sentAtSweep = 0;
@@ -125,7 +123,7 @@ export class ServerConnection extends Http2Connection {
       true,
     );
     this.introduce(Setting.MaxConcurrentStreams, server.options.maxConcurrentStreams);
-    if (this.memory.isContended || this.isCrowded) this.narrowWindows();
+    this.intake.holdIfTight();
     this.touch();
   }
 
@@ -255,15 +253,9 @@ export class ServerConnection extends Http2Connection {
     this.charged = account;
   }
 
-  /** Whether even the smallest connection windows together let in enough to make memory tight. */
-  private get isCrowded(): boolean {
-    return this.group.members.size * DEFAULT_WINDOW_BYTES > this.group.memory.waiting.limit / 2;
-  }
-
   /** Changes the window of every stream (RFC 9113 §6.9.2). A narrow one lets only small messages pass. */
-  narrowWindows(isNarrow = true): void {
-    if (isNarrow === this.isNarrow || this.stopped) return;
-    this.isNarrow = isNarrow;
+  private narrowWindows(isNarrow: boolean): void {
+    if (this.stopped) return;
     const bytes = isNarrow ? BUDGETS.smallMessageBytes : BUDGETS.streamWindowBytes;
     writeSettings(this.out, [[Setting.InitialWindowSize, bytes]]);
     this.touch();
@@ -451,20 +443,13 @@ export class ServerConnection extends Http2Connection {
   }
 
   protected override onSweep(second: number): void {
-    const { memory, queue, sender } = this;
-    const awaitsInput = memory.reservedBytes > 0 && queue.length + queue.callsInFlight === 0;
-    const isSilent = this.inputWatch.isStuck(
-      awaitsInput,
-      Math.floor(this.readBytes / BUDGETS.frameBytes),
-      second,
-    );
-    const isStalled = isSilent || this.hasMuchUnread;
+    const { hasMuchUnread: isStalled, memory, sender } = this;
+    this.intake.sweep(this.wantsInput && this.wantsData);
     memory.setStalled(isStalled);
     const blocksOthers =
       isStalled && this.group.memory.isTight && memory.serving.bytes + memory.waiting.bytes > 0;
-    if (this.memoryWatch.isStuck(blocksOthers, isSilent ? 0 : sender.bytesSent, second))
+    if (this.memoryWatch.isStuck(blocksOthers, sender.bytesSent, second))
       return this.cut("socket-stalled", "the peer holds memory that others wait for");
-    if (!memory.isContended) this.narrowWindows(this.isCrowded);
     this.bridges?.onSweep();
     const isSlow = (sender.bytesSent - this.sentAtSweep) * sweeps(BUDGETS.queueDrainMs) < sender.queuedBytes;
     this.sentAtSweep = sender.bytesSent;

@@ -52,8 +52,6 @@ export class ConnectionGroup {
   headBytes = 0;
   queuedBytes = 0;
   readonly memory = new MemoryBudget();
-  /** The connections share this for their receive windows, which bound what arrives without a reservation. */
-  windowBytes = Number.POSITIVE_INFINITY;
   readonly overloadLog: OverloadLog;
   readonly dispatcher: Dispatcher;
   readonly members = new Set<GroupedConnection>();

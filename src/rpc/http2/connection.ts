@@ -52,14 +52,10 @@ export abstract class Http2Connection {
   readonly headers = new HeaderAssembler();
   /** The connection's flow-control window: how many bytes of DATA the peer may still send. */
   receiveWindow: number = DEFAULT_WINDOW_BYTES;
-  /** What streams were granted ahead, and the connection's window has yet to include. */
-  private aheadBytes = 0;
   /** A stream's window is replenished once this much of it is used. */
   protected readonly replenishBytes: number = BUDGETS.streamWindowBytes / 2;
   /** The second in which the last byte arrived. */
   protected receivedAt: number;
-  /** All input so far, including what a relay has read for this connection. */
-  readBytes = 0;
   /** When the last chunk arrived, on the group's clock. */
   receivedMs = 0;
   /** The size of the last chunk. */
@@ -187,7 +183,6 @@ export abstract class Http2Connection {
     if (this.stopped) return this.discard(chunk.length);
     this.receivedAt = this.group.second;
     this.chunkBytes = chunk.length;
-    this.readBytes += chunk.length;
     this.receivedMs = this.group.clock.now();
     this.processing = true;
     this.reader.feed(chunk);
@@ -364,13 +359,10 @@ export abstract class Http2Connection {
   /** Replenishes the connection's window, with one WINDOW_UPDATE for many DATA frames. */
   private replenishWindow(): void {
     if (this.stopped) return;
-    const { members, windowBytes } = this.group;
-    const share = Math.max(DEFAULT_WINDOW_BYTES, Math.floor(windowBytes / members.size));
-    const more = Math.min(share + this.aheadBytes, BUDGETS.connectionWindowBytes) - this.receiveWindow;
+    const more = BUDGETS.connectionWindowBytes - this.receiveWindow;
     if (more < this.receiveWindow || !this.wantsData) return;
     writeWindowUpdate(this.out, 0, more);
     this.receiveWindow += more;
-    this.aheadBytes = Math.max(0, this.aheadBytes - more);
   }
 
   /**
@@ -380,7 +372,6 @@ export abstract class Http2Connection {
   replenishStreamWindow(stream: Http2Stream, aheadBytes = 0): void {
     const used = BUDGETS.streamWindowBytes - stream.receiveWindow + aheadBytes;
     if (used < this.replenishBytes || stream.closed || stream.remoteClosed || this.stopped) return;
-    this.aheadBytes += Math.min(aheadBytes, used);
     stream.receiveWindow += used;
     writeWindowUpdate(this.out, stream.id, used);
     this.touch();

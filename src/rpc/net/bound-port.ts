@@ -25,7 +25,7 @@ export class BoundPort {
   private readonly early = new Set<Socket>();
   private onConnection: (socket: Socket) => void = (socket) => this.hold(socket);
 
-  private constructor() {
+  private constructor(private readonly connectionsMax: number) {
     this.server = createServer({ noDelay: true });
     this.server.on("connection", (socket: Socket) => this.onConnection(withTcpKeepalive(socket)));
     this.server.on("connection", yieldToConnections);
@@ -40,13 +40,13 @@ export class BoundPort {
     logger: Logger = SILENT,
     connectionsMax = Number.POSITIVE_INFINITY,
   ): Promise<BoundPort> {
-    const bound = new BoundPort();
+    const bound = new BoundPort(connectionsMax);
     bound.server.maxConnections = connectionsMax;
     const log = new LimitedLog(logger, NODE_CLOCK);
     bound.server.on("drop", (peer) =>
       log.warn("closed a new connection, because the port has reached its limit", () => ({
         "remote-addr": peer?.remoteAddress,
-        "connections-max": connectionsMax,
+        "connections-max": bound.server.maxConnections,
         remedy:
           "find the client that leaks connections with `ss -tn`, or raise the memory or open files limit",
       })),
@@ -60,6 +60,11 @@ export class BoundPort {
   get port(): number {
     const address = this.server.address();
     return address !== null && typeof address === "object" ? address.port : 0;
+  }
+
+  /** Sets a limit on connections, which applies if it is below that of `bind`. */
+  limitConnections(count: number): void {
+    this.server.maxConnections = Math.min(count, this.connectionsMax);
   }
 
   /** Passes every connection to `onConnection`, beginning with those that were held. */

@@ -205,7 +205,7 @@ test.each(["HTTP/1.1", "HTTP/2"])(
   "while memory is short, a body that has no reader yet stays with its %s client",
   async (protocol) => {
     const rpc = rpcServer();
-    rpc.group.memory.serving.limit = -1;
+    rpc.group.memory.waiting.bytes = 0.75 * rpc.group.memory.waiting.limit;
     const web = http.createServer();
     closers.push(() => web.closeAllConnections());
     const { port } = await listen({ rpc, http: web, tls: tlsServer, alsoPlain: true });
