@@ -2,6 +2,7 @@
 // write and a read, and every error that the flood got must be one that clients retry. It needs root.
 //
 //   npm run suite memory -- [--limit-mib 256] [--seconds 8] [--only largePuts,largeLists] [--etcd FILE]
+//                           [--haproxy]
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,6 +13,7 @@ import { parseArgs } from "node:util";
 import { Endpoint, Ports } from "../../../tools/bench/endpoints.mjs";
 import { MemoryCgroup } from "./cgroup.mjs";
 import { Floods } from "./floods.mjs";
+import { startHaproxy } from "./haproxy.mjs";
 
 const MIB = 1024 * 1024;
 const FLOODS = [
@@ -31,6 +33,7 @@ const { values: options } = parseArgs({
   options: {
     "limit-mib": { type: "string", default: "256" },
     seconds: { type: "string", default: "8" },
+    haproxy: { type: "boolean", default: false },
     only: { type: "string", default: FLOODS.join() },
     etcd: { type: "string", default: fileURLToPath(new URL("../../../bin/etcd", import.meta.url)) },
   },
@@ -47,10 +50,13 @@ for (const name of names) {
   const directory = mkdtempSync(join(tmpdir(), "etcd-memory-"));
   const cgroup = new MemoryCgroup(Number(options["limit-mib"]) * MIB);
   const member = new Endpoint("member", [...cgroup.enter, options.etcd]);
+  let proxy;
   try {
     await member.create(directory, new Ports());
-    if (!(await survives(name, member, cgroup))) hasFailed = true;
+    if (options.haproxy) proxy = await startHaproxy(directory, member.port, name !== "jsonPuts");
+    if (!(await survives(name, member, cgroup, (proxy ?? member).port))) hasFailed = true;
   } finally {
+    await proxy?.stop();
     await member.stop("SIGKILL");
     await cgroup.remove();
     rmSync(directory, { recursive: true });
@@ -60,10 +66,10 @@ for (const name of names) {
 process.exit(hasFailed || isInterrupted ? 1 : 0);
 
 /** Runs one flood, prints its outcome, and returns whether the member has passed. */
-async function survives(name, member, cgroup) {
+async function survives(name, member, cgroup, port) {
   const endMs = performance.now() + Number(options.seconds) * 1000;
   const isOver = () => isInterrupted || member.child === undefined || performance.now() > endMs;
-  const floods = new Floods(member.port, isOver);
+  const floods = new Floods(port, isOver);
   floods[name]().catch((error) => isOver() || floods.unexpected.add(error.message));
   let peakBytes = 0;
   for (; !isOver(); await sleep(10)) peakBytes = Math.max(peakBytes, cgroup.anonymousBytes);
