@@ -23,6 +23,8 @@ import type { Listeners } from "./listeners.js";
 
 export type AutoJoinOptions = BootOptions & Environment & { readonly ask: Questions };
 
+const WITH_SETTINGS =
+  "With a settings file, it is enough to restore one member: replace all arguments by --config-file /etc/default/etcd";
 const START_EMPTY = "To start an empty cluster instead, use a backup location without backups";
 
 /** One attempt to start a member with --auto-join. */
@@ -148,7 +150,7 @@ async function restoreInstructions(given: EtcdConfig): Promise<string | undefine
   ].join(" ");
   return (
     `restore the same backup on every member, then start them again. For this member and ${what}: ` +
-    `\`${command}\`. ${START_EMPTY}`
+    `\`${command}\`. ${WITH_SETTINGS}. ${START_EMPTY}`
   );
 }
 

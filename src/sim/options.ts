@@ -5,7 +5,7 @@ import { parseArgs } from "node:util";
 import { FIRST_AUTO_JOIN_SEED } from "./auto-join/plan.js";
 import { CANARY, PLANTED_BUGS } from "./bugs/all.js";
 import type { Plan } from "./plan.js";
-import { FIRST_LOST_QUORUM_SEED, FIRST_RECOVERY_SEED } from "./recovery/plan.js";
+import { FIRST_LOST_QUORUM_SEED, FIRST_RECOVERY_SEED, FIRST_REGROWTH_SEED } from "./recovery/plan.js";
 
 export const HELP = `Simulates whole clusters from seeds and checks their guarantees.
 
@@ -24,7 +24,7 @@ Run many seeds on all cores (exit code 1 if one fails):
   --first N           the first new seed (default: derived from the clock); from ${FIRST_AUTO_JOIN_SEED} on, the
                       members run with --auto-join, lose disks and change their lists; from ${FIRST_RECOVERY_SEED} on,
                       they also save backups, get the wrong volumes and are restored; from ${FIRST_LOST_QUORUM_SEED} on,
-                      they lose their quorum, and one is recovered
+                      they lose their quorum, and one is recovered; from ${FIRST_REGROWTH_SEED} on, one is restored alone
 
 Test the simulation itself:
   --determinism N     run N seeds twice, starting at --first (default 1); exit code 1 if two runs differ
