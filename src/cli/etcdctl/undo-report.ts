@@ -73,7 +73,7 @@ function leaseGoneLine(step: Step): string {
   return lineOf("left out", step, `its lease ${hexId(step.wanted?.lease ?? 0n)} is gone`);
 }
 
-export function planJson({ plan, target, until, revision, gaps }: Prepared): object {
+export function planJson({ plan, target, until, revision, gaps, isInDoubt }: Prepared): object {
   return {
     target_revision: target.revision,
     target_time: target.timeMs === undefined ? undefined : formatTime(target.timeMs),
@@ -83,6 +83,7 @@ export function planJson({ plan, target, until, revision, gaps }: Prepared): obj
     gaps: gaps.map(({ after, upTo }) => ({ first: after + 1, last: upTo })),
     writes: plan.writes.map(stepJson),
     conflicts: plan.conflicts.map(stepJson),
+    in_doubt: isInDoubt || undefined,
     lease_gone: plan.leaseGone.map(stepJson),
   };
 }

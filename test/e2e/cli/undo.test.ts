@@ -198,7 +198,7 @@ test("keys that were deleted one by one are restored", async () => {
   expect(await keys()).toEqual(names.map((name) => `${name}=1`));
 });
 
-test("a deletion after a pause is a conflict, and the command fails until the mistake has an end", async () => {
+test("a deletion after a pause is a conflict, and the command warns until the mistake has an end", async () => {
   // These writes come before the member's first tick, and must have times nevertheless.
   const { client, kv, ctl, keys } = await start(["--heartbeat-interval=2000", "--election-timeout=10000"]);
   await kv.txn({ success: [op.put("/app/a", "1"), op.put("/app/token", "1")] });
@@ -213,10 +213,12 @@ test("a deletion after a pause is a conflict, and the command fails until the mi
   });
   onTestFinished(() => spy.mockRestore());
   const undo = ["undo", "/app/", "--to-revision=2", "--yes"];
-  const inDoubt = { code: 1, stderr: expect.stringContaining("whether they are part of the mistake") };
+  const inDoubt = { code: 0, stderr: expect.stringContaining("whether they are part of the mistake") };
   // The second run has nothing left to write.
   for (const _ of [1, 2]) expect(await ctl(...undo)).toMatchObject(inDoubt);
-  expect(await ctl(...undo, "--until-revision=3")).toMatchObject({ code: 0 });
+  expect(JSON.parse((await ctl(...undo, "-w", "json")).stdout).in_doubt).toBe(true);
+  expect(await ctl(...undo, "--fail-in-doubt")).toMatchObject({ ...inDoubt, code: 1 });
+  expect(await ctl(...undo, "--fail-in-doubt", "--until-revision=3")).toMatchObject({ code: 0, stderr: "" });
   expect(await keys()).toEqual(["/app/a=1"]);
 });
 

@@ -27,8 +27,8 @@ $ etcdctl undo /app/ --to-revision 1200
 $ etcdctl undo /app/config --exact --to-revision 1200 --yes
 $ etcdctl undo /app/ --to "2026-12-26 14:05" --until "2026-12-26 14:20" --from /backup
 
-The exit code is 0 if the whole plan was written. Otherwise the same command can be run again. It is also 1 if
-further deletions may be part of the mistake: name its end with --until.
+The exit code is 0 if the whole plan was written. Otherwise the same command can be run again. If undo warns
+that further deletions may be part of the mistake, name its end with --until.
 `,
   flags: [
     ...pointFlags("to", "POINT to go back to"),
@@ -36,6 +36,11 @@ further deletions may be part of the mistake: name its end with --until.
     ...SELECTION_FLAGS,
     ...SOURCE_FLAGS,
     flag("overwrite-conflicts", false, "also undo the changes that were made after the mistake"),
+    flag(
+      "fail-in-doubt",
+      false,
+      "exit with 1 if deletions that stay as conflicts may be part of the mistake",
+    ),
     flag("dry-run", false, "show the plan, without writing anything"),
     flag("yes", false, "write the plan without asking", { short: "y" }),
   ],
@@ -52,12 +57,13 @@ async function undo(context: Context): Promise<undefined> {
   streams.out(isJson ? `${JSON.stringify(planJson(prepared))}\n` : planText(prepared, flags.text("from")));
   if (flags.bool("dry-run")) return;
   if (prepared.plan.writes.length > 0) await write(context, client, prepared, isJson);
-  if (prepared.isInDoubt)
-    throw new ExitError(
-      ExitCode.Error,
-      "the deleted keys in conflict were not restored, because the history does not show whether they are part of the mistake. If they are, run the undo again with its last revision as --until-revision",
-    );
+  if (!prepared.isInDoubt) return;
+  if (flags.bool("fail-in-doubt")) throw new ExitError(ExitCode.Error, IN_DOUBT);
+  streams.err(`Warning: ${IN_DOUBT}\n`);
 }
+
+const IN_DOUBT =
+  "the deleted keys in conflict were not restored, because the history does not show whether they are part of the mistake. If they are, run the undo again with its last revision as --until-revision";
 
 async function write(context: Context, client: Client, prepared: Prepared, isJson: boolean): Promise<void> {
   const { flags, streams, host } = context;
