@@ -77,7 +77,8 @@ export function parseLimit(text: string): ClientLimit {
     if (name === undefined)
       throw new ValueError(`expected user=, address=, requests= or bytes=, not ${quoteText(part)}`);
     if (fields.has(name)) throw new ValueError(`${name}= is given twice; separate limits with commas`);
-    fields.set(name, value);
+    // The shell leaves the quotes in 'user="batch";requests=5'.
+    fields.set(name, value.replace(/^(?:"(.*)"|'(.*)'|“(.*)”|‘(.*)’)$/s, "$1$2$3$4"));
   }
   const limit = {
     user: fields.get("user") ?? "",

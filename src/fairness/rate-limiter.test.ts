@@ -15,6 +15,10 @@ test.each([
   ["address=::ffff:10.0.0.7;requests=1", { address: "10.0.0.7" }],
   ["address=::FFFF:a00:107;requests=1", { address: "10.0.1.7" }],
   ["address=0:0:0:0:0:ffff:10.0.0.7;requests=1", { address: "10.0.0.7" }],
+  [`user="batch";requests='5'`, { user: "batch", requestsPerSecond: 5 }],
+  ["user=“batch”;requests=1", { user: "batch" }],
+  [`user='"batch"';requests=1`, { user: '"batch"' }],
+  ["user=o'brien;requests=1", { user: "o'brien" }],
   ["user=*;requests=1", { user: "*", address: "" }],
 ])("reads %j", (text, limit) => {
   expect(parseLimit(text)).toMatchObject(limit);

@@ -53,6 +53,10 @@ describe("a configuration file", () => {
     ["3600", 3600, true],
     ["86400", 86_400, true],
     ["900000", 3600, true],
+    ["3600000", 3600, true],
+    ["86400000", 3600, true],
+    ["500000000", 0.5, false],
+    ["25000000", 0.025, false],
     ["604800000", 3600, true],
     ["1000000000", 1, false],
     ["50ms", 0.05, false],
@@ -246,11 +250,23 @@ tls-max-version: 'TLS1.3'
 const REFUSALS: readonly (readonly [text: string, reason: string])[] = [
   [
     "name: a\nsnapshot-count: many\n",
-    'FILE:2: snapshot-count must be a whole number from 0 to 18446744073709551615, not the string "many": write it without quotes',
+    'FILE:2: snapshot-count must be a whole number from 0 to 18446744073709551615, not the string "many": write only digits, without a unit or separators',
+  ],
+  [
+    'snapshot-count: "5"\n',
+    'FILE:1: snapshot-count must be a whole number from 0 to 18446744073709551615, not the string "5": write it without quotes',
+  ],
+  [
+    "max-request-bytes: 8MB\n",
+    'FILE:1: max-request-bytes must be a whole number from 0 to 18446744073709551615, not the string "8MB": write it in bytes, as 8000000',
+  ],
+  [
+    "max-request-bytes: 8,000\n",
+    'FILE:1: max-request-bytes must be a whole number from 0 to 18446744073709551615, not the string "8,000": write only digits, without a unit or separators',
   ],
   [
     "max-concurrent-streams: 4294967296\n",
-    "FILE:1: max-concurrent-streams must be a whole number from 0 to 4294967295, not 4294967296: write it without quotes",
+    "FILE:1: max-concurrent-streams must be a whole number from 0 to 4294967295, not 4294967296: write a number in that range",
   ],
   [
     "backend-batch-interval: soon\n",
@@ -282,7 +298,7 @@ const REFUSALS: readonly (readonly [text: string, reason: string])[] = [
   ],
   [
     "socket-options:\n  reuse-port: 1\n",
-    "FILE:1: reuse-port must be true or false, not 1: write one of them, without quotes",
+    "FILE:1: reuse-port must be true or false, not 1: write one of them",
   ],
   [
     "discovery-config: {client: {secure: none}}\n",

@@ -5,6 +5,7 @@
 // A value of the wrong type is rejected with the file, line, cause and remedy. Unknown keys are ignored as in
 // etcd, but reported, because they may be misspelt settings.
 
+import { parseBytes } from "#base";
 import { ConfigError } from "#embed";
 import {
   clampToNumber,
@@ -34,8 +35,11 @@ const UNITS_NS: Readonly<Record<string, number | undefined>> = {
   "auth-token-ttl": 1e9,
 };
 
-/** A bare number below `nsMin` is read as seconds if that gives an hour to a week. Any other gives an hour. */
-const BACKUP_INTERVAL = { nsMin: 1e9, secondsMin: 3600, secondsMax: 7 * 86_400 };
+/**
+ * A bare number means nanoseconds from `nsMin` on, and also if it is a multiple of `nsStep`, which no usual interval
+ * in seconds or milliseconds is. Any other is read as seconds if that gives an hour to a week, or else as an hour.
+ */
+const BACKUP_INTERVAL = { nsMin: 1e9, nsStep: 5e6, secondsMin: 3600, secondsMax: 7 * 86_400 };
 
 /**
  * Returns a flag's key in the file, where `a.b` means `b` in the mapping `a`. It is empty if there is none.
@@ -105,7 +109,8 @@ export class ConfigFile {
     const entry = this.entries.get("backup-interval");
     if (entry === undefined || !["number", "bigint"].includes(typeof entry.value)) return undefined;
     const given = Number(entry.value);
-    if (given <= 0 || given >= BACKUP_INTERVAL.nsMin) return undefined;
+    if (given <= 0 || given >= BACKUP_INTERVAL.nsMin || given % BACKUP_INTERVAL.nsStep === 0)
+      return undefined;
     const seconds = given <= BACKUP_INTERVAL.secondsMax ? given : 0;
     const corrected = { ...entry, value: `${Math.max(seconds, BACKUP_INTERVAL.secondsMin)}s` };
     this.entries.set("backup-interval", corrected);
@@ -148,12 +153,13 @@ export class ConfigFile {
     if (typeof whole === "bigint" && whole >= min && whole <= max) return clampToNumber(whole);
     if (flag.type === "duration")
       throw this.mismatch(entry, "a duration", "write it with a unit, as in 100ms, 30s or 1h");
-    throw this.mismatch(entry, `a whole number from ${min} to ${max}`, "write it without quotes");
+    throw this.mismatch(entry, `a whole number from ${min} to ${max}`, integerRemedy(flag, entry.value));
   }
 
   private bool(entry: YamlEntry): boolean {
     if (typeof entry.value === "boolean") return entry.value;
-    throw this.mismatch(entry, "true or false", "write one of them, without quotes");
+    const isQuoted = /^(?:true|false|yes|no|on|off)$/i.test(String(entry.value));
+    throw this.mismatch(entry, "true or false", `write one of them${isQuoted ? ", without quotes" : ""}`);
   }
 
   private texts(entry: YamlEntry): string[] {
@@ -165,6 +171,17 @@ export class ConfigFile {
   private mismatch({ key, value, line }: YamlEntry, wanted: string, remedy: string): ConfigError {
     return new ConfigError(`${this.path}:${line}: ${key} must be ${wanted}, not ${kindOf(value)}: ${remedy}`);
   }
+}
+
+function integerRemedy(flag: EtcdFlag, value: unknown): string {
+  if (typeof value !== "string") return "write a number in that range";
+  if (/^\s*[-+]?\d+\s*$/.test(value)) return "write it without quotes";
+  try {
+    if (flag.name.endsWith("-bytes")) return `write it in bytes, as ${Math.round(parseBytes(value))}`;
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+  }
+  return "write only digits, without a unit or separators";
 }
 
 /** Converts a duration such as "5s" to a number of units. Any other value is returned as it is. */
