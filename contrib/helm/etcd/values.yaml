@@ -19,6 +19,10 @@ updateStrategy: RollingUpdate
 # With auto, a release that began with version 0.1.0 of the chart gets no such Job, as its deployer may lack the permission.
 rolloutCheck: auto
 
+# Names the Jobs NAME-auth and NAME-check, without a hash of their spec. A Job cannot change, so if you deploy with
+# `kubectl apply`, you must then delete them before you apply a change.
+fixedJobNames: false
+
 # The guide explains how to grow the volumes of an existing release. The class cannot change.
 storage:
   size: 8Gi

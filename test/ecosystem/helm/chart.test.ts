@@ -160,6 +160,18 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     expect(names.filter(({ length }) => length > 63)).toEqual([]);
   });
 
+  test("a script can find each Job by a label, or by a fixed name", async () => {
+    const jobsOf = async (values: string): Promise<string[]> =>
+      Object.values(await render(`auth.rootPassword.secretName=p,${values}`))
+        .filter(({ kind }) => kind === "Job")
+        .map(({ metadata }) => `${metadata.labels["app.kubernetes.io/component"]}: ${metadata.name}`)
+        .sort();
+    expect((await jobsOf("replicas=3")).join()).toMatch(
+      /^auth: db-etcd-auth-\w{5},check: db-etcd-check-\w{5}$/,
+    );
+    expect(await jobsOf("fixedJobNames=true")).toEqual(["auth: db-etcd-auth", "check: db-etcd-check"]);
+  });
+
   test("readiness depends on the disk, and liveness does not", async () => {
     const [container] = (await render("replicas=3"))["StatefulSet/db-etcd"].spec.template.spec.containers;
     expect(container.readinessProbe.httpGet.path).toBe("/readyz?exclude=listed&include=disk");

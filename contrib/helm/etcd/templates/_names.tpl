@@ -19,6 +19,12 @@ first, so each spec gets a name of its own.
 {{ first . | trunc 57 }}-{{ last . | sha256sum | trunc 5 }}
 {{- end -}}
 
+{{/* Takes the chart's context, and the component and spec of a hook's Job. */}}
+{{- define "etcd-ts.hookName" -}}
+{{- $name := print (include "etcd-ts.name" (first .)) "-" (index . 1) -}}
+{{ if (first .).Values.fixedJobNames }}{{ $name }}{{ else }}{{ include "etcd-ts.jobName" (list $name (last .)) }}{{ end }}
+{{- end -}}
+
 {{- define "etcd-ts.labels" -}}
 app.kubernetes.io/name: etcd
 app.kubernetes.io/instance: {{ .Release.Name | quote }}

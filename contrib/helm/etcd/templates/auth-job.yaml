@@ -4,8 +4,9 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ include "etcd-ts.jobName" (list (print $name "-auth") $hook) }}
+  name: {{ include "etcd-ts.hookName" (list . "auth" $hook) }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+    app.kubernetes.io/component: auth
   annotations:
     helm.sh/hook: post-install,post-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -29,6 +30,7 @@ kind: Job
 metadata:
   name: {{ include "etcd-ts.jobName" (list (print $name "-auth") (print $spec .Release.Revision)) }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+    app.kubernetes.io/component: auth
 spec: {{- $spec | nindent 2 }}
 {{- end }}
 
@@ -48,6 +50,7 @@ kind: Job
 metadata:
   name: {{ $name }}-auth-first
   labels: {{- include "etcd-ts.labels" $ | nindent 4 }}
+    app.kubernetes.io/component: auth
   annotations:
     helm.sh/hook: pre-upgrade,pre-rollback
     # It runs after the Job that may reject the change.

@@ -26,8 +26,9 @@ know whether an earlier shrink has completed.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ include "etcd-ts.jobName" (list (print $name "-" .name) $spec) }}
+  name: {{ include "etcd-ts.hookName" (list $ .name $spec) }}
   labels: {{- include "etcd-ts.labels" $ | nindent 4 }}
+    app.kubernetes.io/component: check
   annotations:
     helm.sh/hook: {{ .hooks }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
