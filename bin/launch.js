@@ -6,6 +6,9 @@
 // the cache for its own Node to dist/bundle/compiled (scripts/precompile.mjs). With any other Node, the first
 // run saves its cache when it exits: in that directory or, if the package is read-only, in the user's cache
 // directory. Without a cache, the programs only start more slowly.
+//
+// A member loads some files long after its start, when an upgrade may have replaced the package. It therefore
+// keeps copies of them, which its threads share (src/storage/backend/package-files.ts).
 
 const fs = require("node:fs");
 const { basename, dirname, join, resolve } = require("node:path");
@@ -48,7 +51,10 @@ const MEMBER_FLAGS = {
   // MB. `node --heap-growing-percent=0 bin/etcd` restores that pace, which uses less memory and more CPU.
   "heap-growing-percent": "=300",
 };
+/** The bundle files of `etcd` and of its threads. */
+const MEMBER_FILES = /^(?:etcd[-.]|worker-|\w+-worker\.js$)/;
 let isThread = false;
+let isMember = false;
 
 /** The command-line flags of the Node process. */
 let flags = process.execArgv;
@@ -61,13 +67,16 @@ module.exports = function launch(program, flagsOfProcess) {
   flags = flagsOfProcess ?? flags;
   isThread = flagsOfProcess !== undefined;
   if (!isThread) becomeProgram(program);
-  if (program === "etcd") setMemberFlags();
+  isMember = program === "etcd";
+  if (isMember) setMemberFlags();
   // A run that only prints its version or help compiles too little to be worth caching. `etcdctl trial` must
   // not write to the member's data directory, which may be its user's home directory.
   if (isThread) setTimeout(saveCodeCache, THREAD_SAVES_AFTER_MS).unref();
   else if (!process.argv.some((arg) => /^(?:--?(?:version|help|h)|trial)$/.test(arg)))
     process.once("exit", saveCodeCache);
   load(`./${program}.js`);
+  // The single executable's files stay readable when it is replaced.
+  if (isMember && !require("node:sea").isSea()) keepFiles();
 };
 
 // For scripts/precompile.mjs.
@@ -95,11 +104,40 @@ function becomeProgram(program) {
   }
 }
 
+/** Keeps the member's files that have not been loaded yet, and a script that starts a thread from them. */
+function keepFiles() {
+  const { setEnvironmentData } = require("node:worker_threads");
+  for (const name of fs.readdirSync(BUNDLE)) {
+    if (!MEMBER_FILES.test(name) || modules.has(`./${name}`)) continue;
+    const content = fs.readFileSync(join(BUNDLE, name));
+    const shared = new SharedArrayBuffer(content.length);
+    content.copy(Buffer.from(shared));
+    setEnvironmentData(`etcd-ts/${name}`, shared);
+  }
+  setEnvironmentData(
+    "etcd-ts/thread",
+    `((module, require, __dirname) => { ${fs.readFileSync(__filename, "utf8")}
+      module.exports(process.argv[2], process.argv.slice(3));
+    })({}, require("node:module").createRequire(${JSON.stringify(__filename)}), ${JSON.stringify(__dirname)})`,
+  );
+}
+
+/**
+ * @param {string} path a file of the bundle, which is ASCII
+ * @returns {string}
+ */
+function readSource(path) {
+  // The tools would start more slowly if they loaded this module.
+  const threads = isMember || isThread ? require("node:worker_threads") : undefined;
+  const kept = threads?.getEnvironmentData(`etcd-ts/${basename(path)}`);
+  return kept === undefined ? fs.readFileSync(path, "latin1") : Buffer.from(kept).toString("latin1");
+}
+
 function load(name) {
   const known = modules.get(name);
   if (known !== undefined) return known.exports;
   const path = join(BUNDLE, name);
-  const source = fs.readFileSync(path, "latin1"); // the bundle is ASCII
+  const source = readSource(path);
   const { href } = pathToFileURL(path);
   const script = compile(source, href, cacheNameOf(source));
   const module = { exports: {} };

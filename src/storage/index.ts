@@ -12,6 +12,7 @@ export {
   type MemberDatabaseOptions,
   openMemberDatabase,
 } from "./backend/member-database.js";
+export { readBundleFile } from "./backend/package-files.js";
 export { type DatabaseChanges, rewriteDatabase } from "./backend/rewrite.js";
 export { lowerThreadPriority, serveRequests, WorkerHost, workerFile } from "./backend/worker-host.js";
 export { entriesInHead } from "./bbolt/file-head.js";

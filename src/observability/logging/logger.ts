@@ -9,9 +9,10 @@
 // Unlike in etcd, msg comes after the fields, and timestamps are always in UTC with milliseconds. The output
 // systemd/journal writes to standard error, from where systemd collects the lines.
 
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { errorStack, errorText, type Logger, type LogLevel, printable } from "#base";
 import type { EtcdConfig, LogFormat } from "#config";
+import { readBundleFile } from "#storage";
 import { type AsyncLogSink, BackgroundSink } from "./background-sink.js";
 import { JOURNAL, LogFile, type LogSink, logPath, parseRotation } from "./log-file.js";
 import type { Rotation } from "./rotated-files.js";
@@ -202,13 +203,11 @@ function callerOf(frame: string): string {
 }
 
 /**
- * Finds the source module for a line of the bundle. The table is located relative to this module, because a
+ * Finds the source module for a line of the bundle. The table is located relative to the package, because a
  * code cache from before the package was moved still has the old path in its stack frames.
  */
 function moduleAt(name: string, line: number): string {
-  bundled ??= JSON.parse(
-    readFileSync(new URL("../../bundle/etcd.json", import.meta.url), "utf8"),
-  ) as BundledModules;
+  bundled ??= JSON.parse(readBundleFile("etcd.json")) as BundledModules;
   const path = bundled[name.slice("bundle/".length)]?.findLast(([begin]) => begin <= line)?.[1];
   return path?.split("/").slice(-2).join("/") ?? name;
 }

@@ -14,12 +14,17 @@ import {
 } from "node:http";
 import type { Duplex } from "node:stream";
 import { type WebSocket, WebSocketServer } from "ws";
+import { errorCode } from "#base";
 import { tiedPair } from "#rpc";
 
 const PATHS = /^\/v3(beta)?\//;
 /** Headers that describe the connection rather than the request, and are not forwarded. */
 const OF_CONNECTION =
   /^(connection|upgrade|http2-settings|sec-websocket-.*|host|content-length|transfer-encoding)$/;
+
+const WS_MISSING =
+  "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n\r\n" +
+  "the npm package ws is missing; finish the installation of etcd-ts, and restart the member\n";
 
 /** The size limit of a WebSocket message, which is held in memory as a whole. */
 const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
@@ -43,11 +48,19 @@ export function isWebSocket({ headers, url }: IncomingMessage): boolean {
  */
 export function onUpgrade(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
   if (!isWebSocket(request)) return serveAsUsual(server, request, socket, head);
-  sockets ??= new WebSocketServer({
-    noServer: true,
-    clientTracking: false,
-    maxPayload: MESSAGE_BYTES_MAX,
-  });
+  try {
+    sockets ??= new WebSocketServer({
+      noServer: true,
+      clientTracking: false,
+      maxPayload: MESSAGE_BYTES_MAX,
+    });
+  } catch (error) {
+    // bin/launch.js loads the package only now, and npm removes it for a moment during an upgrade.
+    if (errorCode(error) !== "MODULE_NOT_FOUND") throw error;
+    socket.on("error", () => socket.destroy());
+    socket.end(WS_MISSING, () => socket.destroy());
+    return;
+  }
   sockets.handleUpgrade(request, socket, head, (client) => bridge(server, request, client));
 }
 

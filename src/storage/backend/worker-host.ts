@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import { type MessagePort, Worker } from "node:worker_threads";
 import { DiskError, errorCode, Panic } from "#base";
 import { CorruptImageError } from "../bbolt/format.js";
+import { keptThreadLauncher } from "./package-files.js";
 
 /** The names of the threads' bundles, which scripts/bundle.mjs creates. */
 export type ThreadName = "commit-worker" | "encrypt-worker" | "hash-worker" | "load-worker";
@@ -20,7 +21,8 @@ const LAUNCHER = new URL("../../../bin/worker.js", import.meta.url);
 /** Returns the bundle with a thread's code. Tests use it too, because a thread cannot load TypeScript. */
 export function workerFile(name: ThreadName): URL {
   const file = new URL(`../../../dist/bundle/${name}.js`, import.meta.url);
-  if (!existsSync(file)) throw new Error(`${fileURLToPath(file)} is missing: run "npm run build" first`);
+  if (keptThreadLauncher() === undefined && !existsSync(file))
+    throw new Error(`${fileURLToPath(file)} is missing: run "npm run build" first`);
   return file;
 }
 
@@ -104,7 +106,9 @@ export class WorkerHost {
     data: unknown,
     heapMaxMb: number,
   ) {
-    this.worker = new Worker(LAUNCHER, {
+    const kept = keptThreadLauncher();
+    this.worker = new Worker(kept ?? LAUNCHER, {
+      eval: kept !== undefined,
       argv: [basename(file.pathname, ".js"), ...process.execArgv],
       workerData: data,
       // The parent's flags (conditions, loaders) do not apply to bundled code. Warnings would only repeat
