@@ -40,7 +40,7 @@ import { zipFolder } from "./release/zip.mjs";
 
 /** Excludes Node's own package, the files that only library users need, and binaries for other systems. */
 const LEFT_OUT =
-  /^node_modules\/(?:node-|\.)|\.d\.[cm]?ts$|\.map$|\/musl_|^node_modules\/etcd-ts\/(?:dist\/cjs|docs)\//;
+  /^node_modules\/(?:node-|\.)|\.d\.[cm]?ts$|\.map$|\/musl_|^node_modules\/etcd-ts\/(?:dist\/cjs|docs|contrib|examples|src|tools)\//;
 
 const root = resolve(import.meta.dirname, "..");
 const out = join(root, "release");
@@ -199,7 +199,6 @@ async function release(packed, system) {
   if (isLinux) await writeLinuxPrograms(system, files, programs, license);
   else writeMacPrograms(installed(system), files, node, programs);
   fs.writeFileSync(join(programs, "LICENSE"), license);
-  copyFromCheckout(root, ["CHANGELOG.md"], programs);
   copyGuide(root, programs);
   packFolder(work, [name], join(out, `${name}.tar.gz`), date);
 }

@@ -3,10 +3,28 @@
 import { chmodSync, cpSync, lstatSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 
-const PATHS = ["docs", "contrib/grafana", "contrib/helm", "contrib/prometheus", "contrib/systemd"];
+/** The manual, and what it links to. */
+const PATHS = [
+  "docs",
+  "contrib",
+  "examples",
+  "ARCHITECTURE.md",
+  "CHANGELOG.md",
+  "CONTRIBUTING.md",
+  "README.md",
+  "SECURITY.md",
+];
+/** Of these directories, it links only to the Markdown files. */
+const SOURCES = ["src", "tools"];
 
 export function copyGuide(root, directory) {
-  copyFromCheckout(root, PATHS, directory);
+  const pages = SOURCES.flatMap((source) =>
+    readdirSync(join(root, source), { recursive: true })
+      .filter((name) => name.endsWith(".md"))
+      .map((name) => join(source, name)),
+  );
+  copyFromCheckout(root, [...PATHS, ...pages], directory);
+  for (const source of SOURCES) resetModes(join(directory, source));
 }
 
 /** Copies files and directories, with the modes that they have in git, whatever the checkout's umask was. */

@@ -2,9 +2,9 @@
 // empty directory, and used from there.
 
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
@@ -50,6 +50,17 @@ function run(program: string, ...args: string[]): string {
   return execFileSync(program, args, { cwd: user, encoding: "utf8" });
 }
 
+/** Returns the relative links of the README and the manual in `root` that lead to no file. */
+function deadLinksIn(root: string): string[] {
+  const manual = readdirSync(join(root, "docs"), { recursive: true, encoding: "utf8" });
+  const pages = manual.filter((name) => name.endsWith(".md")).map((name) => join("docs", name));
+  return ["README.md", "CHANGELOG.md", ...pages].flatMap((page) =>
+    [...readFileSync(join(root, page), "utf8").matchAll(/\]\((?!https?:)([^)#\s]+)/g)]
+      .filter(([, target]) => !existsSync(join(root, dirname(page), target)))
+      .map(([, target]) => `${page}: ${target}`),
+  );
+}
+
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), "etcd-test-package-"));
   user = join(folder, "user");
@@ -75,9 +86,18 @@ describe("the published package", () => {
     );
     expect(
       files.filter((name) =>
-        /\.map$|\.built$|\.precompiled$|bundle\/compiled|^dist\/sim|\.test\.|testkit/.test(name),
+        /\.map$|\.built$|\.precompiled$|bundle\/compiled|^dist\/sim|^dist\/.*\.test\.|^src\/.*\.ts$|testkit/.test(
+          name,
+        ),
       ),
     ).toEqual([]);
+  });
+
+  test("has every file that its manual links to, and so have the release packages", async () => {
+    expect(deadLinksIn(join(user, "node_modules/etcd-ts"))).toEqual([]);
+    const { copyGuide } = await import(join(ROOT, "scripts/release/guide.mjs"));
+    copyGuide(ROOT, join(folder, "guide"));
+    expect(deadLinksIn(join(folder, "guide"))).toEqual([]);
   });
 
   test("the commands start", () => {
