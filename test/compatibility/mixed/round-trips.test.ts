@@ -1,4 +1,4 @@
-// upgrade.test.ts runs the same check beside our last release.
+// upgrade.test.ts runs the same check beside 0.6.0.
 
 import { test } from "vitest";
 import { have } from "../../support/index.js";

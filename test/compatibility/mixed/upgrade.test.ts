@@ -12,26 +12,30 @@ import { rpcpb } from "#proto";
 import { runOurs, runOurUtl } from "../../e2e/cli/in-process.js";
 import {
   have,
+  initialClusterOf,
   newMember,
   newPlaces,
   type ProcessMember,
   TestClient,
   TestCluster,
+  urlOf,
 } from "../../support/index.js";
 import { runTool } from "../interop/tool.js";
 import { buildRelease } from "../releases/checkout.js";
 import { expectShortcutsBeside } from "./round-trips.js";
 
-const [V050, V060] = ["97b6ed83", "12d1ac42"];
+const [V050, V060, V070] = ["97b6ed83", "12d1ac42", "07d5101a"];
 const { KV, Lease, Cluster, Maintenance } = rpcpb;
 const EVERYTHING = { key: utf8("\0"), rangeEnd: utf8("\0") };
+/** A member after these is a standby. */
+const VOTERS = 3;
 const WAIT = { timeout: 100_000, interval: 200 };
 
 const root = mkdtempSync(join(tmpdir(), "etcd-test-upgrade-"));
 const programOf = (release: string, name: string): string => join(root, release, "bin", name);
 const serverOf = (release: string) => ({ command: [process.execPath, programOf(release, "etcd")] });
 
-for (const release of [V050, V060]) beforeAll(() => buildRelease(release, join(root, release)));
+for (const release of [V050, V060, V070]) beforeAll(() => buildRelease(release, join(root, release)));
 afterAll(() => rmSync(root, { recursive: true }));
 
 interface Point {
@@ -43,42 +47,48 @@ interface Point {
 const SNAPSHOTS = ["--snapshot-count=20", "--snapshot-catchup-entries=5"];
 
 test.each([
-  [V060, "continuous backup", []],
+  [V070, "continuous backup and a standby", []],
+  [V070, "--auto-join and snapshots too", ["--auto-join", ...SNAPSHOTS]],
   [V060, "--auto-join and snapshots too", ["--auto-join", ...SNAPSHOTS]],
   [V050, "--auto-join and snapshots too", ["--auto-join", ...SNAPSHOTS]],
-])("an upgrade from %s, a rollback and another upgrade lose nothing, with %s", async (release, _, flags) => {
-  const released = serverOf(release);
-  const runOldUtl: Etcdutl = (...args) => runTool(process.execPath, [programOf(release, "etcdutl"), ...args]);
-  const location = join(mkdtempSync(join(root, "run-")), "backups");
-  mkdirSync(location);
-  const backup = [`--backup-dir=${location}`, "--backup-continuous"];
-  const cluster = await TestCluster.start([released, released, released], [...backup, ...flags]);
-  const writers = new Writers(cluster);
-  onTestFinished(() => writers.stop().finally(() => cluster.destroy()));
-  const members = await memberIds(cluster.members[0]);
-  await expect.poll(() => readdirSync(location).some((name) => name.endsWith(".db")), WAIT).toBe(true);
-  await writers.start();
+])(
+  "an upgrade from %s, a rollback and another upgrade lose nothing, with %s",
+  async (release, what, flags) => {
+    const released = serverOf(release);
+    const runOldUtl: Etcdutl = (...args) =>
+      runTool(process.execPath, [programOf(release, "etcdutl"), ...args]);
+    const location = join(mkdtempSync(join(root, "run-")), "backups");
+    mkdirSync(location);
+    const backup = [`--backup-dir=${location}`, "--backup-continuous"];
+    const cluster = await TestCluster.start([released, released, released], [...backup, ...flags]);
+    const writers = new Writers(cluster);
+    onTestFinished(() => writers.stop().finally(() => cluster.destroy()));
+    if (what.includes("standby")) await addStandby(cluster, release, backup);
+    const members = await memberIds(cluster.members[0]);
+    await expect.poll(() => readdirSync(location).some((name) => name.endsWith(".db")), WAIT).toBe(true);
+    await writers.start();
 
-  const points: Point[] = [];
-  for (const kind of ["process", released, "process"] as const) {
-    for (const index of [0, 1, 2]) {
-      await cluster.exchange(index, kind);
-      points.push(await expectWhole(cluster, await writers.afterMore(20)));
-      expect(await memberIds(cluster.members[index])).toEqual(members);
+    const points: Point[] = [];
+    for (const kind of ["process", released, "process"] as const) {
+      for (const index of cluster.members.keys()) {
+        await cluster.exchange(index, kind);
+        points.push(await expectWhole(cluster, await writers.afterMore(20)));
+        expect(await memberIds(cluster.members[index % VOTERS])).toEqual(members);
+      }
+      // An operator who has gone back has only the old tools.
+      const last = points[points.length - 1];
+      if (kind === released)
+        await expect.poll(() => restoredHash(location, last, runOldUtl), WAIT).toBe(last.hash);
     }
-    // An operator who has gone back has only the old tools.
-    const last = points[points.length - 1];
-    if (kind === released)
-      await expect.poll(() => restoredHash(location, last, runOldUtl), WAIT).toBe(last.hash);
-  }
 
-  await writers.stop();
-  points.push(await expectWhole(cluster, writers.acknowledged));
-  for (const point of points) await expect.poll(() => restoredHash(location, point), WAIT).toBe(point.hash);
-  for (const member of cluster.members) await member.stop();
-  const { code, stderr } = await runOurUtl("snapshot", "verify", location);
-  expect(code, stderr).toBe(0);
-});
+    await writers.stop();
+    points.push(await expectWhole(cluster, writers.acknowledged));
+    for (const point of points) await expect.poll(() => restoredHash(location, point), WAIT).toBe(point.hash);
+    for (const member of cluster.members) await member.stop();
+    const { code, stderr } = await runOurUtl("snapshot", "verify", location);
+    expect(code, stderr).toBe(0);
+  },
+);
 
 test("round trips are saved beside 0.6.0 where that is safe", () => expectShortcutsBeside(serverOf(V060)));
 
@@ -176,7 +186,7 @@ class Writers {
 
   private async put(lease: bigint): Promise<void> {
     const key = `key${this.puts.length}`;
-    const client = this.clientOf(this.cluster.members[this.puts.length % 3]);
+    const client = this.clientOf(this.cluster.members[this.puts.length % VOTERS]);
     const outcome = await client.unary(KV.method.put, { key: utf8(key), lease }, { timeoutMs: 10_000 });
     if ("response" in outcome) this.acknowledged.push(`${key}@${outcome.response.header?.revision}`);
   }
@@ -192,7 +202,7 @@ class Writers {
 /** Checks that every member has the writes and the same hash, and returns the point that was compared. */
 async function expectWhole(cluster: TestCluster, acknowledged: readonly string[]): Promise<Point> {
   let point: Point | undefined;
-  for (const member of cluster.members) {
+  for (const member of cluster.members.slice(0, VOTERS)) {
     const client = new TestClient(member.endpoint);
     const { header, kvs } = await client.must(KV.method.range, EVERYTHING);
     const present = new Set(kvs.map(({ key, modRevision }) => `${utf8Text(key)}@${modRevision}`));
@@ -203,7 +213,33 @@ async function expectWhole(cluster: TestCluster, acknowledged: readonly string[]
     point ??= { revision, hash };
     expect(hash).toBe(point.hash);
   }
+  // A standby serves neither hashes nor linearizable reads.
+  for (const standby of cluster.members.slice(VOTERS))
+    await expect.poll(() => keysAt(standby, point!), WAIT).toEqual(await keysAt(cluster.members[0], point!));
   return point!;
+}
+
+async function keysAt({ endpoint }: ProcessMember, { revision }: Point): Promise<unknown> {
+  const client = new TestClient(endpoint);
+  const request = { ...EVERYTHING, revision, serializable: true };
+  return (await client.must(KV.method.range, request).finally(() => client.close())).kvs;
+}
+
+async function addStandby(cluster: TestCluster, release: string, flags: readonly string[]): Promise<void> {
+  const [place] = await newPlaces(["standby"]);
+  const add = ["member", "add", place.name, "--standby", `--peer-urls=${urlOf(place, place.peerPort)}`];
+  // A new cluster rejects changes for some seconds.
+  await expect
+    .poll(() => runOurs({ args: [...add, `--endpoints=${cluster.endpoints[0]}`] }), WAIT)
+    .toMatchObject({ code: 0 });
+  const initialCluster = initialClusterOf([...cluster.members.map((member) => member.place), place]);
+  const standby = newMember(serverOf(release), flags, undefined, {
+    ...place,
+    initialCluster,
+    state: "existing",
+  });
+  cluster.members.push(standby);
+  await standby.start();
 }
 
 /** A member that auto-join had replaced would have a new ID. */

@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { runOurs } from "../../e2e/cli/in-process.js";
+import { runOurs, runOurUtl } from "../../e2e/cli/in-process.js";
 import { freePort, newMember, type ProcessMember } from "../../support/index.js";
 
 export interface Answer {
@@ -16,7 +16,7 @@ export interface Answer {
 export type Answers = Readonly<Record<string, readonly Answer[]>>;
 
 /** The peer URL of the single members that never get a connection from a peer. */
-export const UNUSED_PEER_URL = "http://127.0.0.1:1";
+const UNUSED_PEER_URL = "http://127.0.0.1:1";
 
 /** The caller removes the directory. */
 export function unpack(archive: string): { folder: string; answers: Answers } {
@@ -30,6 +30,20 @@ export async function memberIn(folder: string, name: string, flags: string[] = [
   const place = { name, peerPort: await freePort(), advertisedPeerPort: 1, state: "new" } as const;
   const initialCluster = `${name}=${UNUSED_PEER_URL}`;
   return newMember("process", flags, join(folder, name), { ...place, initialCluster });
+}
+
+/** Restores a backup to `folder/name`, and returns a single member on it. */
+export async function restoredMember(folder: string, name: string, source: string[]): Promise<ProcessMember> {
+  // biome-ignore format: one flag a line
+  const outcome = await runOurUtl(
+    "snapshot", "restore", ...source,
+    "--name", name,
+    "--data-dir", join(folder, name),
+    "--initial-cluster", `${name}=${UNUSED_PEER_URL}`,
+    "--initial-advertise-peer-urls", UNUSED_PEER_URL,
+  );
+  expect(outcome.code, outcome.stderr).toBe(0);
+  return memberIn(folder, name);
 }
 
 /** Starts the member, asks it every question, and stops it. */

@@ -5,9 +5,9 @@ import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { runOurUtl } from "../../e2e/cli/in-process.js";
-import { expectAnswers, memberIn, UNUSED_PEER_URL, unpack } from "./answers.js";
+import { expectAnswers, restoredMember, unpack } from "./answers.js";
 
-const CASES = ["97b6ed83", "12d1ac42"].flatMap((release) => {
+const CASES = ["97b6ed83", "12d1ac42", "07d5101a"].flatMap((release) => {
   const { folder, answers } = unpack(`${release}.tar.gz`);
   afterAll(() => rmSync(folder, { recursive: true }));
   return ["plain", "gzip", "encrypted"].map((encoding) => ({ release, encoding, folder, answers }));
@@ -18,17 +18,8 @@ describe.each(CASES)("$encoding backups of release $release", ({ encoding, folde
   const identity = encoding === "encrypted" ? ["--identity", join(folder, "backups/identity")] : [];
 
   async function expectRestored(point: string, ...source: string[]): Promise<void> {
-    const name = `${encoding}-${point}`;
-    // biome-ignore format: one flag a line
-    const outcome = await runOurUtl(
-      "snapshot", "restore", ...source, ...identity,
-      "--name", name,
-      "--data-dir", join(folder, name),
-      "--initial-cluster", `${name}=${UNUSED_PEER_URL}`,
-      "--initial-advertise-peer-urls", UNUSED_PEER_URL,
-    );
-    expect(outcome.code, outcome.stderr).toBe(0);
-    await expectAnswers(await memberIn(folder, name), answers[`${encoding} ${point}`]);
+    const member = await restoredMember(folder, `${encoding}-${point}`, [...source, ...identity]);
+    await expectAnswers(member, answers[`${encoding} ${point}`]);
   }
 
   test("pass verification", async () => {

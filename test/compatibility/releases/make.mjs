@@ -15,10 +15,11 @@
 //   queue          a single member with a work queue, if the release has one (`fillQueue`)
 //   joined         a single member of --auto-join with rate limits, if the release has those
 //   backups        full backups and archives in each encoding, if the release has those (`makeBackups`)
+//   standby, ...   a standby before and after a takeover, if the release has those (`makeTakeover`)
 //   answers.json   for each cluster or point of a backup, the arguments of etcdctl and its output
 
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -108,10 +109,11 @@ async function fillQueue(client) {
   await client.enqueue("jobs/", "in a thousand years", { delayMs: 1000 * 365 * 86_400_000, key: "later" });
 }
 
-function questions(endpoint) {
+/** @param {number} past a revision that has not been compacted */
+function questions(endpoint, past = 10) {
   const asked = [
     ["get", "", "--prefix", "-w", "json"],
-    ["get", "", "--prefix", "--rev", "10", "-w", "json"],
+    ["get", "", "--prefix", "--rev", `${past}`, "-w", "json"],
     ["lease", "list"],
     ["endpoint", "hashkv", "-w", "json"],
   ];
@@ -155,25 +157,90 @@ async function makeBackups(name, encoding) {
   const location = join(folder, "backups", name);
   mkdirSync(location, { recursive: true });
   const flags = ["--backup-dir", location, "--backup-continuous", ...encoding];
-  const untilBackups = async (count) => {
-    const isBase = (file) => /^etcd-.*\.db(\.gz)?(\.age)?$/.test(file);
-    while (readdirSync(location).filter(isBase).length < count) await sleep(100);
-  };
   let member = await startAlone(name, flags);
-  await untilBackups(1);
+  await untilBackups(location, 1);
   for (const n of [2, 3, 4, 5]) ctl(member.clientUrl, ["put", `early${n % 3}`, `at revision ${n}`]);
   const args = ["get", "", "--prefix", "-w", "json"];
   answers[`${name} early`] = [{ args, output: ctl(member.clientUrl, args) }];
   fill(member.clientUrl);
   await member.stop("SIGTERM");
   member = await startAlone(name, [...flags, "--force-new-cluster"]);
-  await untilBackups(2);
+  await untilBackups(location, 2);
   answers[`${name} full`] = questions(member.clientUrl);
   for (const change of ["put newest value", "del key2", "user add bob:secret", "lease grant 1000000000"])
     ctl(member.clientUrl, ["--user", "root:secret", ...change.split(" ")]);
   answers[`${name} newest`] = questions(member.clientUrl);
   await member.stop("SIGTERM");
   rmSync(join(folder, name), { recursive: true });
+}
+
+/**
+ * @param {string} location
+ * @param {number} count
+ */
+async function untilBackups(location, count) {
+  const isBase = (file) => /^etcd-.*\.db(\.gz)?(\.age)?$/.test(file);
+  while (readdirSync(location).filter(isBase).length < count) await sleep(100);
+}
+
+/**
+ * Leaves the stages of a takeover. All but the main site's backup have answers under their names.
+ *
+ *   standby             a standby that was killed before the last write of its main site
+ *   backups/standby     the continuous backup that it wrote
+ *   backups/main        the continuous backup of the main site, which has that write
+ *   unstarted           the standby as `etcdutl recover --from` left it
+ *   recovered           the same member, after it has served a write
+ *   backups/recovered   the standby's backups, which the recovered member has continued
+ */
+async function makeTakeover() {
+  const copy = (from, to) => cpSync(join(folder, from), join(folder, to), { recursive: true });
+  const asRoot = ({ clientUrl }, ...args) => ctl(clientUrl, ["--user", "root:secret", ...args]);
+  const statusOf = (member) => JSON.parse(asRoot(member, "endpoint", "status", "-w", "json"))[0].Status;
+  const locationOf = (name) => join(folder, "backups", name);
+  const start = async (place) => {
+    const location = locationOf(place.name);
+    mkdirSync(location, { recursive: true });
+    const member = await startMember(place, [
+      "--backup-dir",
+      location,
+      "--backup-continuous",
+      "--bcrypt-cost=4",
+    ]);
+    await untilBackups(location, 1);
+    return member;
+  };
+  const [first, second] = await newPlaces(["main", "recovered"]);
+  const main = await start({ ...first, initialCluster: first.initialCluster.split(",")[0] });
+  const peerUrl = `--peer-urls=http://127.0.0.1:${second.peerPort}`;
+  ctl(main.clientUrl, ["member", "add", second.name, "--standby", peerUrl]);
+  const standby = await start({ ...second, state: "existing" });
+  fill(main.clientUrl);
+  answers.standby = questions(main.clientUrl);
+  answers["backups/standby"] = answers.standby;
+  // Release 07d5101a rejects the archive if the last entry of the standby is a login.
+  asRoot(main, "del", "absent");
+  // A member archives its entries within a few seconds.
+  await sleep(10_000);
+  await standby.stop("SIGKILL");
+  copy("backups/recovered", "backups/standby");
+  copy("recovered", "standby");
+
+  asRoot(main, "put", "late", "only in the archive");
+  await main.stop("SIGTERM");
+  rmSync(join(folder, "main"), { recursive: true });
+  const recover = ["recover", "--data-dir", standby.dataDir, "--from", locationOf("main")];
+  execFileSync(process.execPath, [bin("etcdutl"), ...recover], { stdio: "inherit" });
+  copy("recovered", "unstarted");
+
+  await standby.start();
+  await untilBackups(locationOf("recovered"), 2);
+  const { revision } = statusOf(standby).header;
+  answers.unstarted = questions(standby.clientUrl, revision);
+  asRoot(standby, "put", "last", "after the takeover");
+  answers.recovered = questions(standby.clientUrl, revision);
+  answers["backups/recovered"] = answers.recovered;
+  await standby.stop("SIGTERM");
 }
 
 const HAS_AUTO_JOIN = existsSync(join(release, "src/server/auto-join"));
@@ -207,6 +274,7 @@ if (existsSync(join(release, "src/backup/archive"))) {
   await makeBackups("encrypted", [...gzip, "--backup-recipients", await identityToRecipient(identity)]);
   writeFileSync(join(folder, "backups/identity"), `${identity}\n`);
 }
+if (existsSync(join(release, "src/backup/recover"))) await makeTakeover();
 writeFileSync(join(folder, "answers.json"), JSON.stringify(answers));
 mkdirSync(join(archive, ".."), { recursive: true });
 // Segments of the log end in megabytes of zeros, which tar leaves out where the file has holes.

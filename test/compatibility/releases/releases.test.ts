@@ -1,14 +1,15 @@
 // Data directories that earlier releases wrote (make.mjs) open without loss: today's member responds as the
 // release did, and today's workers finish its jobs.
 
-import { copyFileSync, existsSync, readdirSync, rmSync } from "node:fs";
+import { copyFileSync, existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { Client } from "#client";
 import { runOurUtl } from "../../e2e/cli/in-process.js";
-import { type Answer, type Answers, expectAnswers, memberIn, unpack } from "./answers.js";
+import { type Answer, type Answers, expectAnswers, memberIn, restoredMember, unpack } from "./answers.js";
+import { RELEASES } from "./excluded-tests.js";
 
-const ARCHIVES = readdirSync(import.meta.dirname).filter((name) => name.endsWith(".tar.gz"));
+const ARCHIVES = RELEASES.map((release) => `${release}.tar.gz`);
 
 /**
  * The restart caches in each archive. Whether a member uses or ignores them, its responses must be the same.
@@ -18,9 +19,11 @@ const CACHES: Readonly<Record<string, readonly string[]>> = {
   "8d5462df.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
   "97b6ed83.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
   "12d1ac42.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
+  "07d5101a.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
 };
 
 describe.each(ARCHIVES)("%s", (archive) => {
+  const isSince = (release: string): boolean => ARCHIVES.indexOf(archive) >= RELEASES.indexOf(release);
   let folder = "";
   let answers: Answers = {};
   beforeEach(() => {
@@ -38,13 +41,36 @@ describe.each(ARCHIVES)("%s", (archive) => {
     async () => expectAnswers(await memberIn(folder, "m2", ["--force-new-cluster"]), answers.three),
   );
 
-  test.runIf(["97b6ed83.tar.gz", "12d1ac42.tar.gz"].includes(archive))(
-    "a member of --auto-join keeps its ID and its rate limits",
-    async () => {
-      expect(existsSync(join(folder, "joined/member/auto-join.json"))).toBe(true);
-      await expectAnswers(await memberIn(folder, "joined", ["--auto-join"]), answers.joined);
-    },
-  );
+  test.runIf(isSince("97b6ed83"))("a member of --auto-join keeps its ID and its rate limits", async () => {
+    expect(existsSync(join(folder, "joined/member/auto-join.json"))).toBe(true);
+    await expectAnswers(await memberIn(folder, "joined", ["--auto-join"]), answers.joined);
+  });
+
+  describe.runIf(isSince("07d5101a"))("after the loss of a main site", () => {
+    test("the data of its standby opens completely", async () =>
+      expectAnswers(await memberIn(folder, "standby", ["--force-new-cluster"]), answers.standby));
+
+    test("the standby is recovered with the later write of the site's archive", async () => {
+      const [dataDir, from] = [join(folder, "standby"), join(folder, "backups/main")];
+      const { code, stderr } = await runOurUtl("recover", "--data-dir", dataDir, "--from", from);
+      expect(code, stderr).toBe(0);
+      await expectAnswers(await memberIn(folder, "standby"), answers.unstarted);
+    });
+
+    test.each(["unstarted", "recovered"])(
+      "the standby that the release recovered opens completely: %s",
+      async (name) => expectAnswers(await memberIn(folder, name), answers[name]),
+    );
+
+    test.each(["backups/standby", "backups/recovered"])(
+      "%s restores to the end of its archive",
+      async (name) => {
+        const { code, stderr } = await runOurUtl("snapshot", "verify", join(folder, name));
+        expect(code, stderr).toBe(0);
+        await expectAnswers(await restoredMember(folder, "restored", [join(folder, name)]), answers[name]);
+      },
+    );
+  });
 
   test("a copy of its database alone can be restored", async () => {
     const [copy, dataDir] = [join(folder, "copy.db"), join(folder, "restored")];
@@ -66,7 +92,7 @@ describe.each(ARCHIVES)("%s", (archive) => {
     );
   });
 
-  test.runIf(["8d5462df.tar.gz", "97b6ed83.tar.gz", "12d1ac42.tar.gz"].includes(archive))(
+  test.runIf(isSince("8d5462df"))(
     "the jobs of a work queue with a job in every state still run",
     async () => {
       const member = await memberIn(folder, "queue");
