@@ -44,6 +44,11 @@ export interface EmbedOptions {
    * for a process that runs one server and little else.
    */
   readonly memoryLimit?: MemoryLimit | undefined;
+  /**
+   * Fails the start if the default peer port is in use, as the `etcd` command does. Otherwise a single member
+   * with the default peer URLs then starts without a peer listener.
+   */
+  readonly requirePeerPort?: boolean;
 }
 
 /** The options with which a test cluster starts its members. */
@@ -59,4 +64,5 @@ export const EMBED_OPTIONS: Names<EmbedOptions> = {
   onFatal: true,
   signal: true,
   memoryLimit: true,
+  requirePeerPort: true,
 };

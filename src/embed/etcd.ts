@@ -26,6 +26,7 @@ import { createMember, type MemberParts } from "./create-member.js";
 import { checkNames, EMBED_OPTIONS, type EmbedOptions, type StartOptions } from "./embed-options.js";
 import { createHttp, type Poller } from "./http.js";
 import { type Member, memberOf } from "./legacy/member.js";
+import { bindWithOptionalPeerPort } from "./legacy/peer-port.js";
 import { Listeners } from "./listeners.js";
 import { MemoryGuard, type MemoryLimit } from "./memory-guard.js";
 import { OpenClients } from "./open-clients.js";
@@ -127,8 +128,15 @@ export class Etcd {
       ? planMemory(limitBytes, config.maxRequestBytes + GRPC_OVERHEAD_BYTES)
       : undefined;
     try {
-      certificates = await loadCertificates(config, logger);
-      listeners = await Listeners.bind(config, certificates, logger);
+      const loaded = await loadCertificates(config, logger);
+      certificates = loaded;
+      const bound = await bindWithOptionalPeerPort(
+        config,
+        options.requirePeerPort === true,
+        logger,
+        (wanted) => Listeners.bind(wanted, loaded, logger),
+      );
+      listeners = bound.listeners;
       options.onBound?.(listeners.port("peers", 0), listeners.port("clients", 0));
       if (settings.advertiseClientUrls === undefined) config.advertiseClientUrls = listeners.urls("clients");
       if (config.autoJoin) autoJoin = new AutoJoin(listeners, options.signal, outdated);
@@ -141,6 +149,8 @@ export class Etcd {
         auditLog?.queue,
         plan,
       );
+      if (bound.peerError !== undefined && parts.server.state.members.list().length > 1)
+        throw bound.peerError;
       const etcd = new Etcd(config, logger, parts, listeners, auditLog);
       if (memoryLimit !== undefined) guard = etcd.guardMemory(memoryLimit);
       await unlessAborted(etcd.startServing(autoJoin, plan), options.signal);
