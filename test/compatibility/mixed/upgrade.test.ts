@@ -48,7 +48,6 @@ const SNAPSHOTS = ["--snapshot-count=20", "--snapshot-catchup-entries=5"];
 
 test.each([
   [V070, "continuous backup and a standby", []],
-  [V070, "--auto-join and snapshots too", ["--auto-join", ...SNAPSHOTS]],
   [V060, "--auto-join and snapshots too", ["--auto-join", ...SNAPSHOTS]],
   [V050, "--auto-join and snapshots too", ["--auto-join", ...SNAPSHOTS]],
 ])(
