@@ -1,7 +1,8 @@
 // Tests with which request a member publishes its name: etcd 3.4 panics on the v3 request, and etcd 3.7 skips
-// the v2 one.
+// the v2 one. It also tests the warning of a member that does not get ready.
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { SILENT } from "#base";
 import { Membership } from "#cluster";
 import { type EntryOutcome, ErrTimeout, type LogOperation, Operation, V2_REQUEST } from "#proto";
 import type { ReadWaiter, Replica, Waiter } from "#replica";
@@ -70,4 +71,21 @@ test("publishes again by the v3 request, once, when the members of etcd 3.4 are 
     await turns();
   }
   expect(proposed).toEqual([V2, V3]);
+});
+
+test("a starting member that has a leader warns for as long as it applies nothing", () => {
+  const [clock, warn] = [new ManualClock(), vi.fn()];
+  const replica = { hasLeader: true, appliedIndex: 0, read: () => {} };
+  const unused = undefined as never;
+  const environment = environmentOf(clock, {}, { logger: { ...SILENT, warn } });
+  const task = new Readiness(unused, replica as unknown as Replica, unused, unused, unused, environment);
+  void task.wait();
+  const warningsAfter = (ms: number): number => {
+    clock.advance(ms);
+    task.onTick();
+    return warn.mock.calls.length;
+  };
+  expect([9000, 1000, 9000, 1000].map(warningsAfter)).toEqual([0, 1, 1, 2]);
+  replica.appliedIndex++;
+  expect(warningsAfter(10_000)).toBe(2);
 });

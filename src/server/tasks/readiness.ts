@@ -16,6 +16,8 @@ import type { CorruptionCheck } from "./corruption-check.js";
 import type { VotingRight } from "./voting-right.js";
 
 const RETRY_MS = 500;
+/** A starting member warns whenever it has had a leader for this long without applying an entry. */
+const STUCK_MS = 10_000;
 
 export class Readiness implements BackgroundTask {
   /** Rejects `wait`, unless the server is already ready. */
@@ -25,6 +27,8 @@ export class Readiness implements BackgroundTask {
    * This member has published itself by a v2 request, which a member of etcd 3.7 that joins later would skip.
    */
   private needsV3Publish = false;
+  /** The last progress while the start waits for the cluster, and otherwise undefined. */
+  private progress: { readonly index: number; readonly atMs: number } | undefined;
 
   constructor(
     private readonly members: Membership,
@@ -51,6 +55,7 @@ export class Readiness implements BackgroundTask {
   }
 
   onTick(): void {
+    this.warnIfStuck();
     if (!this.needsV3Publish || this.members.mayBeBefore35) return;
     this.needsV3Publish = false;
     this.publish().then((error) => {
@@ -93,10 +98,33 @@ export class Readiness implements BackgroundTask {
 
   /** Retries an attempt that may fail while the cluster has no leader. */
   private async untilDone(attempt: () => Promise<RpcError | undefined>): Promise<void> {
+    this.noteProgress();
     while ((await attempt()) !== undefined) {
       if (this.replica.isStopped) throw new Error(ErrStopped.message);
       await sleep(this.environment.clock, RETRY_MS);
     }
+    this.progress = undefined;
+  }
+
+  private noteProgress(): void {
+    this.progress = { index: this.replica.appliedIndex, atMs: this.environment.clock.now() };
+  }
+
+  /** Heartbeats arrive on connections that this member opens, but for a snapshot the leader must dial it. */
+  private warnIfStuck(): void {
+    const { progress, replica } = this;
+    if (progress === undefined) return;
+    const { clock, config, logger } = this.environment;
+    if (!replica.hasLeader || replica.appliedIndex !== progress.index) return this.noteProgress();
+    if (clock.now() - progress.atMs < STUCK_MS) return;
+    this.noteProgress();
+    logger.warn("this member has a leader, but is still waiting for its data", {
+      "applied-index": progress.index,
+      "initial-advertise-peer-urls": config.initialAdvertisePeerUrls,
+      "listen-peer-urls": config.listenPeerUrls,
+      remedy:
+        "unless it is receiving a snapshot, check that the leader can connect to its advertised peer URL; the leader logs the cause as 'failed to send database snapshot'",
+    });
   }
 
   private isKnown(): boolean {
