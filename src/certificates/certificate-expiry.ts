@@ -34,7 +34,7 @@ export function expiryOf({ cert, clientCert, ca }: PemFiles): Expiry {
 }
 
 /** The client port or the peer port, or undefined if it has no certificates. */
-type Side = { readonly expiry: Expiry } | undefined;
+type Side = { readonly expiry: Expiry; readonly isVerified: boolean } | undefined;
 
 export function registerExpiry(
   metrics: Metrics,
@@ -42,7 +42,7 @@ export function registerExpiry(
 ): void {
   const help = "When the certificate of this side, or its CA, expires, in Unix seconds.";
   const samples = () => {
-    const [own, between] = [clients?.expiry, peers?.expiry];
+    const [own, between] = [clients, peers].map((side) => (side?.isVerified ? side.expiry : undefined));
     const all = [
       ["server", "certificate", own?.certificate],
       ["server", "authority", own?.authority],

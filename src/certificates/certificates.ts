@@ -76,12 +76,14 @@ export class Certificates {
   /**
    * Reads the files of `security`.
    * @param settings the settings that do not come from files
+   * @param isVerified false if nothing checks the certificate, so that its expiry has no effect
    * @throws ConfigError naming the file that cannot be used
    */
   constructor(
     private readonly security: TransportSecurity,
     private readonly settings: Omit<TlsSettings, "cert" | "key">,
     private readonly logger: Logger,
+    readonly isVerified = true,
   ) {
     const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile, crlFile } = security;
     this.files = {
@@ -180,7 +182,7 @@ export class Certificates {
 
   private warnOfExpiry(): void {
     const now = Date.now();
-    if (now - this.warnedAt < DAY_MS) return;
+    if (!this.isVerified || now - this.warnedAt < DAY_MS) return;
     this.warnedAt = now;
     const { certFile, clientCertFile } = this.security;
     const { certificate, clientCertificate } = this.expiry;
@@ -193,7 +195,9 @@ export class Certificates {
     this.logger.warn(`${what} ${endsAt <= now ? "has expired" : "expires soon"}`, {
       "cert-file": file,
       "valid-until": new Date(endsAt).toISOString(),
-      remedy: "renew the certificate and overwrite the file; no restart is needed",
+      remedy: this.settings.selfSigned
+        ? "delete the file, and restart this process"
+        : "renew the certificate and overwrite the file; no restart is needed",
     });
   }
 }
@@ -302,7 +306,7 @@ async function load(
     maxVersion: config.tlsMaxVersion,
   };
   const { certFile, keyFile } = made;
-  return new Certificates({ ...security, certFile, keyFile }, settings, logger);
+  return new Certificates({ ...security, certFile, keyFile }, settings, logger, isGiven || kind === "client");
 }
 
 /** A member without a peer certificate serves no TLS, but still verifies the members that do. */

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { TLSSocket } from "node:tls";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { Client } from "#client";
+import { Client, fetchPage } from "#client";
 import { defaultConfig, type TransportSecurity } from "#config";
 import { ZapShapedLogger } from "#observability";
 import { Authority } from "../../test/e2e/client/certificates.js";
@@ -198,4 +198,16 @@ test("a limit for the name in a client certificate also applies to its JSON requ
     });
   expect(await statusOfGet("60S")).toBe(200);
   expect(await statusOfGet("200m")).toBe(504);
+});
+
+test("the expiry of a self-signed certificate is exported for clients, but not for peers, which ignore it", async () => {
+  const autoTls = { ...defaultConfig().clientTls, autoTls: true };
+  const urls = { listenPeerUrls: ["https://127.0.0.1:0"], listenClientUrls: ["https://127.0.0.1:0"] };
+  await using etcd = await Etcd.start(
+    { dataDir: root, ...urls, clientTls: autoTls, peerTls: autoTls },
+    { memory: true },
+  );
+  const endpoint = `https://127.0.0.1:${etcd.clientPort()}`;
+  const { text } = await fetchPage(endpoint, "/metrics", { insecureSkipVerify: true }, 60_000);
+  expect(text.match(/^etcd_certificate_expiry.*/gm)).toEqual([expect.stringContaining('side="server"')]);
 });
