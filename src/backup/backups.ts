@@ -18,6 +18,7 @@ import { BackupBucket, type Bucket } from "./backup-bucket.js";
 import { BackupDirectory, tryToLoad } from "./backup-directory.js";
 import { watchAlone } from "./divergence.js";
 import { OUT_OF_TURN_MAX, type Turn, turnOf } from "./due.js";
+import { warnOfEarlierBackups } from "./earlier-backups.js";
 import { Keeper } from "./keeper.js";
 import { Adoption } from "./legacy/adoption.js";
 import type { Policy } from "./retention.js";
@@ -199,6 +200,15 @@ export class Backups {
     this.archiver?.start();
     const before = members.filter(({ id }) => id < this.server.booted.localId).length;
     this.scheduleCheck(before * Math.min(STAGGER_MS, this.settings.intervalMs / members.length));
+  }
+
+  /** Runs in the background, because a location that hangs must not delay the start. */
+  checkBootstrap(): void {
+    const { destination, server, clock, logger } = this;
+    warnOfEarlierBackups(destination.store, server, clock.wallTime(), logger).catch((error: unknown) => {
+      // The first backup fails for the same reason, and warns with a remedy.
+      if (!this.isClosed) logger.info("cannot check for earlier backups", { error: errorText(error) });
+    });
   }
 
   /** The oldest and the newest time that this member knows to be restorable, by the names of the files. */

@@ -261,6 +261,7 @@ export class Etcd {
     logMonitoring(config, logger);
     await server.ready();
     if (autoJoin !== undefined) await autoJoin.finish(server);
+    else backups?.checkBootstrap();
     server.services.health.setServing(true);
     const isShared = config.listenClientHttpUrls.length === 0;
     listeners.serve("clients", rpc, isShared ? http.createServer() : undefined);
