@@ -132,7 +132,7 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
   nftables: {
     what: "the right to filter packets",
     get: "apt install nftables iproute2, and run as root on Linux",
-    projects: ["diagnosis"],
+    projects: ["main", "diagnosis"],
     isThere: () => runs("unshare", ["--net", "nft", "add table ip probe"]),
   },
   memlock: {

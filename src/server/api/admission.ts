@@ -10,6 +10,7 @@ import {
   ErrNotSupportedForLearner,
   ErrRequestTooManyRequests,
   ErrStopped,
+  isStandby,
   type RpcError,
 } from "#proto";
 import type { Replica } from "#replica";
@@ -55,6 +56,8 @@ export interface MethodRule extends MeteredMethod {
   readonly access: Access;
   /** Whether a learner serves it from its own, possibly stale, state. Ranges must also be serializable. */
   readonly onLearners: boolean;
+  /** Whether a standby serves it all the same. It stays a learner, so its database needs maintenance. */
+  readonly onStandbys?: boolean;
   /**
    * Whether a call may need disk space. Under the NOSPACE alarm, such a call is checked only after this
    * member has caught up. One more entry in every WAL could use up the last space of a full disk, and a
@@ -179,7 +182,10 @@ export class Admission {
   private check(call: Caller, method: MethodRule): RpcError | undefined {
     const { replica } = this;
     if (replica.isStopped) return ErrStopped;
-    if (replica.isLearner && !method.onLearners) return ErrNotSupportedForLearner;
+    if (replica.isLearner && !method.onLearners) {
+      const isServed = method.onStandbys === true && isStandby({ id: replica.localId, isLearner: true });
+      if (!isServed) return ErrNotSupportedForLearner;
+    }
     const client = metadataOf(call);
     const count = this.requests.get(client.version) ?? this.newCount(client.version);
     if (method.kind === "unary") count.unary++;

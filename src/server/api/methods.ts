@@ -32,10 +32,11 @@ export type MethodRow =
   | Row<"serverStream", ServerStreamMethod>
   | Row<"bidi", BidiMethod>;
 
-type Traits = Pick<MethodRule, "onLearners" | "grows">;
+type Traits = Pick<MethodRule, "onLearners" | "onStandbys" | "grows">;
 
 const LOCAL: Traits = { onLearners: true, grows: false };
 const VOTERS: Traits = { onLearners: false, grows: false };
+const UPKEEP: Traits = { onLearners: false, onStandbys: true, grows: false };
 const GROWTH: Traits = { onLearners: false, grows: true };
 
 const KV = "etcdserverpb.KV";
@@ -117,9 +118,9 @@ export const METHODS: readonly MethodRow[] = [
   unary(LEASE, "LeaseLeases", "request", VOTERS, (s) => (call, m) => s.lease.list(call, m)),
   unary(MAINTENANCE, "Alarm", "request", VOTERS, (s) => (call, m) => s.maintenance.alarm(call, m)),
   unary(MAINTENANCE, "Status", "user", LOCAL, (s) => (call, m) => s.maintenance.status(call, m)),
-  unary(MAINTENANCE, "Defragment", "root", VOTERS, (s) => (call, m) => s.maintenance.defragment(call, m)),
+  unary(MAINTENANCE, "Defragment", "root", UPKEEP, (s) => (call, m) => s.maintenance.defragment(call, m)),
   unary(MAINTENANCE, "Hash", "root", VOTERS, (s) => (call, m) => s.maintenance.hash(call, m)),
-  unary(MAINTENANCE, "HashKV", "root", VOTERS, (s) => (call, m) => s.maintenance.hashKv(call, m)),
+  unary(MAINTENANCE, "HashKV", "root", UPKEEP, (s) => (call, m) => s.maintenance.hashKv(call, m)),
   serverStream(MAINTENANCE, "Snapshot", "root", LOCAL, (s) => (call, m) => s.maintenance.snapshot(call, m)),
   unary(MAINTENANCE, "MoveLeader", "root", VOTERS, (s) => (call, m) => s.maintenance.moveLeader(call, m)),
   unary(MAINTENANCE, "Downgrade", "root", VOTERS, (s) => (call, m) => s.maintenance.downgrade(call, m)),

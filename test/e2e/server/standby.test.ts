@@ -1,7 +1,7 @@
 // Runs the commands of docs/standby.md as they are printed. The main site has one voter, and clients log in.
 
 import { execFile } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
@@ -17,6 +17,7 @@ import { runOurs } from "../cli/in-process.js";
 const GUIDE = resolve(import.meta.dirname, "../../../docs/standby.md");
 const [ADD, START] = scriptsOf(GUIDE, "Adding a standby", 2);
 const [DOCTOR] = scriptsOf(GUIDE, "Monitoring the lag", 1);
+const [REHEARSE] = scriptsOf(GUIDE, "Rehearsing the takeover", 1);
 const [RECOVER, CHECK] = scriptsOf(GUIDE, "Taking over", 2);
 const [PROMOTE, REMOVE] = scriptsOf(GUIDE, "A planned switch", 2);
 const PATH = `${ownBin()}:${process.env.PATH}`;
@@ -78,7 +79,19 @@ test("a standby takes over with users and leases, and the way back loses nothing
   const report = await run(`${DOCTOR.trim()} || true`, main.endpoint);
   expect(report).toMatch(/nothing found|warning/);
   expect(report).not.toMatch(/critical|promote|standby|not examined/);
+  expect(await run("etcdctl endpoint health --cluster", main.endpoint)).not.toContain(standby.url);
+  for (const command of ["endpoint status", "endpoint hashkv", "defrag"]) {
+    const args = [...command.split(" "), "--cluster", "--user=root:sesame", `--endpoints=${main.endpoint}`];
+    expect(await runOurs({ args })).toMatchObject({ code: 0, stdout: expect.stringContaining(standby.url) });
+  }
   await learner.stop("SIGTERM");
+  if (have("nftables")) {
+    const COPY = `${standby.dataDir}-copy`;
+    onTestFinished(() => rmSync(COPY, { recursive: true }));
+    cpSync(standby.dataDir, COPY, { recursive: true });
+    expect(await run(REHEARSE, main.endpoint, { COPY })).toMatch(/keys: 1, leases: 1.*now a cluster of one/s);
+    await client.kv.get("leased");
+  }
   await expect.poll(() => lagAt(main.clientUrl)).toBeGreaterThan(0);
 
   await main.stop();

@@ -5,21 +5,23 @@ import { EtcdError } from "#client";
 import { ExitCode, ExitError } from "../../command/command.js";
 import { formatDuration } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
-import { CLUSTER_FLAG, chosenEndpoints, clientAt } from "./endpoint.js";
+import { CLUSTER_FLAG, chosenTargets, queryAt } from "./endpoint.js";
 
 export const DEFRAG: CtlCommand = { flags: [CLUSTER_FLAG], run: defrag };
 
 /** Defragments one member at a time, because a member may block other requests while it does so. */
 async function defrag(context: Context): Promise<undefined> {
   let failures = 0;
-  const endpoints = await chosenEndpoints(context);
-  for (const endpoint of endpoints) {
+  const targets = await chosenTargets(context);
+  for (const target of targets) {
+    const { endpoint } = target;
     const started = process.hrtime.bigint();
     const took = (): string => formatDuration(Number(process.hrtime.bigint() - started));
     try {
-      const client = await clientAt(endpoint, endpoints, context);
-      await client.maintenance.defragment(context.timeout);
-      context.streams.out(`Finished defragmenting etcd member[${endpoint}]. took ${took()}\n`);
+      await queryAt(target, targets.length === 1, context, async (client, options) => {
+        await client.maintenance.defragment(options);
+        context.streams.out(`Finished defragmenting etcd member[${endpoint}]. took ${took()}\n`);
+      });
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       failures++;

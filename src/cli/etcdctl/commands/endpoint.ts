@@ -3,8 +3,16 @@
 // stop the others.
 
 import { errorText } from "#base";
-import { type Client, EtcdError, fetchPage, parseEndpoint } from "#client";
-import { ErrPermissionDenied, PROBE_KEY, PROBE_MEMBER_ID, rpcpb, StatusCode } from "#proto";
+import { type CallOptions, type Client, EtcdError, fetchPage, parseEndpoint } from "#client";
+import {
+  ErrNotSupportedForLearner,
+  ErrPermissionDenied,
+  isStandby,
+  PROBE_KEY,
+  PROBE_MEMBER_ID,
+  rpcpb,
+  StatusCode,
+} from "#proto";
 import { size } from "#text";
 import { ExitCode, ExitError } from "../../command/command.js";
 import { type Flag, flag, formatDuration } from "../../flags/index.js";
@@ -59,17 +67,28 @@ export const ENDPOINT: CtlCommand = {
   ],
 };
 
+interface Target {
+  readonly endpoint: string;
+  readonly isStandby?: boolean;
+  /** For a learner, which serves no login: a client that has logged in at a voter. */
+  readonly viaVoter?: Client | undefined;
+}
+
 /** Returns the given endpoints or, with --cluster, the client URLs of all members. */
-export async function chosenEndpoints(context: Context): Promise<readonly string[]> {
+export async function chosenTargets(context: Context): Promise<readonly Target[]> {
   const given = await context.endpoints();
-  if (!context.flags.bool("cluster")) return given;
+  if (!context.flags.bool("cluster")) return given.map((endpoint) => ({ endpoint }));
   try {
-    const { members } = await (await context.client()).cluster.list(context.timeout);
+    const client = await context.client();
+    const { members } = await client.cluster.list(context.timeout);
     const isShared = (url: string): boolean =>
       members.filter((one) => one.clientUrls.includes(url)).length > 1;
     if (members.some(({ clientUrls }) => clientUrls.length > 0 && clientUrls.every(isShared)))
       context.streams.err(SHARED_URL);
-    return members.flatMap((member) => member.clientUrls);
+    return members.flatMap((member) => {
+      const viaVoter = member.isLearner ? client : undefined;
+      return member.clientUrls.map((endpoint) => ({ endpoint, isStandby: isStandby(member), viaVoter }));
+    });
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     const text = `failed to fetch endpoints from etcd cluster member list: ${error.text}`;
@@ -78,8 +97,9 @@ export async function chosenEndpoints(context: Context): Promise<readonly string
 }
 
 async function health(context: Context): Promise<undefined> {
-  const chosen = await chosenEndpoints(context);
-  const endpoints = await Promise.all(chosen.map((endpoint) => healthOf(context, endpoint)));
+  // Any other learner fails the check, as in etcd, so that a script can wait for its promotion.
+  const chosen = (await chosenTargets(context)).filter((target) => !target.isStandby);
+  const endpoints = await Promise.all(chosen.map(({ endpoint }) => healthOf(context, endpoint)));
   const [good, bad] = [endpoints.filter((one) => one.health), endpoints.filter((one) => !one.health)];
   const committed = "is healthy: successfully committed proposal: took =";
   await context.print({
@@ -144,8 +164,8 @@ async function alarmsOf(call: Promise<rpcpb.AlarmResponse>): Promise<string> {
 }
 
 async function status(context: Context): Promise<undefined> {
-  const { responses, failure } = await forEach(context, "status", (client) =>
-    context.call(client, METHOD.status, {}),
+  const { responses, failure } = await forEach(context, "status", (client, options) =>
+    client.call(METHOD.status, {}, options),
   );
   await context.printer(); // The environment may set the format.
   const isJson = context.flags.text("write-out") === "json";
@@ -245,8 +265,8 @@ function statusFields(
 
 async function hashKV(context: Context): Promise<undefined> {
   const request = { revision: BigInt(context.flags.number("rev")) };
-  const { responses, failure } = await forEach(context, "hash", (client) =>
-    context.call(client, METHOD.hashKV, request),
+  const { responses, failure } = await forEach(context, "hash", (client, options) =>
+    client.call(METHOD.hashKV, request, options),
   );
   await context.print({
     kind: "custom",
@@ -275,13 +295,15 @@ async function hashKV(context: Context): Promise<undefined> {
 /**
  * Calls each endpoint in turn. Prints failures to stderr, and returns the last one along with the responses.
  */
-async function forEach<T>(context: Context, what: string, query: (client: Client) => Promise<T>) {
+async function forEach<T>(context: Context, what: string, query: Query<T>) {
   const responses: EndpointResponse<T>[] = [];
   let failure: EtcdError | undefined;
-  const endpoints = await chosenEndpoints(context);
-  for (const endpoint of endpoints) {
+  const targets = await chosenTargets(context);
+  for (const target of targets) {
+    const { endpoint } = target;
     try {
-      responses.push({ endpoint, response: await query(await clientAt(endpoint, endpoints, context)) });
+      const response = await queryAt(target, targets.length === 1, context, query);
+      if (response !== undefined) responses.push({ endpoint, response });
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       failure = error;
@@ -291,22 +313,41 @@ async function forEach<T>(context: Context, what: string, query: (client: Client
   return { responses, failure };
 }
 
+type Query<T> = (client: Client, options: CallOptions) => Promise<T>;
+
+/**
+ * Makes a call at one target.
+ * @returns undefined if --cluster has chosen a learner that does not serve the call
+ * @throws EtcdError
+ */
+export async function queryAt<T>(
+  { endpoint, viaVoter }: Target,
+  isOnly: boolean,
+  context: Context,
+  query: Query<T>,
+): Promise<T | undefined> {
+  if (viaVoter === undefined) return query(await clientAt(endpoint, isOnly, context), context.timeout);
+  try {
+    return await query(viaVoter, { ...context.timeout, endpoint });
+  } catch (error) {
+    if (!(error instanceof EtcdError && error.row === ErrNotSupportedForLearner)) throw error;
+    context.streams.err(`Skipped ${endpoint}, because it is a learner.\n`);
+    return undefined;
+  }
+}
+
 /**
  * Opens a client for one of the endpoints.
  * @throws EtcdError if the endpoint is malformed or the login fails, so that the caller continues with the
  *   others
  */
-export async function clientAt(
-  endpoint: string,
-  endpoints: readonly string[],
-  context: Context,
-): Promise<Client> {
+export async function clientAt(endpoint: string, isOnly: boolean, context: Context): Promise<Client> {
   try {
     parseEndpoint(endpoint);
     return await context.client([endpoint]);
   } catch (error) {
     // With a single endpoint, a failed login keeps etcd's exit code.
-    if (endpoints.length === 1 && error instanceof ExitError) throw error;
+    if (isOnly && error instanceof ExitError) throw error;
     throw new EtcdError(StatusCode.Unavailable, errorText(error));
   }
 }

@@ -23,7 +23,7 @@ async function moveLeader(context: Context): Promise<Output> {
     let client: Client;
     let status: rpcpb.StatusResponse;
     try {
-      client = await clientAt(endpoint, endpoints, context);
+      client = await clientAt(endpoint, endpoints.length === 1, context);
       status = await context.call(client, METHOD.status, {});
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
