@@ -93,6 +93,7 @@ const REPLACING = readdirSync("src", { recursive: true, encoding: "utf8" })
 
 /** Files that take longest. They start first, so that no core waits for the last one. */
 const LONGEST = [
+  "test/e2e/diagnosis/outages.test.ts",
   "test/e2e/diagnosis/members.test.ts",
   "test/e2e/diagnosis/care.test.ts",
   "test/compatibility/mixed/contract.test.ts",

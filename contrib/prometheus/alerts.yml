@@ -18,16 +18,19 @@ groups:
           guide: docs/troubleshooting.md#two-leaders-or-two-histories
       - alert: EtcdNoQuorum
         expr: |-
-          (sum by (job) (up{job="etcd"}) <= max by (job) (count by (job) (up{job="etcd"}) or count by (job, instance) (etcd_network_known_peers{job="etcd"})) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
+          (sum by (job) ((up{job="etcd"} unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) or 0 * up{job="etcd"})
+          <= (max by (job) (count by (job, instance) (etcd_network_known_peers{job="etcd"} unless on (job, Remote) label_replace((etcd_server_known_learners{job="etcd"} or etcd_server_standby{job="etcd"}
+          or (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))), "Remote", "$1", "server_id", "(.*)"))) or count by (job) ((up{job="etcd"} unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) or on (job) up{job="etcd"})) / 2
+          unless on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0))
           unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
           or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: 'the cluster has lost quorum, because these members do not respond: {{ range $i, $one := query `(up{job="etcd"} == 0 or on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) up{job="etcd"} unless on (job, server_id) etcd_server_id{job="etcd"}))` }}{{ if $i }}, {{ end }}{{ $one.Labels.instance }}{{ end }}'
+          summary: 'the cluster has lost quorum, because these members do not respond: {{ range $i, $one := query `((up{job="etcd"} == 0 or on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) up{job="etcd"} unless on (job, server_id) etcd_server_id{job="etcd"})) unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))` }}{{ if $i }}, {{ end }}{{ $one.Labels.instance }}{{ end }}'
           risk: all writes and linearizable reads fail
-          remedy: 'restart the members that are down. Only if they are permanently lost, recover from {{ with query `topk(1, last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | label "instance" }}{{ end }}, which has the highest Raft index ({{ with query `topk(1, last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | value | printf "%.0f" }}{{ end }}): make sure that the others stay stopped, stop it, run etcdutl recover --data-dir DIR on its machine (with --from BACKUPS if there are any), and start it as usual'
+          remedy: 'restart the members that are down. Only if they are permanently lost, recover from {{ with query `topk(1, etcd_server_proposals_committed_total{job="etcd"} or on (job) last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | label "instance" }}{{ end }}, which has the highest Raft index ({{ with query `topk(1, etcd_server_proposals_committed_total{job="etcd"} or on (job) last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | value | printf "%.0f" }}{{ end }}): make sure that the others stay stopped, stop it, run etcdutl recover --data-dir DIR on its machine (with --from BACKUPS if there are any), and start it as usual'
           guide: docs/recovery.md#lost-quorum
       - alert: EtcdNoTargets
         expr: absent(up{job="etcd"})
@@ -41,8 +44,12 @@ groups:
           guide: docs/monitoring.md#metrics-and-alerts
       - alert: EtcdNoLeader
         expr: |-
-          max by (job) (etcd_server_has_leader{job="etcd"}) == 0 unless on (job) (sum by (job) (up{job="etcd"}) <= max by (job) (count by (job) (up{job="etcd"}) or count by (job, instance) (etcd_network_known_peers{job="etcd"})) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
-          unless on (job) (count by (job) (count by (job, instance) (etcd_certificate_expiry_timestamp_seconds{job="etcd", side="peer"} < time())) >= count by (job) (up{job="etcd"}) / 2)
+          min by (job) (etcd_server_has_leader{job="etcd"}) == 0 unless on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
+          unless on (job) (sum by (job) ((up{job="etcd"} unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) or 0 * up{job="etcd"})
+          <= (max by (job) (count by (job, instance) (etcd_network_known_peers{job="etcd"} unless on (job, Remote) label_replace((etcd_server_known_learners{job="etcd"} or etcd_server_standby{job="etcd"}
+          or (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))), "Remote", "$1", "server_id", "(.*)"))) or count by (job) ((up{job="etcd"} unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) or on (job) up{job="etcd"})) / 2
+          unless on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0))
+          unless on (job) (count by (job) (count by (job, instance) (etcd_certificate_expiry_timestamp_seconds{job="etcd", side="peer"} < time() unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))) >= count by (job) (up{job="etcd"} unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) / 2)
           unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
           or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 1m
@@ -63,18 +70,23 @@ groups:
           label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")), "Remote", "$1", "server_id", "(.*)"))))
           unless on (job, instance) (label_replace(((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
           label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, instance) (up{job="etcd"} == 0 or on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
-          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) up{job="etcd"} unless on (job, server_id) etcd_server_id{job="etcd"}))), "Remote", "$1", "server_id", "(.*)") and on (job, Remote) (max by (job, Remote) (etcd_network_active_peers{job="etcd"}) == 1)) unless on (job) (sum by (job) (up{job="etcd"}) <= max by (job) (count by (job) (up{job="etcd"}) or count by (job, instance) (etcd_network_known_peers{job="etcd"})) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
+          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) up{job="etcd"} unless on (job, server_id) etcd_server_id{job="etcd"}))), "Remote", "$1", "server_id", "(.*)") and on (job, Remote) (max by (job, Remote) (etcd_network_active_peers{job="etcd"}) == 1)) unless on (job) (sum by (job) ((up{job="etcd"} unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) or 0 * up{job="etcd"})
+          <= (max by (job) (count by (job, instance) (etcd_network_known_peers{job="etcd"} unless on (job, Remote) label_replace((etcd_server_known_learners{job="etcd"} or etcd_server_standby{job="etcd"}
+          or (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))), "Remote", "$1", "server_id", "(.*)"))) or count by (job) ((up{job="etcd"} unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) or on (job) up{job="etcd"})) / 2
+          unless on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0))
           unless on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
           label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, server_id) label_replace(count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
           and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) > 1 or (count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
           and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) unless on (job, Remote) label_replace((etcd_server_id{job="etcd"} and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)), "Remote", "$1", "server_id", "(.*)")),
           "server_id", "$1", "Remote", "(.*)")) unless on (job, server_id) (max by (job, server_id) (etcd_server_standby_lag_seconds{job="etcd"}) > 10)
+          unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
+          or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 3m
         labels:
           severity: warning
         annotations:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the member is down or frozen"
-          risk: the cluster tolerates one failure less; with three members, the next failure loses quorum
+          risk: unless it is a learner, the cluster tolerates one failure less; with three members, the next failure loses quorum
           remedy: restart the member, and check that it is healthy. Only if its disk is lost, remove it (etcdctl member remove {{ or $labels.server_id `ID` }}) and add it again with an empty data directory
           command: etcdctl endpoint health --cluster
           guide: docs/cluster-operations.md#replacing-a-member
@@ -93,7 +105,7 @@ groups:
           guide: docs/troubleshooting.md#network-partitions
       - alert: EtcdMemberCutOff
         expr: |-
-          etcd_server_has_leader{job="etcd"} == 0 and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+          (etcd_server_has_leader{job="etcd"} == 0 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
           unless on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
           label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, server_id) label_replace(count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
           and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) > 1 or (count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
@@ -110,13 +122,36 @@ groups:
           summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the member is running, but has no leader: it is partitioned from {{ range $i, $one := query (printf `etcd_network_active_peers{job="etcd", instance="%s"} == 0` $labels.instance) }}{{ if $i }}, {{ end }}{{ $one.Labels.Remote }}{{ else }}the leader{{ end }}'
           risk: its clients' writes and linearizable reads time out, and their serializable reads return stale data
           remedy: restore network connectivity between these members, on the ports of their peer URLs
-          command: etcdctl member list
+          command: etcdctl member list --consistency=s
+          guide: docs/troubleshooting.md#network-partitions
+      - alert: EtcdMemberCutOff
+        expr: |-
+          (etcd_server_has_leader{job="etcd"} == 0 or (etcd_server_is_learner{job="etcd"} == 1
+          unless on (job, instance) (etcd_network_active_peers{job="etcd"} == 1 unless on (job, Remote) label_replace((etcd_server_known_learners{job="etcd"} or etcd_server_standby{job="etcd"}
+          or (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))), "Remote", "$1", "server_id", "(.*)")))) and on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1) and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
+          unless on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
+          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, server_id) label_replace(count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
+          and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) > 1 or (count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
+          and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) unless on (job, Remote) label_replace((etcd_server_id{job="etcd"} and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)), "Remote", "$1", "server_id", "(.*)")),
+          "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
+          or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds{job="etcd"} > 5, "write", "database commit", "", ""))
+          unless on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"}) and on (job, server_id) (max by (job, server_id) (etcd_server_standby_lag_seconds{job="etcd"}) > 10))
+          unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
+          or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the member is running, but has no leader: it is partitioned from {{ range $i, $one := query (printf `etcd_network_active_peers{job="etcd", instance="%s"} == 0` $labels.instance) }}{{ if $i }}, {{ end }}{{ $one.Labels.Remote }}{{ else }}the leader{{ end }}'
+          risk: it cannot be promoted; as a learner, it does not count toward the quorum
+          remedy: restore network connectivity between these members, on the ports of their peer URLs
+          command: etcdctl member list --consistency=s
           guide: docs/troubleshooting.md#network-partitions
       - alert: EtcdWritesStuck
         expr: |-
           max by (job) (etcd_server_writes_stuck{job="etcd"} * etcd_server_is_leader{job="etcd"}) == 1
-          unless on (job) (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
-          or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds{job="etcd"} > 5, "write", "database commit", "", "")) unless on (job) (etcd_disk_full{job="etcd"} == 1)
+          unless on (job) ((label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
+          or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds{job="etcd"} > 5, "write", "database commit", "", "")) unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job) ((etcd_disk_full{job="etcd"} == 1) unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))
         for: 1m
         labels:
           severity: critical
@@ -124,13 +159,13 @@ groups:
           summary: the cluster has a leader, but writes do not complete
           risk: writes time out, while reads may still work
           remedy: check the members' disks, and that large packets pass between their peer URLs (MTU)
-          command: etcdctl endpoint health --cluster
+          command: etcdctl endpoint health
           guide: docs/troubleshooting.md#network-partitions
       - alert: EtcdMemberStalled
         expr: |-
           (etcd_server_proposals_applied_total{job="etcd"} == etcd_server_proposals_applied_total{job="etcd"} offset 2m
           < on (job) group_left () max by (job) (etcd_server_proposals_committed_total{job="etcd"} offset 2m)
-          and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1))
+          and on (job, instance) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0))
           unless on (job, instance) (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
           or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds{job="etcd"} > 5, "write", "database commit", "", "")) unless on (job, instance) (etcd_disk_full{job="etcd"} == 1)
           unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
@@ -142,12 +177,17 @@ groups:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the member is stalled, most likely on a hung disk: it has not applied any committed entry for two minutes"
           risk: its clients' requests time out, and the quorum cannot count on it
           remedy: read its log, which also shows whether it is only catching up. Otherwise check its disk (dmesg, iostat -x 1) and its volume. If the disk does not recover, stop the member and replace it
-          command: etcdctl endpoint health --cluster
+          command: etcdctl endpoint health
           guide: docs/overload.md#slow-fsync-and-hung-disks
       - alert: EtcdPeersMissing
         expr: |-
-          etcd_network_active_peers{job="etcd"} == 0 and on (job, Remote) label_replace((etcd_server_id{job="etcd"} and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)), "Remote", "$1", "server_id", "(.*)")
-          and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)
+          etcd_network_active_peers{job="etcd"} == 0 and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
+          and on (job, Remote) label_replace((etcd_server_id{job="etcd"} unless on (job, instance) (etcd_server_has_leader{job="etcd"} == 0 or (etcd_server_is_learner{job="etcd"} == 1
+          unless on (job, instance) (etcd_network_active_peers{job="etcd"} == 1 unless on (job, Remote) label_replace((etcd_server_known_learners{job="etcd"} or etcd_server_standby{job="etcd"}
+          or (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))), "Remote", "$1", "server_id", "(.*)"))))), "Remote", "$1", "server_id", "(.*)")
+          unless on (job, instance) (etcd_server_has_leader{job="etcd"} == 0 or (etcd_server_is_learner{job="etcd"} == 1
+          unless on (job, instance) (etcd_network_active_peers{job="etcd"} == 1 unless on (job, Remote) label_replace((etcd_server_known_learners{job="etcd"} or etcd_server_standby{job="etcd"}
+          or (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))), "Remote", "$1", "server_id", "(.*)"))))
           unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
           or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 3m
@@ -157,21 +197,23 @@ groups:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the member has no connection to {{ $labels.Remote }}, although both sides are running"
           risk: one more failure may stop all writes
           remedy: restore network connectivity between these members, on the ports of their peer URLs
-          command: etcdctl member list
+          command: etcdctl member list --consistency=s
           guide: docs/troubleshooting.md#network-partitions
       - alert: EtcdMemberUnstarted
         expr: |-
           label_replace((max by (job, Remote) (etcd_network_known_peers{job="etcd"})
           unless on (job, Remote) (max by (job, Remote) (etcd_network_active_peers{job="etcd"}) == 1) unless on (job, Remote) label_replace((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
           label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")), "Remote", "$1", "server_id", "(.*)")), "server_id", "$1", "Remote", "(.*)") unless on (job, server_id) (max by (job, server_id) (etcd_server_standby_lag_seconds{job="etcd"}) > 10)
+          unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
+          or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 10m
         labels:
           severity: warning
         annotations:
           summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}the member was added, but has never started"
-          risk: it raises the size of the quorum without contributing a vote
+          risk: unless it is a learner, it raises the size of the quorum without contributing a vote
           remedy: start it with --initial-cluster-state=existing. If it was added by mistake, remove it (etcdctl member remove {{ $labels.server_id }})
-          command: etcdctl member list
+          command: etcdctl member list --consistency=s
           guide: docs/cluster-operations.md#adding-a-member
       - alert: EtcdCertificateExpired
         expr: last_over_time(etcd_certificate_expiry_timestamp_seconds{job="etcd"}[1d]) < time()
@@ -277,20 +319,20 @@ groups:
         expr: |-
           (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="NOSPACE"}) == 1) unless on (job, server_id) ((etcd_disk_full{job="etcd"} == 1) * on (job, instance) group_left (server_id) etcd_server_id{job="etcd"})
           unless on (job, server_id) ((100 * etcd_mvcc_db_total_size_in_bytes{job="etcd"} / (etcd_server_quota_backend_bytes{job="etcd"} > 0) < 80) * on (job, instance) group_left (server_id) etcd_server_id{job="etcd"})
-          and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+          and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
         for: 0s
         labels:
           severity: critical
         annotations:
           summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}its database has exceeded the space quota"
           risk: the whole cluster rejects writes with 'database space exceeded'
-          remedy: see which prefixes take the space. If live keys fill the database, delete some, or restart all members with a larger --quota-backend-bytes. To free deleted keys and old revisions, discard the history (etcdctl compaction {{ with query `max(etcd_debugging_mvcc_current_revision{job="etcd"})` }}{{ . | first | value | printf "%.0f" }}{{ end }}; etcdctl defrag --cluster; etcdctl alarm disarm)
-          command: etcdctl du --depth 2
+          remedy: "discard the old revisions, and defragment. If live keys fill the database, the command changes nothing: find them (etcdctl du --depth 2) and delete some, or restart all members with a larger --quota-backend-bytes"
+          command: etcdctl compaction {{ with query `max(etcd_debugging_mvcc_current_revision{job="etcd"})` }}{{ . | first | value | printf "%.0f" }}{{ end }} --if-worthwhile && { etcdctl defrag --cluster; etcdctl alarm disarm; }
           guide: docs/troubleshooting.md#database-space-exceeded
       - alert: EtcdAlarmLeft
         expr: |-
           (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="NOSPACE"}) == 1) unless on (job, server_id) ((etcd_disk_full{job="etcd"} == 1) * on (job, instance) group_left (server_id) etcd_server_id{job="etcd"}) and on (job, server_id) ((100 * etcd_mvcc_db_total_size_in_bytes{job="etcd"} / (etcd_server_quota_backend_bytes{job="etcd"} > 0) < 80) * on (job, instance) group_left (server_id) etcd_server_id{job="etcd"})
-          and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+          and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
         for: 5m
         labels:
           severity: critical
@@ -317,20 +359,21 @@ groups:
       - alert: EtcdQuotaNearlyUsed
         expr: |-
           100 * etcd_mvcc_db_total_size_in_bytes{job="etcd"} / (etcd_server_quota_backend_bytes{job="etcd"} > 0) > 80 unless on (job) (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="NOSPACE"}) == 1)
-          and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+          and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
         for: 10m
         labels:
           severity: warning
         annotations:
           summary: '{{ with $labels.instance }}{{ . }}: {{ end }}its database uses {{ $value | printf "%.0f" }} % of the space quota'
           risk: when it reaches the quota, the whole cluster rejects writes
-          remedy: see which prefixes take the space. If live keys fill the database, delete some, or restart all members with a larger --quota-backend-bytes. To free deleted keys and old revisions, discard the history (etcdctl compaction {{ with query `max(etcd_debugging_mvcc_current_revision{job="etcd"})` }}{{ . | first | value | printf "%.0f" }}{{ end }}; etcdctl defrag --cluster)
-          command: etcdctl du --depth 2
+          remedy: "discard the old revisions, and defragment. If live keys fill the database, the command changes nothing: find them (etcdctl du --depth 2) and delete some, or restart all members with a larger --quota-backend-bytes"
+          command: etcdctl compaction {{ with query `max(etcd_debugging_mvcc_current_revision{job="etcd"})` }}{{ . | first | value | printf "%.0f" }}{{ end }} --if-worthwhile && etcdctl defrag --cluster
           guide: docs/troubleshooting.md#database-space-exceeded
       - alert: EtcdFreeSpace
         expr: |-
           etcd_mvcc_db_total_size_in_bytes{job="etcd"} - etcd_mvcc_db_total_size_in_use_in_bytes{job="etcd"} > 2e8
           > etcd_mvcc_db_total_size_in_bytes{job="etcd"} / 2 unless on (job) (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="NOSPACE"}) == 1)
+          unless on (job, instance) (etcd_server_is_learner{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"}))
         for: 1h
         labels:
           severity: warning
@@ -338,13 +381,13 @@ groups:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}{{ $value | humanize }}B of its database file is unused"
           risk: unused space in the file still counts toward the quota
           remedy: defragment the database to shrink the file
-          command: etcdctl --endpoints={{ $labels.instance }} defrag
+          command: etcdctl defrag --cluster
           guide: docs/tuning.md#compaction-and-defragmentation
       - alert: EtcdNeverCompacted
         expr: |-
           max by (job) (etcd_debugging_mvcc_current_revision{job="etcd"})
           - max by (job) (etcd_debugging_mvcc_compact_revision{job="etcd"}) > 1e6 unless on (job) (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="NOSPACE"}) == 1)
-          and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+          and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
         for: 1h
         labels:
           severity: warning
@@ -366,13 +409,14 @@ groups:
           guide: docs/tuning.md#space-quota
       - alert: EtcdMemberLags
         expr: |-
-          max by (job) (etcd_server_proposals_committed_total{job="etcd"})
-          - on (job) group_right () etcd_server_proposals_applied_total{job="etcd"} > 5000
+          max by (job) (etcd_server_proposals_committed_total{job="etcd"}) - on (job) group_right () etcd_server_proposals_applied_total{job="etcd"} > 5000
           unless on (job, instance) (etcd_server_proposals_applied_total{job="etcd"} == etcd_server_proposals_applied_total{job="etcd"} offset 2m
           < on (job) group_left () max by (job) (etcd_server_proposals_committed_total{job="etcd"} offset 2m)
-          and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) unless on (job, instance) (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
+          and on (job, instance) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)) unless on (job, instance) (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
           or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds{job="etcd"} > 5, "write", "database commit", "", ""))
-          unless on (job, instance) (etcd_server_has_leader{job="etcd"} == 0) unless on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"}) and on (job, server_id) (max by (job, server_id) (etcd_server_standby_lag_seconds{job="etcd"}) > 10))
+          unless on (job, instance) (etcd_server_has_leader{job="etcd"} == 0 or (etcd_server_is_learner{job="etcd"} == 1
+          unless on (job, instance) (etcd_network_active_peers{job="etcd"} == 1 unless on (job, Remote) label_replace((etcd_server_known_learners{job="etcd"} or etcd_server_standby{job="etcd"}
+          or (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))), "Remote", "$1", "server_id", "(.*)")))) unless on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"}) and on (job, server_id) (max by (job, server_id) (etcd_server_standby_lag_seconds{job="etcd"}) > 10))
           unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
           or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 5m
@@ -387,7 +431,7 @@ groups:
       - alert: EtcdStandbyBehind
         expr: |-
           (max by (job, server_id) (etcd_server_standby_lag_seconds{job="etcd"}) > 10)
-          and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+          and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
         for: 1m
         labels:
           severity: warning
@@ -395,7 +439,7 @@ groups:
           summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}the standby is up to {{ $value | humanizeDuration }} behind"
           risk: if the main site is lost, so are the writes that the standby lacks
           remedy: check that it runs, its disk, and the link between the sites. It then catches up by itself
-          command: etcdctl member list
+          command: etcdctl member list --consistency=s
           guide: docs/standby.md#monitoring-the-lag
       - alert: EtcdSlowLog
         expr: |-
@@ -455,7 +499,7 @@ groups:
           and on (job) (max by (job) (etcd_backup_interval_seconds{job="etcd"}) > 0)
           and on (job) (max by (job) (etcd_backup_last_success_timestamp_seconds{job="etcd"}) == 0)
           and on (job) (max by (job) (etcd_backup_failures_total{job="etcd"}) > 0)
-          and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+          and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
         for: 5m
         labels:
           severity: critical
@@ -463,13 +507,13 @@ groups:
           summary: no backup has succeeded yet; the members have been trying for {{ $value | humanizeDuration }}
           risk: if the cluster is lost, its data cannot be restored
           remedy: save a snapshot now, then fix the error that the members log as 'failed to save a backup'
-          command: etcdctl --endpoints={{ with query `up{job="etcd"} == 1` }}{{ . | first | label "instance" }}{{ end }} snapshot save backup.db
+          command: env ETCDCTL_ENDPOINTS="${ETCDCTL_ENDPOINTS%%,*}" etcdctl snapshot save backup.db
           guide: docs/backups.md#scheduled-backups
       - alert: EtcdBackupOld
         expr: |-
           time() - (max by (job) (etcd_backup_last_success_timestamp_seconds{job="etcd"}) > 0)
           > 3 * (max by (job) (etcd_backup_interval_seconds{job="etcd"}) > 0)
-          and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+          and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
         for: 5m
         labels:
           severity: critical
@@ -477,7 +521,7 @@ groups:
           summary: the newest backup is {{ $value | humanizeDuration }} old
           risk: if the cluster is lost, writes since that backup cannot be restored
           remedy: save a snapshot now, then fix the error that the members log as 'failed to save a backup'
-          command: etcdctl --endpoints={{ with query `up{job="etcd"} == 1` }}{{ . | first | label "instance" }}{{ end }} snapshot save backup.db
+          command: env ETCDCTL_ENDPOINTS="${ETCDCTL_ENDPOINTS%%,*}" etcdctl snapshot save backup.db
           guide: docs/backups.md#scheduled-backups
       - alert: EtcdArchiveBehind
         expr: max by (job) (etcd_backup_archive_lag_seconds{job="etcd"}) > 60
@@ -515,7 +559,7 @@ groups:
         expr: |-
           count by (job) (label_replace(etcd_server_version{job="etcd"}, "cluster_version", "$1", "server_version", "([0-9]+[.][0-9]+).*")
           unless on (job, cluster_version) etcd_cluster_version{job="etcd"} == 1) == count by (job) (etcd_server_version{job="etcd"})
-          and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+          and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
         for: 1h
         labels:
           severity: warning
@@ -527,7 +571,12 @@ groups:
           guide: docs/migrating-from-etcd.md#downgrading-to-the-go-etcd
       - alert: EtcdEvenSize
         expr: |-
-          count by (job) (count by (job, Remote) (etcd_network_known_peers{job="etcd"}) unless on (job, Remote) label_replace(etcd_server_standby{job="etcd"}, "Remote", "$1", "server_id", "(.*)")) and on (job) count by (job) (count by (job, Remote) (etcd_network_known_peers{job="etcd"}) unless on (job, Remote) label_replace(etcd_server_standby{job="etcd"}, "Remote", "$1", "server_id", "(.*)")) % 2 == 0 unless on (job) (sum by (job) (up{job="etcd"}) <= max by (job) (count by (job) (up{job="etcd"}) or count by (job, instance) (etcd_network_known_peers{job="etcd"})) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
+          max by (job) (count by (job, instance) (etcd_network_known_peers{job="etcd"} unless on (job, Remote) label_replace((etcd_server_known_learners{job="etcd"} or etcd_server_standby{job="etcd"}
+          or (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))), "Remote", "$1", "server_id", "(.*)"))) and on (job) max by (job) (count by (job, instance) (etcd_network_known_peers{job="etcd"} unless on (job, Remote) label_replace((etcd_server_known_learners{job="etcd"} or etcd_server_standby{job="etcd"}
+          or (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))), "Remote", "$1", "server_id", "(.*)"))) % 2 == 0 unless on (job) (sum by (job) ((up{job="etcd"} unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) or 0 * up{job="etcd"})
+          <= (max by (job) (count by (job, instance) (etcd_network_known_peers{job="etcd"} unless on (job, Remote) label_replace((etcd_server_known_learners{job="etcd"} or etcd_server_standby{job="etcd"}
+          or (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))), "Remote", "$1", "server_id", "(.*)"))) or count by (job) ((up{job="etcd"} unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) or on (job) up{job="etcd"})) / 2
+          unless on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0))
           unless on (job) (etcd_server_is_learner{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"})) unless on (job) (max by (job, Remote) (etcd_network_known_peers{job="etcd"})
           unless on (job, Remote) (max by (job, Remote) (etcd_network_active_peers{job="etcd"}) == 1) unless on (job, Remote) label_replace((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
           label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")), "Remote", "$1", "server_id", "(.*)"))
@@ -540,12 +589,15 @@ groups:
           summary: the cluster has {{ $value | printf "%.0f" }} voting members, an even number
           risk: it tolerates no more failures than a cluster with one member fewer
           remedy: add or remove one member
-          command: etcdctl member list
+          command: etcdctl member list --consistency=s
           guide: docs/installing.md#a-three-member-cluster
       - alert: EtcdLearnerReady
         expr: |-
-          (etcd_server_is_learner{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"})) * on (job, instance) group_left (server_id) etcd_server_id{job="etcd"}
-          and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+          (etcd_server_is_learner{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"})) * on (job, instance) group_left (server_id) etcd_server_id{job="etcd"} unless on (job, instance) (etcd_server_has_leader{job="etcd"} == 0 or (etcd_server_is_learner{job="etcd"} == 1
+          unless on (job, instance) (etcd_network_active_peers{job="etcd"} == 1 unless on (job, Remote) label_replace((etcd_server_known_learners{job="etcd"} or etcd_server_standby{job="etcd"}
+          or (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))), "Remote", "$1", "server_id", "(.*)"))))
+          unless on (job, instance) (max by (job) (etcd_server_proposals_committed_total{job="etcd"}) - on (job) group_right () etcd_server_proposals_applied_total{job="etcd"} > 5000)
+          and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
           unless on (job) (count by (job) (count by (job, history_id) (etcd_server_history{job="etcd"})) > 1
           or sum by (job) (etcd_server_is_leader{job="etcd"} and on (job, instance) etcd_build_info{job="etcd"}) > 1)
         for: 10m
@@ -568,7 +620,7 @@ groups:
           remedy: raise LimitNOFILE in its systemd unit, or find the client that leaks connections
           guide: docs/troubleshooting.md#high-latency-and-frequent-elections
       - alert: EtcdProposalsPending
-        expr: etcd_server_proposals_pending{job="etcd"} > 1000 and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+        expr: etcd_server_proposals_pending{job="etcd"} > 1000 and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
         for: 5m
         labels:
           severity: warning
@@ -627,7 +679,7 @@ groups:
           command: etcdctl top
           guide: docs/troubleshooting.md#high-latency-and-frequent-elections
       - alert: EtcdProposalsFail
-        expr: increase(etcd_server_proposals_failed_total{job="etcd"}[15m]) > 5 and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+        expr: increase(etcd_server_proposals_failed_total{job="etcd"}[15m]) > 5 and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
         for: 5m
         labels:
           severity: warning

@@ -63,9 +63,11 @@ class Cluster extends EventTarget {
     this.timer = window.setTimeout(() => this.poll(), this.isConnected ? POLL_MS : RECONNECT_MS);
   }
 
-  /** Undefined if no member reports it. */
+  /** Undefined if no voter reports it. A learner may report a leader that is long gone. */
   get hasLeader(): boolean | undefined {
-    const responding = this.members.filter(({ failure }) => failure === "");
+    const responding = this.members.filter(
+      (one) => one.failure === "" && figureOf(one, "etcd_server_is_learner") !== 1,
+    );
     const values = responding.flatMap((one) => figureOf(one, "etcd_server_has_leader") ?? []);
     return values.length === 0 ? undefined : values.includes(1);
   }

@@ -57,8 +57,11 @@ const first = (query: string, print: string): string =>
 const list = (query: string, label: string, ifEmpty = ""): string =>
   `{{ range $i, $one := query ${query} }}{{ if $i }}, {{ end }}{{ $one.Labels.${label} }}${ifEmpty && `{{ else }}${ifEmpty}`}{{ end }}`;
 const REVISION = first(`max(etcd_debugging_mvcc_current_revision${ETCD})`, 'value | printf "%.0f"');
-const ANY_ENDPOINT = first(`up${ETCD} == 1`, 'label "instance"');
-const LAST_INDEX = `topk(1, last_over_time(etcd_server_proposals_committed_total${ETCD}[1d]))`;
+/** The label `instance` is no endpoint for etcdctl, because it may name a metrics listener. */
+const ANY_ENDPOINT = `"\${ETCDCTL_ENDPOINTS%%,*}"`;
+const COMMITTED = `etcd_server_proposals_committed_total${ETCD}`;
+/** A member that is down counts as the survivor only if none responds. */
+const LAST_INDEX = `topk(1, ${COMMITTED} or on (job) last_over_time(${COMMITTED}[1d]))`;
 
 /** The last known id of each instance, even one that is down, as long as that id is still a member. */
 const IDS = `(last_over_time(etcd_server_id${ETCD}[1d]) and on (job, server_id)
@@ -66,25 +69,39 @@ const IDS = `(last_over_time(etcd_server_id${ETCD}[1d]) and on (job, server_id)
 /** Members without a target, such as a pod that is Pending. Their `up` is absent instead of 0. */
 const WITHOUT_TARGET = `(${IDS} unless on (job, instance) up${ETCD} unless on (job, server_id) etcd_server_id${ETCD})`;
 const DOWN = `(up${ETCD} == 0 or on (job, instance) ${WITHOUT_TARGET})`;
-/** The number of members, or of targets if that is higher or no member responds. */
-const SIZE = `max by (job) (count by (job) (up${ETCD}) or count by (job, instance) (etcd_network_known_peers${ETCD}))`;
 /** Metrics of peer connections identify the far end by the label Remote. */
 const asRemote = (series: string): string => `label_replace(${series}, "Remote", "$1", "server_id", "(.*)")`;
 const CONNECTED = `(max by (job, Remote) (etcd_network_active_peers${ETCD}) == 1)`;
-const HAS_LEADER = `(max by (job) (etcd_server_has_leader${ETCD}) == 1)`;
+const STANDBYS = `etcd_server_standby${ETCD}`;
+/** Learners and standbys, even those that are down. */
+const NON_VOTERS = `(last_over_time(etcd_server_is_learner${ETCD}[1d]) == 1)`;
+const ofVoters = (series: string): string => `(${series} unless on (job, instance) ${NON_VOTERS})`;
+/** Go members report only themselves as learners, and members of 0.7.0 also the standbys. */
+const NON_VOTER_IDS = asRemote(`(etcd_server_known_learners${ETCD} or ${STANDBYS}
+  or (last_over_time(etcd_server_id${ETCD}[1d]) and on (job, instance) ${NON_VOTERS}))`);
+const toVoters = (links: string): string => `(${links} unless on (job, Remote) ${NON_VOTER_IDS})`;
+const VOTERS = `max by (job) (count by (job, instance) ${toVoters(`etcd_network_known_peers${ETCD}`)})`;
+const VOTERS_UP = ofVoters(`up${ETCD}`);
+/** A learner never campaigns, so it may report a leader that is long gone. So may a member that has no data yet. */
+const HAS_LEADER = `(${ofVoters(`etcd_server_has_leader${ETCD} == 1`)} unless on (job, instance) ${COMMITTED} == 0)`;
+/** As in `Situation.lacksLeader`. */
+const LEADERLESS = `(etcd_server_has_leader${ETCD} == 0 or (etcd_server_is_learner${ETCD} == 1
+  unless on (job, instance) ${toVoters(`etcd_network_active_peers${ETCD} == 1`)}))`;
 /** A Go member whose disk hangs keeps reporting that it leads, so only our own members count as leaders. */
 const SPLIT = `(count by (job) (count by (job, history_id) (etcd_server_history${ETCD})) > 1
   or sum by (job) (etcd_server_is_leader${ETCD} and on (job, instance) etcd_build_info${ETCD}) > 1)`;
-const STANDBYS = `etcd_server_standby${ETCD}`;
 const STANDBY_INSTANCES = `(last_over_time(etcd_server_id${ETCD}[1d]) and on (job, server_id) ${STANDBYS})`;
 const STANDBY_LAG = `max by (job, server_id) (etcd_server_standby_lag_seconds${ETCD})`;
 const LATE_STANDBYS = `(${STANDBY_LAG} > 10)`;
 const LATE_INSTANCES = `(${STANDBY_INSTANCES} and on (job, server_id) ${LATE_STANDBYS})`;
 const LEARNERS = `(etcd_server_is_learner${ETCD} == 1 unless on (job, instance) ${STANDBY_INSTANCES})`;
 const EXPIRY = `last_over_time(etcd_certificate_expiry_timestamp_seconds${ETCD}[1d])`;
-/** The number of members whose peer certificate or peer CA has expired. */
-const REJECTED_BY_PEERS = `count by (job) (count by (job, instance) (etcd_certificate_expiry_timestamp_seconds{job="etcd", side="peer"} < time()))`;
-const NO_QUORUM = `(sum by (job) (up${ETCD}) <= ${SIZE} / 2 unless on (job) ${HAS_LEADER})`;
+/** The number of voters whose peer certificate or peer CA has expired. */
+const REJECTED_BY_PEERS = `count by (job) (count by (job, instance) ${ofVoters('etcd_certificate_expiry_timestamp_seconds{job="etcd", side="peer"} < time()')})`;
+/** Learners add 0, so that the sum exists without any voter's target. If no member responds, the targets give the size. */
+const NO_QUORUM = `(sum by (job) (${VOTERS_UP} or 0 * up${ETCD})
+  <= (${VOTERS} or count by (job) (${VOTERS_UP} or on (job) up${ETCD})) / 2
+  unless on (job) ${HAS_LEADER})`;
 const UNREACHABLE = `(${asRemote(`(${IDS} and on (job, instance) ${DOWN})`)} and on (job, Remote) ${CONNECTED})`;
 const WITH_LEADER = asRemote(
   `(etcd_server_id${ETCD} and on (job, instance) (etcd_server_has_leader${ETCD} == 1))`,
@@ -98,12 +115,13 @@ const withId = (series: string): string =>
 const HUNG_DISK = `(label_replace(etcd_disk_wal_write_pending_seconds${ETCD} > 2, "write", "WAL write", "", "")
   or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds${ETCD} > 5, "write", "database commit", "", ""))`;
 const APPLIED = `etcd_server_proposals_applied_total${ETCD}`;
+const BEHIND = `max by (job) (${COMMITTED}) - on (job) group_right () ${APPLIED}`;
 /**
- * Members that have a leader, but have applied nothing for two minutes although there are committed entries.
+ * Voters that have a leader, but have applied nothing for two minutes although there are committed entries.
  */
 const STALLED = `(${APPLIED} == ${APPLIED} offset 2m
-  < on (job) group_left () max by (job) (etcd_server_proposals_committed_total${ETCD} offset 2m)
-  and on (job, instance) (etcd_server_has_leader${ETCD} == 1))`;
+  < on (job) group_left () max by (job) (${COMMITTED} offset 2m)
+  and on (job, instance) ${HAS_LEADER})`;
 const FREE_INODES = `etcd_disk_inodes_free${ETCD}`;
 const inodesExhausted = (expr: string, severity: Severity): Alert =>
   alert(
@@ -122,8 +140,6 @@ const WRONG_CA = `label_replace(${MISMATCHES} > 1 or (${MISMATCHES} unless on (j
   "server_id", "$1", "Remote", "(.*)")`;
 const INSTANCES_WITH_WRONG_CA = `(${IDS} and on (job, server_id) ${WRONG_CA})`;
 const WATCHERS = `etcd_debugging_mvcc_watcher_total${ETCD}`;
-/** It counts learners other than standbys too. */
-const VOTERS = `count by (job) (count by (job, Remote) (etcd_network_known_peers${ETCD}) unless on (job, Remote) ${asRemote(STANDBYS)})`;
 const QUOTA_SHARE = `100 * etcd_mvcc_db_total_size_in_bytes${ETCD} / (etcd_server_quota_backend_bytes${ETCD} > 0)`;
 /** The average of a histogram's observations over the last five minutes, in seconds. */
 const averageOf = (histogram: string): string =>
@@ -156,20 +172,41 @@ const certificateExpires = (fromDays: number, toDays: number, severity: Severity
     severity,
   );
 
+const partitioned = (members: string, role: string, severity: Severity): Alert =>
+  alert(
+    "EtcdMemberCutOff",
+    "instance",
+    "1m",
+    `${members} and on (job) ${HAS_LEADER}
+    unless on (job, instance) ${INSTANCES_WITH_WRONG_CA} unless on (job, instance) ${HUNG_DISK}
+    unless on (job, instance) ${LATE_INSTANCES}`,
+    {
+      missed: list(
+        '(printf `etcd_network_active_peers{job="etcd", instance="%s"} == 0` $labels.instance)',
+        "Remote",
+        "the leader",
+      ),
+      role,
+    },
+    severity,
+  );
+
 export const ALERTS: readonly Alert[] = [
   alert("EtcdSplitCluster", "", "1m", SPLIT, { evidence: `${WHOLE} leaders or histories` }),
   alert("EtcdNoQuorum", "", "1m", NO_QUORUM, {
-    down: list(`\`${DOWN.replace(/\n\s+/g, " ")}\``, "instance"),
+    down: list(`\`${ofVoters(DOWN).replace(/\n\s+/g, " ")}\``, "instance"),
     survivor: first(LAST_INDEX, 'label "instance"'),
     index: first(LAST_INDEX, 'value | printf "%.0f"'),
+    role: "",
   }),
   alert("EtcdNoTargets", "", "5m", `absent(up${ETCD})`, {}),
   alert(
     "EtcdNoLeader",
     "",
     "1m",
-    `max by (job) (etcd_server_has_leader${ETCD}) == 0 unless on (job) ${NO_QUORUM}
-    unless on (job) (${REJECTED_BY_PEERS} >= count by (job) (up${ETCD}) / 2)`,
+    `min by (job) (etcd_server_has_leader${ETCD}) == 0 unless on (job) ${HAS_LEADER}
+    unless on (job) ${NO_QUORUM}
+    unless on (job) (${REJECTED_BY_PEERS} >= count by (job) ${VOTERS_UP} / 2)`,
     { detail: "" },
   ),
   alert(
@@ -179,7 +216,7 @@ export const ALERTS: readonly Alert[] = [
     `((${IDS} and on (job, instance) ${DOWN}) or on (job, instance) (${DOWN} unless on (job) ${UNSTARTED}))
     unless on (job, instance) ${UNREACHABLE} unless on (job) ${NO_QUORUM}
     unless on (job, instance) ${INSTANCES_WITH_WRONG_CA} unless on (job, server_id) ${LATE_STANDBYS}`,
-    { id: "{{ or $labels.server_id `ID` }}", reason: "" },
+    { id: "{{ or $labels.server_id `ID` }}", reason: "", role: "" },
   ),
   alert(
     "EtcdMemberUnreachable",
@@ -188,27 +225,14 @@ export const ALERTS: readonly Alert[] = [
     `${UNREACHABLE} unless on (job, instance) (${EXPIRY} < time())`,
     { reason: "" },
   ),
-  alert(
-    "EtcdMemberCutOff",
-    "instance",
-    "1m",
-    `etcd_server_has_leader${ETCD} == 0 and on (job) ${HAS_LEADER}
-    unless on (job, instance) ${INSTANCES_WITH_WRONG_CA} unless on (job, instance) ${HUNG_DISK}
-    unless on (job, instance) ${LATE_INSTANCES}`,
-    {
-      missed: list(
-        '(printf `etcd_network_active_peers{job="etcd", instance="%s"} == 0` $labels.instance)',
-        "Remote",
-        "the leader",
-      ),
-    },
-  ),
+  partitioned(ofVoters(`etcd_server_has_leader${ETCD} == 0`), "voter", "critical"),
+  partitioned(`${LEADERLESS} and on (job, instance) ${NON_VOTERS}`, "learner", "warning"),
   alert(
     "EtcdWritesStuck",
     "",
     "1m",
     `max by (job) (etcd_server_writes_stuck${ETCD} * etcd_server_is_leader${ETCD}) == 1
-    unless on (job) ${HUNG_DISK} unless on (job) ${FULL}`,
+    unless on (job) ${ofVoters(HUNG_DISK)} unless on (job) ${ofVoters(FULL)}`,
     { detail: "" },
   ),
   alert(
@@ -225,8 +249,9 @@ export const ALERTS: readonly Alert[] = [
     "EtcdPeersMissing",
     "instance",
     "3m",
-    `etcd_network_active_peers${ETCD} == 0 and on (job, Remote) ${WITH_LEADER}
-    and on (job, instance) (etcd_server_has_leader${ETCD} == 1)`,
+    `etcd_network_active_peers${ETCD} == 0 and on (job) ${HAS_LEADER}
+    and on (job, Remote) ${asRemote(`(etcd_server_id${ETCD} unless on (job, instance) ${LEADERLESS})`)}
+    unless on (job, instance) ${LEADERLESS}`,
     { missed: "{{ $labels.Remote }}" },
   ),
   alert(
@@ -234,7 +259,7 @@ export const ALERTS: readonly Alert[] = [
     "server_id",
     "10m",
     `label_replace(${UNSTARTED}, "server_id", "$1", "Remote", "(.*)") unless on (job, server_id) ${LATE_STANDBYS}`,
-    { id: "{{ $labels.server_id }}" },
+    { removableId: "{{ $labels.server_id }}", role: "", runningAt: "" },
   ),
   alert("EtcdCertificateExpired", "instance", "1m", `${EXPIRY} < time()`, CERTIFICATE),
   alert(
@@ -283,8 +308,9 @@ export const ALERTS: readonly Alert[] = [
     "instance",
     "1h",
     `etcd_mvcc_db_total_size_in_bytes${ETCD} - etcd_mvcc_db_total_size_in_use_in_bytes${ETCD} > 2e8
-    > etcd_mvcc_db_total_size_in_bytes${ETCD} / 2 unless on (job) ${NO_SPACE}`,
-    { free: "{{ $value | humanize }}B", endpoint: "{{ $labels.instance }}" },
+    > etcd_mvcc_db_total_size_in_bytes${ETCD} / 2 unless on (job) ${NO_SPACE}
+    unless on (job, instance) ${LEARNERS}`,
+    { free: "{{ $value | humanize }}B", endpoint: "" },
   ),
   alert(
     "EtcdNeverCompacted",
@@ -305,10 +331,9 @@ export const ALERTS: readonly Alert[] = [
     "EtcdMemberLags",
     "instance",
     "5m",
-    `max by (job) (etcd_server_proposals_committed_total${ETCD})
-    - on (job) group_right () ${APPLIED} > 5000
+    `${BEHIND} > 5000
     unless on (job, instance) ${STALLED} unless on (job, instance) ${HUNG_DISK}
-    unless on (job, instance) (etcd_server_has_leader${ETCD} == 0) unless on (job, instance) ${LATE_INSTANCES}`,
+    unless on (job, instance) ${LEADERLESS} unless on (job, instance) ${LATE_INSTANCES}`,
     { behind: WHOLE },
   ),
   alert("EtcdStandbyBehind", "server_id", "1m", LATE_STANDBYS, { state: `is up to ${TIME} behind` }),
@@ -390,9 +415,16 @@ export const ALERTS: readonly Alert[] = [
     unless on (job) ${LEARNERS} unless on (job) ${UNSTARTED}`,
     { voters: WHOLE },
   ),
-  alert("EtcdLearnerReady", "instance", "10m", withId(LEARNERS), {
-    id: "{{ $labels.server_id }}",
-  }),
+  alert(
+    "EtcdLearnerReady",
+    "instance",
+    "10m",
+    `${withId(LEARNERS)} unless on (job, instance) ${LEADERLESS}
+  unless on (job, instance) (${BEHIND} > 5000)`,
+    {
+      id: "{{ $labels.server_id }}",
+    },
+  ),
   alert("EtcdFileDescriptors", "instance", "10m", `100 * os_fd_used${ETCD} / os_fd_limit${ETCD} > 80`, {
     share: PERCENT,
   }),

@@ -76,16 +76,28 @@ const SECTION = {
   slowMembers: "docs/troubleshooting.md#high-latency-and-frequent-elections",
   split: "docs/troubleshooting.md#two-leaders-or-two-histories",
   standby: "docs/standby.md#monitoring-the-lag",
+  takeover: "docs/standby.md#taking-over",
   upgrades: "docs/cluster-operations.md#rolling-upgrade",
   wrongCA: "docs/troubleshooting.md#wrong-ca",
 } as const;
 
-/** No metric tells live keys from old revisions, and a compaction deletes every client's history. */
-const SHOW_USAGE = "etcdctl du --depth 2";
-/** The steps are joined with ";" because defragmenting helps even if another client has already compacted. */
-const freeQuota = (revision: string, lastStep = ""): string =>
-  "see which prefixes take the space. If live keys fill the database, delete some, or restart all members with a larger --quota-backend-bytes. " +
-  `To free deleted keys and old revisions, discard the history (etcdctl compaction ${revision}; etcdctl defrag --cluster${lastStep})`;
+/** No metric tells live keys from old revisions, and a compaction deletes every client's history, so it checks first. */
+const compact = (revision: string): string => `etcdctl compaction ${revision} --if-worthwhile`;
+const DEFRAG_ALL = "etcdctl defrag --cluster";
+const FREE_QUOTA =
+  "discard the old revisions, and defragment. If live keys fill the database, the command changes nothing: " +
+  "find them (etcdctl du --depth 2) and delete some, or restart all members with a larger --quota-backend-bytes";
+/** etcdctl rejects --endpoints in a shell that has ETCDCTL_ENDPOINTS. */
+const etcdctlAt = (endpoint: string): string => `env ETCDCTL_ENDPOINTS=${endpoint} etcdctl`;
+/** A member without a leader serves this too. */
+const LIST_MEMBERS = "etcdctl member list --consistency=s";
+/** With --cluster it would first need the member list, and with it a member that works. */
+const CHECK_ENDPOINTS = "etcdctl endpoint health";
+/** @param role "voter", "learner", or "" if that is unknown */
+function riskFor(role: string, ofVoter: string): string {
+  if (role === "learner") return "it cannot be promoted; as a learner, it does not count toward the quorum";
+  return role === "" ? `unless it is a learner, ${ofVoter}` : ofVoter;
+}
 const FIND_RIGHT_DATA =
   "save a snapshot of each member, and check which has the keys that your applications expect: a majority of equal hashes does not prove that";
 const FIX_BACKUPS =
@@ -96,6 +108,10 @@ export const PEER_TLS_FILES =
   "the member's --peer-cert-file and --peer-trusted-ca-file with those of the other members";
 const replaceFile = (kind: string, flag: string): string =>
   `overwrite the file given to ${flag} with a new ${kind}; the member reloads it without a restart`;
+const RENEW_AUTO_TLS =
+  ". With --auto-tls, delete fixtures/client in its data directory instead, and restart it";
+const renew = (kind: string, flag: string): string =>
+  replaceFile(kind, flag) + (flag === "--cert-file" ? RENEW_AUTO_TLS : "");
 
 export const CAUSES = {
   EtcdSplitCluster: cause<"evidence">("split", "critical", SECTION.split, ({ evidence }) => ({
@@ -105,17 +121,18 @@ export const CAUSES = {
       "delete nothing: the side with fewer members may have the only copy of the data. Read your keys on each side, and take the wrong side out of the clients' endpoints",
     command: "etcdctl endpoint status -w table",
   })),
-  EtcdNoQuorum: cause<"down" | "survivor" | "index">(
+  EtcdNoQuorum: cause<"down" | "survivor" | "index" | "role">(
     "quorum",
     "critical",
     SECTION.lostQuorum,
-    ({ down, survivor, index }) => ({
+    ({ down, survivor, index, role }) => ({
       cause: `the cluster has lost quorum, because these members do not respond: ${down}`,
       risk: "all writes and linearizable reads fail",
       remedy:
         survivor === ""
-          ? "restart the members that are down. A member that accepts connections but does not respond may just be waiting for a quorum"
+          ? "restart the members that are down. A member that accepts connections but does not respond may just be waiting for a quorum. Only if all are permanently lost, take over at a standby, or restore a backup"
           : `restart the members that are down. Only if they are permanently lost, recover from ${survivor}, which has the highest Raft index (${index}): make sure that the others stay stopped, stop it, run etcdutl recover --data-dir DIR on its machine (with --from BACKUPS if there are any), and start it as usual`,
+      section: role === "standby" ? SECTION.takeover : SECTION.lostQuorum,
     }),
   ),
   EtcdNoTargets: cause("quorum", "critical", SECTION.monitoring, () => ({
@@ -128,47 +145,78 @@ export const CAUSES = {
     risk: "all writes and linearizable reads fail",
     remedy: "restore network connectivity between the members, on the ports of their --listen-peer-urls",
   })),
-  EtcdMemberDown: cause<"id" | "reason">("member", "warning", SECTION.replacement, ({ id, reason }) => ({
-    cause: `the member is down or frozen${reason}`,
-    risk: "the cluster tolerates one failure less; with three members, the next failure loses quorum",
-    remedy: `restart the member, and check that it is healthy. Only if its disk is lost, remove it (etcdctl member remove ${id}) and add it again with an empty data directory`,
-    command: "etcdctl endpoint health --cluster",
-  })),
+  EtcdMemberDown: cause<"id" | "reason" | "role">(
+    "member",
+    "warning",
+    SECTION.replacement,
+    ({ id, reason, role }) => ({
+      cause: `the member is down or frozen${reason}`,
+      risk: riskFor(
+        role,
+        "the cluster tolerates one failure less; with three members, the next failure loses quorum",
+      ),
+      remedy: `restart the member, and check that it is healthy. Only if its disk is lost, remove it (etcdctl member remove ${id}) and add it again with an empty data directory`,
+      // A learner never passes the health check.
+      command: `etcdctl endpoint ${role === "learner" ? "status" : "health"} --cluster`,
+    }),
+  ),
   EtcdMemberUnreachable: cause<"reason">("unreachable", "warning", SECTION.partitions, ({ reason }) => ({
     cause: `the member is running, but does not respond to clients${reason}`,
     risk: "its clients fail, or fail over to other members",
     remedy: "check its client URL and any firewall in front of it, and that its process is not frozen",
   })),
-  EtcdMemberCutOff: cause<"missed">("cut off", "critical", SECTION.partitions, ({ missed }) => ({
-    cause: `the member is running, but has no leader: it is partitioned from ${missed}`,
-    risk: "its clients' writes and linearizable reads time out, and their serializable reads return stale data",
-    remedy: "restore network connectivity between these members, on the ports of their peer URLs",
-    command: "etcdctl member list",
-  })),
+  EtcdMemberCutOff: cause<"missed" | "role">(
+    "cut off",
+    "critical",
+    SECTION.partitions,
+    ({ missed, role }) => ({
+      cause: `the member is running, but has no leader: it is partitioned from ${missed}`,
+      risk: riskFor(
+        role,
+        "its clients' writes and linearizable reads time out, and their serializable reads return stale data",
+      ),
+      remedy: "restore network connectivity between these members, on the ports of their peer URLs",
+      command: LIST_MEMBERS,
+    }),
+  ),
   EtcdMemberStalled: cause<"symptom">("stalled", "critical", SECTION.hungDisk, ({ symptom }) => ({
     cause: `the member is stalled, most likely on a hung disk: ${symptom}`,
     risk: "its clients' requests time out, and the quorum cannot count on it",
     remedy: `read its log, which also shows whether it is only catching up. Otherwise ${CHECK_DISK}`,
-    command: "etcdctl endpoint health --cluster",
+    command: CHECK_ENDPOINTS,
   })),
   EtcdWritesStuck: cause<"detail">("stuck writes", "critical", SECTION.partitions, ({ detail }) => ({
     cause: `the cluster has a leader, but writes do not complete${detail}`,
     risk: "writes time out, while reads may still work",
     remedy: "check the members' disks, and that large packets pass between their peer URLs (MTU)",
-    command: "etcdctl endpoint health --cluster",
+    command: CHECK_ENDPOINTS,
   })),
   EtcdPeersMissing: cause<"missed">("link", "warning", SECTION.partitions, ({ missed }) => ({
     cause: `the member has no connection to ${missed}, although both sides are running`,
     risk: "one more failure may stop all writes",
     remedy: "restore network connectivity between these members, on the ports of their peer URLs",
-    command: "etcdctl member list",
+    command: LIST_MEMBERS,
   })),
-  EtcdMemberUnstarted: cause<"id">("unstarted", "warning", SECTION.newMember, ({ id }) => ({
-    cause: "the member was added, but has never started",
-    risk: "it raises the size of the quorum without contributing a vote",
-    remedy: `start it with --initial-cluster-state=existing. If it was added by mistake, remove it (etcdctl member remove ${id})`,
-    command: "etcdctl member list",
-  })),
+  EtcdMemberUnstarted: cause<"removableId" | "role" | "runningAt">(
+    "unstarted",
+    "warning",
+    SECTION.newMember,
+    ({ removableId, role, runningAt }) => ({
+      cause:
+        runningAt === ""
+          ? "the member was added, but has never started"
+          : "the member is running, but has not finished joining",
+      risk: riskFor(role, "it raises the size of the quorum without contributing a vote"),
+      remedy:
+        (runningAt === ""
+          ? "start it with --initial-cluster-state=existing"
+          : `unless its log shows that it is receiving a snapshot, check that the leader can connect to its peer URL ${runningAt}: compare its --listen-peer-urls, and check the firewall`) +
+        (removableId === ""
+          ? ". It cannot be removed until the cluster has a quorum"
+          : `. If it was added by mistake, remove it (etcdctl member remove ${removableId})`),
+      command: LIST_MEMBERS,
+    }),
+  ),
   EtcdCertificateExpired: cause<"side" | "kind" | "flag">(
     "certificate",
     "critical",
@@ -176,7 +224,7 @@ export const CAUSES = {
     ({ side, kind, flag }) => ({
       cause: `its ${side} ${kind} has expired`,
       risk: "new TLS connections that depend on it are rejected",
-      remedy: replaceFile(kind, flag),
+      remedy: renew(kind, flag),
     }),
   ),
   EtcdWrongCA: cause<"problem" | "files">("ca", "critical", SECTION.wrongCA, ({ problem, files }) => ({
@@ -191,7 +239,7 @@ export const CAUSES = {
     ({ side, kind, flag, left }) => ({
       cause: `its ${side} ${kind} expires in ${left}`,
       risk: "after that, new TLS connections that depend on it are rejected",
-      remedy: replaceFile(kind, flag),
+      remedy: renew(kind, flag),
     }),
   ),
   EtcdSharedCA: cause("certificate", "warning", SECTION.peerCa, () => ({
@@ -223,18 +271,19 @@ export const CAUSES = {
     remedy:
       "free at least 128 MB on that disk (check df -h and df -i); the member then recovers automatically",
   })),
-  EtcdFilesLost: cause("files", "critical", SECTION.lostFiles, () => ({
+  EtcdFilesLost: cause<"endpoint">("files", "critical", SECTION.lostFiles, ({ endpoint }) => ({
     cause: "files or directories that it needs were deleted, moved, replaced or made read-only",
     risk: "the member may exit at any time, and may not start again",
     remedy:
       "do not restart it; save a snapshot, and then move back the files that its log names, or replace the member",
-    command: "etcdctl snapshot save rescued.db",
+    command: `${etcdctlAt(endpoint)} snapshot save rescued.db`,
   })),
   EtcdNoSpace: cause<"revision">("alarm", "critical", SECTION.noSpace, ({ revision }) => ({
     cause: "its database has exceeded the space quota",
     risk: "the whole cluster rejects writes with 'database space exceeded'",
-    remedy: freeQuota(revision, "; etcdctl alarm disarm"),
-    command: SHOW_USAGE,
+    remedy: FREE_QUOTA,
+    // The defragmentation fails at a member that is down, which must not keep the alarm active.
+    command: `${compact(revision)} && { ${DEFRAG_ALL}; etcdctl alarm disarm; }`,
   })),
   EtcdAlarmLeft: cause<"alarm" | "why">("alarm", "critical", SECTION.noSpace, ({ alarm, why }) => ({
     cause: `the ${alarm} alarm is still active, although ${why}`,
@@ -262,8 +311,8 @@ export const CAUSES = {
     ({ share, revision }) => ({
       cause: `its database uses ${share} of the space quota`,
       risk: "when it reaches the quota, the whole cluster rejects writes",
-      remedy: freeQuota(revision),
-      command: SHOW_USAGE,
+      remedy: FREE_QUOTA,
+      command: `${compact(revision)} && ${DEFRAG_ALL}`,
     }),
   ),
   EtcdFreeSpace: cause<"free" | "endpoint">(
@@ -274,7 +323,7 @@ export const CAUSES = {
       cause: `${free} of its database file is unused`,
       risk: "unused space in the file still counts toward the quota",
       remedy: "defragment the database to shrink the file",
-      command: `etcdctl --endpoints=${endpoint} defrag`,
+      command: endpoint === "" ? DEFRAG_ALL : `${etcdctlAt(endpoint)} defrag`,
     }),
   ),
   EtcdNeverCompacted: cause<"kept" | "revision">(
@@ -303,7 +352,7 @@ export const CAUSES = {
     cause: `the standby ${state}`,
     risk: "if the main site is lost, so are the writes that the standby lacks",
     remedy: "check that it runs, its disk, and the link between the sites. It then catches up by itself",
-    command: "etcdctl member list",
+    command: LIST_MEMBERS,
   })),
   EtcdSlowLog: cause<"time">("disk", "warning", SECTION.hungDisk, ({ time }) => ({
     cause: `its disk is slow: a WAL fsync takes ${time}`,
@@ -337,13 +386,13 @@ export const CAUSES = {
     cause: `no backup has succeeded yet; the members have been trying for ${age}`,
     risk: "if the cluster is lost, its data cannot be restored",
     remedy: FIX_BACKUPS,
-    command: `etcdctl --endpoints=${endpoint} snapshot save backup.db`,
+    command: `${etcdctlAt(endpoint)} snapshot save backup.db`,
   })),
   EtcdBackupOld: cause<"age" | "endpoint">("backup", "critical", SECTION.backups, ({ age, endpoint }) => ({
     cause: `the newest backup is ${age} old`,
     risk: "if the cluster is lost, writes since that backup cannot be restored",
     remedy: FIX_BACKUPS,
-    command: `etcdctl --endpoints=${endpoint} snapshot save backup.db`,
+    command: `${etcdctlAt(endpoint)} snapshot save backup.db`,
   })),
   EtcdArchiveBehind: cause<"age">("backup", "critical", SECTION.continuousBackup, ({ age }) => ({
     cause: `the continuous backup is ${age} behind`,
@@ -371,7 +420,7 @@ export const CAUSES = {
     cause: `the cluster has ${voters} voting members, an even number`,
     risk: "it tolerates no more failures than a cluster with one member fewer",
     remedy: "add or remove one member",
-    command: "etcdctl member list",
+    command: LIST_MEMBERS,
   })),
   EtcdLearnerReady: cause<"id">("learner", "warning", SECTION.newMember, ({ id }) => ({
     cause: "the member has caught up, but is still a learner",

@@ -108,6 +108,7 @@ const NAMES: ReadonlySet<string> = new Set([
   "etcd_server_id",
   "etcd_server_is_leader",
   "etcd_server_is_learner",
+  "etcd_server_known_learners",
   "etcd_server_proposals_applied_total",
   "etcd_server_proposals_committed_total",
   "etcd_server_proposals_pending",
@@ -187,6 +188,18 @@ export function isReportedStandby(id: string, members: readonly Pick<MemberFacts
   return members.some((one) =>
     samplesOf(one, "etcd_server_standby").some(({ labels }) => labels.server_id === id),
   );
+}
+
+/** The IDs of the voters that any of the members knows. Go members report only themselves as learners. */
+export function reportedVoters(members: readonly MemberFacts[]): string[] {
+  const ids = (metric: string, label: string): string[] =>
+    members.flatMap((one) => samplesOf(one, metric)).map(({ labels }) => labels[label]);
+  const learners = [
+    ...ids("etcd_server_known_learners", "server_id"),
+    ...ids("etcd_server_standby", "server_id"),
+    ...members.filter(({ isLearner }) => isLearner).map(({ id }) => id),
+  ];
+  return [...new Set(ids("etcd_network_known_peers", "Remote"))].filter((id) => !learners.includes(id));
 }
 
 /** A member's Raft lag: the highest commit index in the cluster minus its own applied index. */

@@ -37,6 +37,7 @@ const watchers = (count: number, streams: number) => ({
 const history = (id: string, cause: string): Changes => ({
   [`etcd_server_history{cluster_id="c1",history_id="${id}",cause="${cause}"}`]: 1,
 });
+const LEARNER = { isLearner: true };
 const STANDBY = { 'etcd_server_standby{server_id="3"}': 1 };
 /** A sole voter with these changes, and its standby. */
 const withStandby = (standby: MemberFacts, changes: Changes): ClusterFacts =>
@@ -158,7 +159,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     "EtcdNoSpace",
     "m3",
     cluster(member(1, noSpace(3)), member(2, noSpace(3)), member(3, { ...noSpace(3), ...FULL })),
-    /etcdctl compaction 500;.*\netcdctl du --depth 2$/,
+    /\netcdctl compaction 500 --if-worthwhile && .*alarm disarm/,
   ],
   ["EtcdAlarmLeft", "m3", all(noSpace(3)), /alarm disarm/],
   ["EtcdAlarmLeft", "", all(corrupt(9)), /the member was replaced/],
@@ -169,7 +170,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     "EtcdFreeSpace",
     "m3",
     third({ etcd_mvcc_db_total_size_in_use_in_bytes: 1e8 }),
-    /900 MB.*\n[\s\S]*--endpoints=10.0.0.3:2379 defrag/,
+    /900 MB.*\n[\s\S]*ETCDCTL_ENDPOINTS=10.0.0.3:2379 etcdctl defrag/,
   ],
   [
     "EtcdNeverCompacted",
@@ -238,7 +239,12 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     ),
     /MTU/,
   ],
-  ["EtcdFilesLost", "m3", third({}, { diskFault: "lost files" }), /do not restart/],
+  [
+    "EtcdFilesLost",
+    "m3",
+    third({}, { diskFault: "lost files" }),
+    /do not restart.*\nenv ETCDCTL_ENDPOINTS=10.0.0.3:2379 /,
+  ],
   ["EtcdWritesStuck", "", third({}, { writeFailure: "timed out" }), /through m3 \(timed out\)/],
   [
     "EtcdDiskHung",
@@ -315,6 +321,34 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     cluster(silent(1), member(3, { ...STANDBY, ...LEADERLESS, ...missing(1) }, { isLearner: true })),
     /recover from m3/,
   ],
+  // A standby whose packets are dropped keeps reporting a leader.
+  [
+    "EtcdNoQuorum",
+    "",
+    cluster(silent(1), member(3, { ...STANDBY, ...missing(1) }, LEARNER)),
+    /recover from m3/,
+  ],
+  ["EtcdStandbyBehind", "m3", withStandby(member(3, missing(1), TIMED_OUT), missing(3)), /from the leader/],
+  ["EtcdMemberCutOff", "m3", cluster(member(1, missing(3)), member(3, missing(1), LEARNER)), /from m1/],
+  [
+    "EtcdMemberUnstarted",
+    "m3",
+    cluster(member(1), { ...silent(3), ...LEARNER, isUnstarted: true }),
+    /is running.*\n.*peer URL http:..10.0.0.3:2380/,
+  ],
+  [
+    "EtcdMemberUnstarted",
+    "m3",
+    cluster(member(1, { ...LEADERLESS, ...missing(3) }), { ...silent(3), isUnstarted: true }),
+    /cannot be removed until/,
+  ],
+  // Two empty members list the address of a survivor that has another cluster ID.
+  [
+    "EtcdSplitCluster",
+    "",
+    { ...cluster(member(1, missing(3)), member(2, missing(3)), silent(3)), strangers: [member(4)] },
+    /another member list at m4/,
+  ],
 ];
 
 test("a healthy cluster has no findings", () => {
@@ -324,6 +358,21 @@ test("a healthy cluster has no findings", () => {
 test("a distant standby is not to be promoted, and its link is not slow", () => {
   const far = (to: number): Changes => ({ [`etcd_network_peer_round_trip_recent_seconds{To="${to}"}`]: 0.2 });
   expect(diagnose(withStandby(member(3, far(1)), far(3)))).toEqual([]);
+});
+
+test("a learner that has never started neither raises the quorum nor explains a missing leader", () => {
+  const { members } = all({ ...LEADERLESS, ...missing(1, 2, 3) });
+  expect(diagnose(cluster(...members, { ...silent(4), ...LEARNER, isUnstarted: true }))).toMatchObject([
+    { alert: "EtcdNoLeader" },
+    { alert: "EtcdMemberUnstarted", severity: "warning", risk: expect.stringContaining("does not count") },
+  ]);
+});
+
+test.each([[[3]], [[3, 0]]])("without a member list, a silent learner is no voter (endpoints %j)", (down) => {
+  const known = { 'etcd_network_known_peers{Remote="0"}': 1, 'etcd_server_known_learners{server_id="0"}': 1 };
+  const running = [1, 2].map((id) => member(id, { ...known, ...LEADERLESS, ...missing(1, 2, 3) }));
+  const members = unlistedMembers([...running, ...down.map((id) => ({ ...silent(id), id: "" }))]);
+  expect(names(cluster(...members))[0]).toBe("EtcdNoLeader");
 });
 
 test("many clients with a lease and a few watchers each are not a leak", () => {

@@ -51,6 +51,8 @@ export const NEED_LEADER: readonly CauseName[] = [
 export const NEED_ONE_CLUSTER: readonly CauseName[] = [
   "EtcdNoQuorum",
   "EtcdNoLeader",
+  "EtcdMemberDown",
+  "EtcdMemberUnstarted",
   "EtcdMemberCutOff",
   "EtcdMemberStalled",
   "EtcdPeersMissing",
@@ -60,6 +62,9 @@ export const NEED_ONE_CLUSTER: readonly CauseName[] = [
   "EtcdEvenSize",
   "EtcdLearnerReady",
 ];
+
+/** Faults of the quorum, which no fault of a learner explains. */
+const OF_VOTERS: readonly CauseName[] = ["EtcdNoLeader", "EtcdWritesStuck"];
 
 /** For each fault, the faults that it causes on the same member or in the whole cluster. */
 const CONSEQUENCES: Partial<Readonly<Record<CauseName, readonly CauseName[]>>> = {
@@ -136,6 +141,7 @@ function merged(faults: readonly Fault[], { members }: ClusterFacts): Finding[] 
 
 function explains(cause: Fault, effect: Fault): boolean {
   if (!CONSEQUENCES[cause.name]?.includes(effect.name)) return false;
+  if (cause.member?.isLearner && OF_VOTERS.includes(effect.name)) return false;
   const [causing, affected] = [involvedIn(cause), involvedIn(effect)];
   return causing.length === 0 || affected.length === 0 || causing.some((one) => affected.includes(one));
 }

@@ -3,7 +3,7 @@
 // and therefore a quorum; without one, the members are inferred from the peers that each endpoint reports in
 // its metrics.
 
-import { figureOf, isReportedStandby, type MemberFacts, samplesOf } from "./facts.js";
+import { figureOf, type MemberFacts, reportedVoters, samplesOf } from "./facts.js";
 import { tlsFailureOf } from "./tls-failures.js";
 
 /** An endpoint's response, or the reason why there was none. */
@@ -73,12 +73,14 @@ export function unlistedMembers(responses: readonly EndpointResponse[]): MemberF
   const known = [...new Set(peers.map(({ labels }) => labels.Remote))];
   // An endpoint whose id no peer knows belongs to a member that has been removed.
   const members = asked.filter(({ id }) => id === "" || known.length === 0 || known.includes(id));
-  const missing = known.filter((id) => !members.some((one) => one.id === id));
+  // Lists of endpoints rarely include learners, so silent endpoints stand for the missing voters first.
+  const voters = reportedVoters(asked);
+  const missing = [...new Set([...voters, ...known])].filter((id) => !members.some((one) => one.id === id));
   const nameless = members.filter(({ id }) => id === "");
   const identified = (one: MemberFacts, id: string): MemberFacts => ({
     ...one,
     id,
-    isLearner: isReportedStandby(id, asked),
+    isLearner: !voters.includes(id),
   });
   // A silent endpoint can be matched to an id only if there is exactly one of each.
   if (missing.length === 1 && nameless.length === 1)

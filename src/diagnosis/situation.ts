@@ -11,6 +11,7 @@ import {
   isReportedStandby,
   labelOf,
   type MemberFacts,
+  reportedVoters,
   samplesOf,
 } from "./facts.js";
 import { mismatchedPeers, tlsFailureOf, withWrongPeerCA } from "./tls-failures.js";
@@ -36,7 +37,7 @@ export class Situation {
   readonly lost: readonly MemberFacts[];
   /** The number of voters that form a quorum. */
   readonly quorum: number;
-  /** Whether any responding member has a leader. */
+  /** Whether any responding voter has a leader. A learner never campaigns, so it may name one that is long gone. */
   readonly hasLeader: boolean;
   /** The highest revision that any member reports. */
   readonly revision: number;
@@ -54,8 +55,10 @@ export class Situation {
       ({ id, isLearner }) => isLearner && isReportedStandby(id, this.members),
     );
     this.lost = this.voters.filter((one) => !this.isRunning(one));
-    this.quorum = Math.floor(this.voters.length / 2) + 1;
-    this.hasLeader = this.responding.some(hasLeader);
+    // Without a member list, a silent endpoint has no ID, and may be a learner's.
+    const reported = this.voters.some(({ id }) => id === "") ? reportedVoters(this.members) : [];
+    this.quorum = Math.floor((reported.length || this.voters.length) / 2) + 1;
+    this.hasLeader = this.responding.some((one) => !one.isLearner && hasLeader(one));
     this.revision = this.largest("etcd_debugging_mvcc_current_revision");
     this.alarms = this.activeAlarms();
     this.withWrongPeerCA = withWrongPeerCA(this.members);
@@ -66,6 +69,12 @@ export class Situation {
     // Only a running process can fail a TLS handshake.
     if (tlsFailureOf(member) !== undefined || mismatchedPeers(member, this.members).length > 0) return true;
     return this.responding.some((other) => isConnected(other, member));
+  }
+
+  /** Whether the member reports no leader, or is a learner without a connection to any voter. */
+  lacksLeader(member: MemberFacts): boolean {
+    if (figureOf(member, "etcd_server_has_leader") === 0) return true;
+    return member.isLearner && this.voters.every((voter) => isConnected(member, voter) === false);
   }
 
   /** Whether the member cannot complete a TLS handshake with its peers. */
@@ -96,9 +105,10 @@ export class Situation {
     return Math.max(0, ...this.responding.map((one) => figureOf(one, metric) ?? 0));
   }
 
-  /** The first responding endpoint in sort order, which is the one that the alerts choose too. */
+  /** An endpoint for advised commands. A login works only at a voter that has a leader. */
   get firstEndpoint(): string {
-    return this.responding.map(({ endpoint }) => endpoint).sort()[0];
+    const serving = this.responding.filter((one) => !one.isLearner && hasLeader(one) && !one.readFailure);
+    return (serving.length > 0 ? serving : this.responding).map(({ endpoint }) => endpoint).sort()[0];
   }
 
   /** The distinct values of a label among the responding members, sorted. */

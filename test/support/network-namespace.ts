@@ -9,8 +9,8 @@ import { promisify } from "node:util";
 /** The end of the program ends its members, and with them their networks. */
 const UNSHARE = ["--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
 
-/** Runs the script with a temporary directory as its argument, and returns the JSON that it prints. */
-export async function runInOwnNetwork(script: string): Promise<unknown> {
+/** Runs the script with a temporary directory as its first argument, and returns the JSON that it prints. */
+export async function runInOwnNetwork(script: string, ...args: readonly string[]): Promise<unknown> {
   const directory = await mkdtemp(join(tmpdir(), "etcd-test-packets-"));
   try {
     const { stdout } = await promisify(execFile)("unshare", [
@@ -18,6 +18,7 @@ export async function runInOwnNetwork(script: string): Promise<unknown> {
       process.execPath,
       script,
       directory,
+      ...args,
     ]);
     return JSON.parse(stdout);
   } finally {

@@ -28,32 +28,44 @@ export const AVAILABILITY_RULES = {
       down: down.sort().join(", "),
       survivor: survivor === undefined ? "" : memberLabel(survivor),
       index: survivor === undefined ? "" : String(index(survivor)),
+      role: situation.standbys.includes(survivor) ? "standby" : "",
     };
     return [{ params, sinceMs: latest(lost.map((one) => situation.missingSince(one))) }];
   },
 
   EtcdNoLeader(situation) {
     const { responding, hasLeader, voters, lost, quorum } = situation;
-    if (hasLeader || !responding.some(lacksLeader) || voters.length - lost.length < quorum) return [];
+    const isLeaderless = !hasLeader && responding.some((one) => situation.lacksLeader(one));
+    if (!isLeaderless || voters.length - lost.length < quorum) return [];
     // If rejected certificates prevent the election, the certificate rules report the cause.
     if (voters.filter((one) => !situation.isRejectedByPeers(one)).length < quorum) return [];
     const brokenLinks = responding.flatMap((one) => {
-      const missed = situation.disconnectedFrom(one);
-      return missed.length === 0 ? [] : [`${memberLabel(one)} has no connection to ${namesOf(missed)}`];
+      const missed = situation.disconnectedFrom(one).filter(({ isLearner }) => !isLearner);
+      return one.isLearner || missed.length === 0
+        ? []
+        : [`${memberLabel(one)} has no connection to ${namesOf(missed)}`];
     });
     return [{ params: { detail: brokenLinks.length === 0 ? "" : `: ${brokenLinks.join("; ")}` } }];
   },
 
-  EtcdMemberUnstarted: ({ members, hasLeader }) =>
-    members
+  EtcdMemberUnstarted: (situation) =>
+    situation.members
       .filter(({ isUnstarted }) => isUnstarted)
-      .map((member) => ({ params: { id: member.id }, member, severity: hasLeader ? undefined : "critical" })),
+      .map((member) => ({
+        params: {
+          removableId: situation.hasLeader ? member.id : "",
+          role: roleOf(member),
+          runningAt: situation.isRunning(member) ? member.peerUrls.join(", ") : "",
+        },
+        member,
+        severity: situation.hasLeader || member.isLearner ? undefined : "critical",
+      })),
 
   EtcdMemberDown: (situation) =>
     situation.silent
       .filter((member) => !situation.isRunning(member))
       .map((member) => ({
-        params: { id: member.id || "ID", reason: `: ${reasonOf(member)}` },
+        params: { id: member.id || "ID", reason: `: ${reasonOf(member)}`, role: roleOf(member) },
         member,
         sinceMs: situation.missingSince(member),
       })),
@@ -65,19 +77,23 @@ export const AVAILABILITY_RULES = {
       .map((member) => ({ params: { reason: `: ${reasonOf(member)}` }, member })),
 
   EtcdMemberCutOff: perMember((member, situation) => {
-    if (!lacksLeader(member) || !situation.hasLeader || situation.standbys.includes(member)) return undefined;
+    if (!situation.lacksLeader(member) || !situation.hasLeader || situation.standbys.includes(member))
+      return undefined;
     // When packets are silently dropped, a Go member keeps reporting its peers as connected.
-    return brokenLinksOf(member, situation.disconnectedFrom(member)) ?? { params: { missed: "the leader" } };
+    const links = brokenLinksOf(member, situation.disconnectedFrom(member));
+    const params = { missed: links?.params.missed ?? "the leader", role: roleOf(member) };
+    return { ...links, params, severity: member.isLearner ? "warning" : undefined };
   }),
 
   // This is how a hung disk shows on a Go member: its Raft loop blocks, and its metrics stop changing.
   EtcdMemberStalled: perMember((member, situation) => {
     const { alarms, lost, quorum, voters } = situation;
     const { readFailure = "" } = member;
-    if (readFailure === "") return undefined;
+    if (readFailure === "" || member.isLearner) return undefined;
     // A missing leader, a full disk and the CORRUPT alarm make reads fail too, and have their own findings.
     const isCorrupt = alarms.some(({ type }) => type === "CORRUPT");
-    if (lacksLeader(member) || figureOf(member, "etcd_disk_full") === 1 || isCorrupt) return undefined;
+    if (situation.lacksLeader(member) || figureOf(member, "etcd_disk_full") === 1 || isCorrupt)
+      return undefined;
     // A new leader serves no reads until a quorum has persisted an entry, however sound this member is.
     const hung = STORAGE_RULES.EtcdDiskHung(situation).map((match) => match.member);
     const working = voters.filter((one) => !lost.includes(one) && !hung.includes(one));
@@ -96,7 +112,7 @@ export const AVAILABILITY_RULES = {
 
   EtcdPeersMissing: perMember((member, situation) => {
     // Without a leader anywhere, EtcdNoLeader lists the broken links instead.
-    if (lacksLeader(member) || !situation.hasLeader) return undefined;
+    if (situation.lacksLeader(member) || !situation.hasLeader) return undefined;
     // A link that is broken in both directions is reported once, for the member with the lower id.
     const isReportedByOther = (other: MemberFacts): boolean =>
       other.id < member.id && situation.disconnectedFrom(other).includes(member);
@@ -118,8 +134,9 @@ export const AVAILABILITY_RULES = {
         : [{ params: { state }, member, sinceMs: situation.missingSince(member) }];
     }),
 
-  EtcdLearnerReady: perMember((member, { facts, standbys }) => {
-    if (standbys.includes(member)) return undefined;
+  EtcdLearnerReady: perMember((member, situation) => {
+    const { facts, standbys } = situation;
+    if (standbys.includes(member) || member.isUnstarted || situation.lacksLeader(member)) return undefined;
     const isReady = member.isLearner && member.id !== "" && behindOf(member, facts) <= LAG_ENTRIES_MAX;
     return isReady ? { params: { id: member.id } } : undefined;
   }),
@@ -136,17 +153,20 @@ export const AVAILABILITY_RULES = {
 } satisfies Rules;
 
 function faultOfStandby(standby: MemberFacts, situation: Situation): string | undefined {
+  if (standby.isUnstarted && situation.isRunning(standby))
+    return `is running, but has not received the data at its peer URL ${standby.peerUrls.join(", ")}`;
   if (standby.isUnstarted) return "has never started";
   if (!situation.isRunning(standby)) return `is down or partitioned: ${reasonOf(standby)}`;
-  if (lacksLeader(standby)) return "is partitioned from the leader";
+  if (situation.lacksLeader(standby)) return "is partitioned from the leader";
   const lag = situation.responding
     .flatMap((one) => samplesOf(one, "etcd_server_standby_lag_seconds"))
     .find(({ labels, value }) => labels.server_id === standby.id && value > STANDBY_LAG_SECONDS_MAX);
   return lag && `is up to ${duration(lag.value)} behind`;
 }
 
-function lacksLeader(member: MemberFacts): boolean {
-  return figureOf(member, "etcd_server_has_leader") === 0;
+function roleOf({ id, isLearner }: MemberFacts): string {
+  if (id === "") return "";
+  return isLearner ? "learner" : "voter";
 }
 
 function brokenLinksOf(

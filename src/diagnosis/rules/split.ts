@@ -8,13 +8,8 @@ import type { Rules } from "./rule.js";
 const HISTORY = "etcd_server_history";
 
 export const SPLIT_RULES = {
-  EtcdSplitCluster({ responding, facts }) {
-    // An endpoint of an unrelated cluster is a mistake in the list, and no fault of either cluster.
-    const clusterIds = responding.map(clusterOf).filter((id) => id !== "");
-    const all = [
-      ...responding,
-      ...(facts.strangers ?? []).filter((one) => clusterIds.includes(clusterOf(one))),
-    ];
+  EtcdSplitCluster({ responding, facts: { members, strangers = [] } }) {
+    const all = [...responding, ...strangers];
     // A deposed leader may still report that it leads, but no quorum confirms its reads.
     const leaders = all.filter(
       (one) => figureOf(one, "etcd_server_is_leader") === 1 && one.readFailure === "",
@@ -25,15 +20,17 @@ export const SPLIT_RULES = {
       ...(leaderCount > 1 ? [`${leaderCount} leaders (${namesOf(leaders)})`] : []),
       ...(historyCount > 1 ? [`${historyCount} histories`] : []),
     ].join(" and ");
-    return evidence === ""
-      ? []
-      : [{ params: { evidence: `${evidence}: ${all.map(dataOf).sort().join("; ")}` } }];
+    // A follower of the Go etcd shows neither, but a read proves that it has a quorum elsewhere.
+    const outsiders = strangers.filter(
+      (one) => one.readFailure === "" && !members.some(({ id }) => id === one.id),
+    );
+    if (evidence === "" && outsiders.length === 0) return [];
+    const sides = all.map(dataOf).sort().join("; ");
+    return [
+      { params: { evidence: `${evidence || `another member list at ${namesOf(outsiders)}`}: ${sides}` } },
+    ];
   },
 } satisfies Rules;
-
-function clusterOf(member: MemberFacts): string {
-  return labelOf(member, HISTORY, "cluster_id");
-}
 
 function historyOf(member: MemberFacts): string {
   return labelOf(member, HISTORY, "history_id");

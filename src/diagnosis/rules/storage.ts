@@ -54,7 +54,9 @@ export const STORAGE_RULES = {
     return isFull && hasInodes ? { params: {} } : undefined;
   }),
 
-  EtcdFilesLost: perMember(({ diskFault }) => (diskFault === "lost files" ? { params: {} } : undefined)),
+  EtcdFilesLost: perMember(({ diskFault, endpoint }) =>
+    diskFault === "lost files" ? { params: { endpoint } } : undefined,
+  ),
 
   EtcdNoSpace: ({ alarms, revision, members }) =>
     alarms
@@ -73,11 +75,13 @@ export const STORAGE_RULES = {
     return { params: { share: percent(share), revision: String(revision) }, severity };
   }),
 
-  EtcdFreeSpace: perMember((member) => {
+  EtcdFreeSpace: perMember((member, { standbys }) => {
+    // Of the learners, only a standby can be defragmented, and the login for that needs a voter.
+    if (member.isLearner && !standbys.includes(member)) return undefined;
     const bytes = figureOf(member, "etcd_mvcc_db_total_size_in_bytes") ?? 0;
     const unused = bytes - (figureOf(member, "etcd_mvcc_db_total_size_in_use_in_bytes") ?? bytes);
     if (unused < UNUSED_BYTES_MIN || unused < bytes / 2) return undefined;
-    return { params: { free: size(unused), endpoint: member.endpoint } };
+    return { params: { free: size(unused), endpoint: member.isLearner ? "" : member.endpoint } };
   }),
 
   EtcdNeverCompacted(situation) {

@@ -95,6 +95,7 @@ function standbyMetrics({ state, tasks }: Server): MetricRows {
   // biome-ignore format: a table, one metric a line
   return {
     gauges: [
+      ["etcd_server_known_learners", "The members that are learners, including standbys.", () => state.members.list().filter(({ isLearner }) => isLearner).map(({ id }) => of(id, 1))],
       ["etcd_server_standby", "The members that are standbys.", () => state.members.list().filter(isStandby).map(({ id }) => of(id, 1))],
       ["etcd_server_standby_lag_seconds", "On the leader: time since a standby was last known to have every write.", () => [...tasks.standbyLag.lags].map(([id, { ms }]) => of(id, ms / 1000))],
     ],

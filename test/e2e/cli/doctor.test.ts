@@ -98,13 +98,14 @@ test("a member whose client URL leads to another member is not examined, unless 
   await expect.poll(() => gapsAt(first.endpoint)).toEqual([]);
 });
 
-test("an endpoint of another cluster is reported, and a second address of a member is not", async () => {
+test("an endpoint of another cluster is critical, and a second address of a member is not", async () => {
   await using one = await newMember("embedded", [], undefined, (await newPlaces(["a"]))[0]).start();
   await using other = await newMember("embedded", [], undefined, (await newPlaces(["b"]))[0]).start();
-  const doctor = (second: string) => runOurs({ args: ["doctor", `--endpoints=${one.endpoint},${second}`] });
+  const doctor = (second: string) =>
+    runOurs({ args: ["doctor", "--patience=0s", `--endpoints=${one.endpoint},${second}`] });
   expect(await doctor(other.endpoint)).toMatchObject({
-    code: 1,
-    stdout: expect.stringContaining(`${other.endpoint}: all checks (it is not a member`),
+    code: 2,
+    stdout: expect.stringContaining("critical: the endpoints belong to separate clusters"),
   });
   expect(await doctor(one.endpoint.replace("127.0.0.1", "localhost"))).toMatchObject({ code: 0 });
 });
@@ -335,3 +336,29 @@ test("an expiring certificate, a nearly full quota, a long history, missing back
     await member.stop();
   }
 });
+
+test.each([100, 2100, 100_000])(
+  "the advised compaction keeps the history while live values of %i bytes fill the database",
+  async (bytes) => {
+    await using member = await newMember("embedded").start();
+    const { kv, maintenance } = member.client();
+    const keys = Array.from({ length: 300_000 / bytes }, (_, i) => `k${i}`);
+    const writeAndCompact = async () => {
+      await Promise.all(keys.map((key) => kv.put(key, Buffer.alloc(bytes))));
+      await maintenance.defragment();
+      return compact((await maintenance.status()).header.revision);
+    };
+    const compact = (revision: number) =>
+      runOurs({
+        args: ["compaction", String(revision), "--if-worthwhile", `--endpoints=${member.endpoint}`],
+      });
+    expect(await writeAndCompact()).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("live keys take"),
+    });
+    await kv.get("k0", { revision: 2 });
+    expect(await writeAndCompact()).toMatchObject({ code: 0 });
+    await expect(kv.get("k0", { revision: 2 })).rejects.toThrow("compacted");
+    expect(await compact(2)).toMatchObject({ code: 0, stdout: "revision 2 was already compacted\n" });
+  },
+);

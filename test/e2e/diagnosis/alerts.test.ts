@@ -272,6 +272,23 @@ test.runIf(have("prometheus"))("a standby alerts only by its lag, and two leader
   expect(evaluate("5m", tests)).toBe("");
 });
 
+test.runIf(have("prometheus"))("a learner that reports a leader does not count toward the quorum", () => {
+  const stale = { ...LEARNER, ...missing(1), etcd_server_proposals_applied_total: 8000 };
+  const known = {
+    ...missing(2, 3),
+    'etcd_server_known_learners{server_id="2"}': 1,
+    'etcd_server_known_learners{server_id="3"}': 1,
+  };
+  const tests = [
+    testOf("the voter is down", [GONE, stale, stale], ["EtcdNoQuorum"]),
+    testOf("the voter has no target", [PENDING, stale, stale], ["EtcdNoQuorum"]),
+    testOf("the voter has no leader", [LEADERLESS, stale, stale], ["EtcdNoLeader"]),
+    testOf("the learners are partitioned", [missing(2, 3), stale, stale], ["EtcdMemberCutOff"]),
+    testOf("the learners never ran", [{ ...LEADERLESS, ...known }], ["EtcdMemberUnstarted", "EtcdNoLeader"]),
+  ];
+  expect(evaluate("5m", tests)).toBe("");
+});
+
 /** What promtool finds wrong with a member's metrics. */
 async function complaints(target: TargetName): Promise<string[]> {
   const member = newMember(target);

@@ -18,9 +18,8 @@ const RULES = new URL("../../../contrib/prometheus/alerts.yml", import.meta.url)
 /** The page's pause between two looks. */
 const LOOK_MS = 5000;
 
-/** Prometheus writes endpoints without their scheme. */
 function toldOf(alert: string, command = ""): Told {
-  return `${alert}: ${command.replace("=https://", "=")}`;
+  return `${alert}: ${command}`;
 }
 
 /** The variables of an operator who looks after the cluster. */

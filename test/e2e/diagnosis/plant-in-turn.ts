@@ -2,10 +2,11 @@
 // doctor`, the console and the alerts must report the same causes with the same commands, and nothing else.
 // Fixing a fault must clear its finding.
 
+import { execFile } from "node:child_process";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeEach, expect, test } from "vitest";
 import type { CauseName } from "#diagnosis";
-import { eventually, have, type NeedName } from "../../support/index.js";
+import { eventually, have, type NeedName, ownBin } from "../../support/index.js";
 import { runOurs } from "../cli/in-process.js";
 import { DiagnosedCluster, type DiagnosedClusterOptions } from "./diagnosed-cluster.js";
 import { Alerts, askDoctor, ConsolePage, environmentOf, type Told } from "./observers.js";
@@ -27,7 +28,7 @@ const LOOKS_MAX = 5;
 export const IS_LOAD =
   /^Etcd(SlowLog|SlowDatabase|SlowLink|MemberLags|LeaderChanges|ProposalsFail|ProposalsPending|CallsFail):/;
 /** Commands that only look, or save a copy. */
-const HARMLESS = /^etcdctl (\S+ )?(du|member list|endpoint hashkv|snapshot save)/;
+const HARMLESS = /etcdctl (member list|endpoint hashkv|snapshot save)/;
 
 interface Options extends DiagnosedClusterOptions {
   /** Starts the members of the healthy cluster again first, one after the other. */
@@ -44,7 +45,9 @@ export function plantInTurn(faults: readonly Fault[], options: Options = {}): vo
   /** Without the slowness of this machine, unless it is planted. */
   const planted = (told: readonly Told[]): Told[] =>
     told.filter((one) => !IS_LOAD.test(one) || present.some(({ cause }) => one.startsWith(`${cause}:`)));
-  const once = (told: readonly Told[]): Told[] => [...new Set(planted(told))].sort();
+  /** An alert knows no endpoint, so it takes one from the operator's variable. */
+  const once = (told: readonly Told[]): Told[] =>
+    [...new Set(planted(told).map((one) => one.replace(/ENDPOINTS=\S+/, "")))].sort();
 
   /** All tell the faults that are there, and nothing else. @returns what `etcdctl doctor` has printed */
   async function agree(): Promise<readonly Told[]> {
@@ -118,7 +121,10 @@ export function plantInTurn(faults: readonly Fault[], options: Options = {}): vo
         await mend(before, await agree());
         present = [fault];
       }
-      for (const told of await agree()) {
+      for (const told of new Set([
+        ...(await agree()),
+        ...((await alerts?.told("pending", "firing")) ?? []),
+      ])) {
         const command = commandOf(told);
         if (HARMLESS.test(command)) await type(cluster, command);
       }
@@ -138,36 +144,25 @@ export function plantInTurn(faults: readonly Fault[], options: Options = {}): vo
 
 const commandOf = (told: Told): string => told.replace(/^\w+: /, "");
 
-/** Runs the destructive commands that a remedy has in parentheses. A finding never offers those to copy. */
-async function doAsAdvised(cluster: DiagnosedCluster, start: string): Promise<void> {
+/** Runs the removal that a remedy has in parentheses. A finding never offers that to copy. */
+export async function removeAsAdvised(cluster: DiagnosedCluster): Promise<void> {
   const { stdout } = await runOurs({ args: ["doctor", "--patience=0s"], env: environmentOf(cluster) });
-  const advised = new RegExp(`remedy: .*(etcdctl ${start} [^)]+)`).exec(stdout);
-  if (advised === null) throw new Error(`no remedy has "${start}": ${stdout}`);
+  const advised = /remedy: .*(etcdctl member remove [^)]+)/.exec(stdout);
+  if (advised === null) throw new Error(`no remedy removes a member: ${stdout}`);
   await type(cluster, advised[1]);
 }
 
-export const removeAsAdvised = (cluster: DiagnosedCluster): Promise<void> =>
-  doAsAdvised(cluster, "member remove");
-export const compactAsAdvised = (cluster: DiagnosedCluster): Promise<void> =>
-  doAsAdvised(cluster, "compaction");
-
-/** Types a command as it is printed. */
+/** Runs a command as it is printed, in a shell that has the operator's variables. */
 export async function type(cluster: DiagnosedCluster, line: string): Promise<void> {
-  for (const command of line.split("; ")) {
-    // On a busy machine, a login that first tries the faulty member takes longer than the default of 2 s.
-    const args = [...command.split(" ").slice(1), "--dial-timeout=20s"];
-    const { ETCDCTL_ENDPOINTS, ...env } = environmentOf(cluster);
-    // A flag and its variable at once are refused.
-    const hasEndpoints = args.some((arg) => arg.startsWith("--endpoints"));
-    const call = {
-      args: args.map((arg) => (arg === "backup.db" ? cluster.file(`${Date.now()}.db`) : arg)),
-      env: hasEndpoints ? env : { ...env, ETCDCTL_ENDPOINTS },
-    };
-    // Members change only while the others have been connected for some time.
-    const { code, stderr } = await eventually(command, async () => {
-      const outcome = await runOurs(call);
-      return !outcome.stderr.includes("unhealthy cluster") && outcome;
-    });
-    if (code !== 0) throw new Error(`${command}: ${stderr}`);
-  }
+  // On a busy machine, a login that first tries the faulty member takes longer than the default of 2 s.
+  const timeouts = { ETCDCTL_DIAL_TIMEOUT: "20s", ETCDCTL_COMMAND_TIMEOUT: "20s" };
+  const env = { ...environmentOf(cluster), ...timeouts, PATH: `${ownBin()}:${process.env.PATH}` };
+  // Members change only while the others have been connected for some time.
+  const { error } = await eventually(line, async () => {
+    const error = await new Promise<Error | null>((resolve) =>
+      execFile("sh", ["-c", line], { env, cwd: cluster.folder }, resolve),
+    );
+    return !error?.message.includes("unhealthy cluster") && { error };
+  });
+  if (error !== null) throw error;
 }

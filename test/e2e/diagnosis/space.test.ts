@@ -5,7 +5,7 @@ import { create } from "@bufbuild/protobuf";
 import { rpcpb } from "#proto";
 import { eventually } from "../../support/index.js";
 import type { DiagnosedCluster } from "./diagnosed-cluster.js";
-import { compactAsAdvised, type Fault, plantInTurn, removeAsAdvised, type } from "./plant-in-turn.js";
+import { type Fault, plantInTurn, removeAsAdvised, type } from "./plant-in-turn.js";
 
 const QUOTA_BYTES = 4 << 20;
 const VALUE = Buffer.alloc(50_000, "x");
@@ -39,7 +39,7 @@ const FAULTS: readonly Fault[] = [
     how: "the quota is nearly used up",
     cause: "EtcdQuotaNearlyUsed",
     plant: (cluster) => write(cluster, (dbSize) => dbSize > 0.85 * QUOTA_BYTES),
-    mend: compactAsAdvised,
+    mend: type,
   },
   {
     how: "a member has another quota",
@@ -67,7 +67,7 @@ const FAULTS: readonly Fault[] = [
       const refusal = await write(cluster, () => false).catch((error: Error) => error.message);
       if (!String(refusal).includes("space exceeded")) throw new Error(String(refusal));
     },
-    mend: compactAsAdvised,
+    mend: type,
   },
   {
     how: "the folder of backups has gone",
