@@ -259,7 +259,7 @@ export const ALERTS: readonly Alert[] = [
     "server_id",
     "10m",
     `label_replace(${UNSTARTED}, "server_id", "$1", "Remote", "(.*)") unless on (job, server_id) ${LATE_STANDBYS}`,
-    { removableId: "{{ $labels.server_id }}", role: "", runningAt: "" },
+    { removableId: "{{ $labels.server_id }}", role: "", peerUrl: "its peer URL" },
   ),
   alert("EtcdCertificateExpired", "instance", "1m", `${EXPIRY} < time()`, CERTIFICATE),
   alert(

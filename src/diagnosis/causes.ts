@@ -131,7 +131,7 @@ export const CAUSES = {
       remedy:
         survivor === ""
           ? "restart the members that are down. A member that accepts connections but does not respond may just be waiting for a quorum. Only if all are permanently lost, take over at a standby, or restore a backup"
-          : `restart the members that are down. Only if they are permanently lost, recover from ${survivor}, which has the highest Raft index (${index}): make sure that the others stay stopped, stop it, run etcdutl recover --data-dir DIR on its machine (with --from BACKUPS if there are any), and start it as usual`,
+          : `restart the members that are down. Only if they are permanently lost, recover from ${survivor}, which has the highest Raft index (${index}): make sure that the others stay stopped, stop it, run etcdutl recover --config-file SETTINGS on its machine (without a settings file: --data-dir DIR, its peer certificates, and --from BACKUPS if there are any), and start it as usual`,
       section: role === "standby" ? SECTION.takeover : SECTION.lostQuorum,
     }),
   ),
@@ -197,20 +197,16 @@ export const CAUSES = {
     remedy: "restore network connectivity between these members, on the ports of their peer URLs",
     command: LIST_MEMBERS,
   })),
-  EtcdMemberUnstarted: cause<"removableId" | "role" | "runningAt">(
+  EtcdMemberUnstarted: cause<"removableId" | "role" | "peerUrl">(
     "unstarted",
     "warning",
     SECTION.newMember,
-    ({ removableId, role, runningAt }) => ({
-      cause:
-        runningAt === ""
-          ? "the member was added, but has never started"
-          : "the member is running, but has not finished joining",
+    ({ removableId, role, peerUrl }) => ({
+      // To the others, a member that they cannot dial looks the same as one that does not run.
+      cause: "the member was added, but has never started, or has not received the data",
       risk: riskFor(role, "it raises the size of the quorum without contributing a vote"),
       remedy:
-        (runningAt === ""
-          ? "start it with --initial-cluster-state=existing"
-          : `unless its log shows that it is receiving a snapshot, check that the leader can connect to its peer URL ${runningAt}: compare its --listen-peer-urls, and check the firewall`) +
+        `start it with --initial-cluster-state=existing. If it is running, check its --listen-peer-urls and the firewall: the leader must be able to connect to ${peerUrl}` +
         (removableId === ""
           ? ". It cannot be removed until the cluster has a quorum"
           : `. If it was added by mistake, remove it (etcdctl member remove ${removableId})`),

@@ -51,7 +51,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     "EtcdNoQuorum",
     "",
     cluster(member(1, { ...LEADERLESS, ...missing(2, 3) }), silent(2), silent(3)),
-    /recover from m1, which has the highest Raft index \(9000\).* etcdutl recover --data-dir/,
+    /recover from m1, which has the highest Raft index \(9000\).* etcdutl recover --config-file/,
   ],
   [
     "EtcdNoLeader",
@@ -333,8 +333,8 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
   [
     "EtcdMemberUnstarted",
     "m3",
-    cluster(member(1), { ...silent(3), ...LEARNER, isUnstarted: true }),
-    /is running.*\n.*peer URL http:..10.0.0.3:2380/,
+    cluster(member(1, missing(3)), { ...silent(3), ...LEARNER, isUnstarted: true }),
+    /If it is running.* connect to http:..10.0.0.3:2380/,
   ],
   [
     "EtcdMemberUnstarted",

@@ -55,7 +55,7 @@ export const AVAILABILITY_RULES = {
         params: {
           removableId: situation.hasLeader ? member.id : "",
           role: roleOf(member),
-          runningAt: situation.isRunning(member) ? member.peerUrls.join(", ") : "",
+          peerUrl: member.peerUrls.join(", "),
         },
         member,
         severity: situation.hasLeader || member.isLearner ? undefined : "critical",
@@ -153,9 +153,8 @@ export const AVAILABILITY_RULES = {
 } satisfies Rules;
 
 function faultOfStandby(standby: MemberFacts, situation: Situation): string | undefined {
-  if (standby.isUnstarted && situation.isRunning(standby))
-    return `is running, but has not received the data at its peer URL ${standby.peerUrls.join(", ")}`;
-  if (standby.isUnstarted) return "has never started";
+  if (standby.isUnstarted)
+    return `has never started, or has not received the data at ${standby.peerUrls.join(", ")}`;
   if (!situation.isRunning(standby)) return `is down or partitioned: ${reasonOf(standby)}`;
   if (situation.lacksLeader(standby)) return "is partitioned from the leader";
   const lag = situation.responding

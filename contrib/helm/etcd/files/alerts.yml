@@ -30,7 +30,7 @@ groups:
         annotations:
           summary: 'the cluster has lost quorum, because these members do not respond: {{ range $i, $one := query `((up{job="etcd"} == 0 or on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) up{job="etcd"} unless on (job, server_id) etcd_server_id{job="etcd"})) unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1))` }}{{ if $i }}, {{ end }}{{ $one.Labels.instance }}{{ end }}'
           risk: all writes and linearizable reads fail
-          remedy: 'restart the members that are down. Only if they are permanently lost, recover from {{ with query `topk(1, etcd_server_proposals_committed_total{job="etcd"} or on (job) last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | label "instance" }}{{ end }}, which has the highest Raft index ({{ with query `topk(1, etcd_server_proposals_committed_total{job="etcd"} or on (job) last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | value | printf "%.0f" }}{{ end }}): make sure that the others stay stopped, stop it, run etcdutl recover --data-dir DIR on its machine (with --from BACKUPS if there are any), and start it as usual'
+          remedy: 'restart the members that are down. Only if they are permanently lost, recover from {{ with query `topk(1, etcd_server_proposals_committed_total{job="etcd"} or on (job) last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | label "instance" }}{{ end }}, which has the highest Raft index ({{ with query `topk(1, etcd_server_proposals_committed_total{job="etcd"} or on (job) last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | value | printf "%.0f" }}{{ end }}): make sure that the others stay stopped, stop it, run etcdutl recover --config-file SETTINGS on its machine (without a settings file: --data-dir DIR, its peer certificates, and --from BACKUPS if there are any), and start it as usual'
           guide: docs/recovery.md#lost-quorum
       - alert: EtcdNoTargets
         expr: absent(up{job="etcd"})
@@ -210,9 +210,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}the member was added, but has never started"
+          summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}the member was added, but has never started, or has not received the data"
           risk: unless it is a learner, it raises the size of the quorum without contributing a vote
-          remedy: start it with --initial-cluster-state=existing. If it was added by mistake, remove it (etcdctl member remove {{ $labels.server_id }})
+          remedy: "start it with --initial-cluster-state=existing. If it is running, check its --listen-peer-urls and the firewall: the leader must be able to connect to its peer URL. If it was added by mistake, remove it (etcdctl member remove {{ $labels.server_id }})"
           command: etcdctl member list --consistency=s
           guide: docs/cluster-operations.md#adding-a-member
       - alert: EtcdCertificateExpired
