@@ -44,6 +44,10 @@ test.each([
   expect(() => read(content).dataDir).toThrow(reason);
 });
 
+test("the error for a directory names it", () => {
+  expect(() => new MemberSettings(root)).toThrow(root);
+});
+
 test("the installed unit completes only the files that it uses", () => {
   write(
     "lib/systemd/system/etcd.service",

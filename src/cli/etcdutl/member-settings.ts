@@ -4,8 +4,8 @@
 
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
-import { utf8Text, utf16Text } from "#base";
-import { dataDirOf, type EtcdConfig, withDefaults } from "#config";
+import { errorText, utf8Text, utf16Text } from "#base";
+import { dataDirOf, type EtcdConfig, orConfigError, withDefaults } from "#config";
 import { badArgs } from "../command/command.js";
 import type { Account } from "../command/privileges.js";
 import { type ParsedArguments, parseArguments } from "../etcd/arguments.js";
@@ -29,7 +29,10 @@ export class MemberSettings {
     machine: Machine = THIS_MACHINE,
   ) {
     if (file === "") throw badArgs("--config-file is empty: give a file such as /etc/default/etcd");
-    const content = readFileSync(file);
+    const content = orConfigError(
+      () => readFileSync(file),
+      (error) => errorText(error, file),
+    );
     const unit = unitUsing(file, machine);
     const { args, env } = unit ?? invocationOf(file, content);
     this.account = unit?.account;
