@@ -157,12 +157,13 @@ export async function type(cluster: DiagnosedCluster, line: string): Promise<voi
   // On a busy machine, a login that first tries the faulty member takes longer than the default of 2 s.
   const timeouts = { ETCDCTL_DIAL_TIMEOUT: "20s", ETCDCTL_COMMAND_TIMEOUT: "20s" };
   const env = { ...environmentOf(cluster), ...timeouts, PATH: `${ownBin()}:${process.env.PATH}` };
-  // Members change only while the others have been connected for some time.
+  // Members change only while the others have been connected for some time. And beside a faulty member, a
+  // stall of the machine leaves all of them without a leader for a moment.
   const { error } = await eventually(line, async () => {
     const error = await new Promise<Error | null>((resolve) =>
       execFile("sh", ["-c", line], { env, cwd: cluster.folder }, resolve),
     );
-    return !error?.message.includes("unhealthy cluster") && { error };
+    return !/unhealthy cluster|no endpoint can serve/.test(error?.message ?? "") && { error };
   });
   if (error !== null) throw error;
 }
