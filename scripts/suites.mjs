@@ -164,6 +164,14 @@ export const SUITES = {
     command: "node test/reliability/honest/run.mjs",
     short: "--short --members 1 --seed 1",
   },
+  deployments: {
+    shows:
+      "What works on the Go etcd works here, for every pair of client, proxy, security, cluster size, load and network event.",
+    needs: "Go, root on Debian, a memory cgroup, /dev/net/tun",
+    takes: "15 minutes; 70 seconds with --short",
+    command: "node test/reliability/honest/deployments/run.mjs",
+    short: "--rows 1,2,3,4,5 --go-if-failed",
+  },
   backups: {
     shows: "No scheduled backup is missing or unusable while members are killed.",
     needs: "nothing",

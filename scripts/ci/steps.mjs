@@ -59,6 +59,7 @@ export const STEPS = [
   provide("conda-packages", 0.2, "scripts/helm; scripts/kubernetes; scripts/s3"),
   // This is the only build. It leaves in dist what the release contains.
   provide("build", 1.5, "node scripts/release.mjs linux-x64", ["dependencies", "debian-packages"]),
+  provide("drivers", 0.5, "scripts/test-drivers", ["debian-packages"]),
   provide("etcd-3.7", SPARE, "scripts/reference-etcd-3.7; scripts/reference-etcd-3.6"),
 
   // The manual's examples, those of the releases, and etcd's own suites listen on fixed ports.
@@ -123,6 +124,7 @@ export const STEPS = [
   short("failover", ALONE),
   short("memory", ALONE),
   short("honest", ALONE, { needs: ["etcd-3.7"] }),
+  short("deployments", ALONE, { needs: ["etcd-3.7", "drivers"] }),
   // Its TestCompact gives a new member 100 ms for each compaction.
   check("kubernetes-storage", ALONE, `${APPLICATIONS} kubernetes/storage`, { when: 1 }),
 
