@@ -32,7 +32,7 @@ async function startMember(): Promise<Member> {
   return { etcdctl, enable };
 }
 
-const ENABLED = { code: 0, stdout: "Authentication Enabled\n" };
+const ENABLED = { code: 0, stdout: "Authentication Enabled\n", stderr: "" };
 
 test("it enables authentication, can be run again, and never replaces a password that is in force", async () => {
   const { etcdctl, enable } = await startMember();

@@ -52,7 +52,8 @@ async function enable(context: Context): Promise<undefined> {
   rejectArgs(context, "enable");
   const { flags } = context;
   const password = flags.has(PASSWORD_FILE) ? await readPassword(flags.text(PASSWORD_FILE)) : undefined;
-  const client = await context.client();
+  // With a password, some calls are expected to fail, and their warnings would look like a failure.
+  const client = await context.client(undefined, password === undefined ? {} : { onAttemptFailed() {} });
   if (password === undefined) await enableWithRole(context, client);
   else if (!(await isEnabledWith(context, client, password))) {
     await setRootPassword(context, client, password);

@@ -59,7 +59,7 @@ async function setup({ args, flags, streams }: Context): Promise<undefined> {
   const isNewCluster = members.every(({ isNew }) => isNew);
   streams.out(
     changed.length === 0
-      ? "The files of all machines are up to date.\n"
+      ? "The files of all machines are up to date. Install any directory that you have edited.\n"
       : stepsOf(directory, changed, isNewCluster),
   );
 }
