@@ -207,6 +207,15 @@ export const SUITES = {
     prepare: RELEASE,
     command: "node test/packaging/package/takeover.mjs",
   },
+  walkthrough: {
+    shows:
+      "The commands of docs/production.md set up and recover a cluster, on Debian machines with systemd.",
+    needs: "root, debootstrap, iproute2",
+    takes: "up to 10 minutes; --short leaves out resizing, standbys and IPv6",
+    prepare: RELEASE,
+    command: "test/packaging/walkthrough/run",
+    short: "--short",
+  },
   release: {
     shows: "The release packages work on Debian without Node. Those for arm64 run in an emulator.",
     needs: "root, debootstrap, qemu-user-static, the files of npm run release",

@@ -106,6 +106,7 @@ export const STEPS = [
   short("recipes", SPARE),
   check("exploration", SPARE, "node tools/explore.mjs"),
 
+  short("walkthrough", 0.8, { when: 1 }),
   check("patroni", 0.5, `${APPLICATIONS} patroni/patroni`, { when: 2 }),
   whole("languages", 1.5, { when: 2 }),
   whole("takeover", 1, { when: 2 }),
@@ -142,6 +143,7 @@ export const STEPS = [
     ].join("; "),
     { when: "release", onSystemNode: true },
   ),
+  check("all-walkthrough", 0.8, commandOf("walkthrough", []), { when: "release" }),
   check("all-helm", ALONE, commandOf("helm", []), { when: "release" }),
   check("all-kubernetes", ALONE, commandOf("kubernetes", []), { when: "release" }),
 ];

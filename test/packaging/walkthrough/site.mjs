@@ -1,0 +1,140 @@
+// Debian machines on one network, each with its own systemd, SSH server and disk. They share /mnt/backups, and
+// have the package in root's home directory. This needs the namespaces that the script `run` creates.
+
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import * as fs from "node:fs";
+import { basename, join } from "node:path";
+import { eventually } from "../../support/harness.mjs";
+
+/** The machine with number N has the addresses 10.0.0.N and fd00::N, and the host name NAME.example. */
+const NUMBERS = { m1: 1, m2: 2, m3: 3, m4: 4, s1: 5, admin: 9 };
+const UNSHARE = "unshare --net --mount --uts --ipc --cgroup --pid --fork --kill-child";
+const ENV = { PATH: "/usr/sbin:/usr/bin:/sbin:/bin", HOME: "/root" };
+const COMMAND_TIMEOUT_MS = 300_000;
+
+/** @type {(script: string, ...args: string[]) => Buffer} */
+const sh = (script, ...args) => execFileSync("sh", ["-ec", script, "sh", ...args], { stdio: "pipe" });
+
+export class Site {
+  /** @type {Map<string, import("node:child_process").ChildProcess>} */
+  #running = new Map();
+  #work;
+  #base;
+  #cgroup;
+
+  /**
+   * @param {string} work an empty directory
+   * @param {string} base the result of debootstrap
+   * @param {string} debianPackage
+   */
+  constructor(work, base, debianPackage) {
+    if (process.pid !== 1) throw new Error("start this test with: npm run suite walkthrough");
+    this.#work = work;
+    this.#base = base;
+    this.#cgroup = join(work, "cgroup", basename(work));
+    const hosts = Object.entries(NUMBERS).map(([name, n]) => `10.0.0.${n} ${name}.example`);
+    sh(
+      `cd "$1"
+      mkdir -p cgroup shared/etcd image/root/.ssh image/etc/ssh
+      mount -t cgroup2 cgroup2 cgroup
+      ip link add switch up type bridge
+      cp "$2" image/root
+      echo "$3" >image/etc/hosts
+      : >image/etc/resolv.conf
+      echo "Subsystem sftp internal-sftp" >image/etc/ssh/sshd_config
+      cd image/root/.ssh
+      cp "$4/etc/ssh/ssh_host_ed25519_key" id_ed25519
+      cp "$4/etc/ssh/ssh_host_ed25519_key.pub" authorized_keys
+      echo "* $(cat authorized_keys)" >known_hosts`,
+      work,
+      debianPackage,
+      ["127.0.0.1 localhost", ...hosts].join("\n"),
+      base,
+    );
+    fs.mkdirSync(this.#cgroup);
+  }
+
+  /** @returns {string[]} */
+  get names() {
+    return [...this.#running.keys()];
+  }
+
+  /**
+   * Starts a machine unless it runs, with an empty disk if it has none.
+   * @param {string} name
+   * @returns {Promise<void>}
+   */
+  async boot(name) {
+    if (this.#running.has(name)) return;
+    const cgroup = join(this.#cgroup, name);
+    fs.mkdirSync(cgroup);
+    const [image, disk, shared] = ["image", name, "shared"].map((one) => join(this.#work, one));
+    const boot = [join(import.meta.dirname, "boot"), name, `${image}:${this.#base}`, disk, shared];
+    const script = `echo $$ >"$0/cgroup.procs"; exec ${UNSHARE} "$@"`;
+    const child = spawn("sh", ["-ec", script, cgroup, ...boot], { stdio: ["ignore", "ignore", "inherit"] });
+    this.#running.set(name, child);
+    // Until then, a command would see the files of the real machine.
+    await eventually(
+      `systemd runs on ${name}`,
+      () => fs.readFileSync(`/proc/${this.#initOf(name)}/comm`, "utf8") === "systemd\n",
+    );
+    const n = NUMBERS[name];
+    sh(`ip link add to-${name} up master switch type veth peer name eth0 address 02:00:00:00:00:0${n} netns ${child.pid}
+      nsenter --target ${child.pid} --net sh -ec '
+        ip address add 10.0.0.${n}/24 dev eth0; ip address add fd00::${n}/64 dev eth0 nodad; ip link set eth0 up'`);
+    await eventually(`SSH runs on ${name}`, () => this.run(name, "systemctl is-active ssh").status === 0);
+  }
+
+  /**
+   * @param {string} name
+   * @param {string} script
+   * @returns {{ status: number | null, output: string }} the output includes standard error
+   */
+  run(name, script) {
+    const args = ["--target", this.#initOf(name), "--all", "bash", "-ec", `exec 2>&1; cd; ${script}`];
+    const { status, stdout, stderr } = spawnSync("nsenter", args, {
+      env: ENV,
+      encoding: "utf8",
+      timeout: COMMAND_TIMEOUT_MS,
+    });
+    return { status, output: stdout + stderr };
+  }
+
+  /**
+   * The link goes first, so that the others get no TCP reset.
+   * @param {string} name
+   * @returns {Promise<void>}
+   */
+  async powerOff(name) {
+    sh(`! ip link show to-${name} || ip link delete to-${name}`);
+    this.#running.get(name).kill("SIGKILL");
+    this.#running.delete(name);
+    await eventually(`the processes of ${name} have exited`, () =>
+      sh('find "$1" -type d -delete', join(this.#cgroup, name)),
+    );
+  }
+
+  /**
+   * @param {readonly string[]} names
+   * @returns {Promise<void>}
+   */
+  async destroy(names) {
+    await Promise.all(names.map((name) => this.powerOff(name)));
+    for (const name of names) fs.rmSync(join(this.#work, name), { recursive: true });
+  }
+
+  /** @returns {Promise<void>} */
+  async close() {
+    await this.destroy(this.names);
+    fs.rmdirSync(this.#cgroup);
+  }
+
+  /**
+   * @param {string} name
+   * @returns {string} the ID of its first process
+   */
+  #initOf(name) {
+    const { pid } = this.#running.get(name);
+    return fs.readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim();
+  }
+}
