@@ -87,6 +87,8 @@ export class HttpBridgeStream extends Http2Stream {
     this.outgoing.on("error", () => this.onFailure());
     for (const chunk of this.early.splice(0)) this.write(chunk);
     if (this.remoteClosed) this.outgoing.end();
+    // The body may wait behind those of other streams for longer than the HTTP server waits for headers.
+    else this.outgoing.flushHeaders();
   }
 
   override receiveData(buf: Buffer, start: number, end: number, last: boolean): void {

@@ -419,6 +419,20 @@ test("the deadline for headers ends a slow client, but not one whose pipelined r
   await until(() => served === count + 1, "all requests");
 });
 
+test("the deadline for headers does not apply to the body of an HTTP/2 request", async () => {
+  const server = httpServer({ headersTimeout: 200 });
+  const { port } = await listen({ rpc: rpcServer(), http: server, tls: tlsServer });
+  const session = http2.connect(`https://127.0.0.1:${port}`, tlsClient);
+  closers.push(() => session.destroy());
+  const late = session.request({ ":method": "POST", ":path": "/late" });
+  const response = buffer(late).then(String, String);
+  await once(server, "connection");
+  // Once a later request has timed out, the deadline of this one has passed too.
+  expect(await speak(port, ["GET / HTTP/1.1\r\n"], ["http/1.1"])).toContain("408");
+  late.end("body");
+  expect(await response).toBe("POST /late body");
+});
+
 test("a connection is closed when too many pipelined requests wait", async () => {
   const { port } = await listen({ http: new BoundedHttpServer({}, () => {}, 10) });
   const socket = connect(port, "127.0.0.1");
