@@ -5,7 +5,7 @@
 // `alerts.test.ts` generates contrib/prometheus/alerts.yml from this table.
 
 import { CAUSES, type CauseName, type ParamsOf, PEER_TLS_FILES, type Severity, textsOf } from "./causes.js";
-import { NEED_LEADER, NEED_ONE_CLUSTER } from "./findings.js";
+import { NEED_COMPACTION, NEED_LEADER, NEED_ONE_CLUSTER } from "./findings.js";
 
 /** An alerting rule in the format of a Prometheus rule file. */
 export interface Alert {
@@ -30,6 +30,7 @@ function alert<Name extends CauseName>(
   const { cause, risk, remedy, command = "" } = textsOf(name, params);
   const clauses = [expr];
   if (NEED_LEADER.includes(name)) clauses.push(`and on (job) ${HAS_LEADER}`);
+  if (NEED_COMPACTION.includes(name)) clauses.push(`unless on (job) (${CORRUPT})`);
   if (NEED_ONE_CLUSTER.includes(name)) clauses.push(`unless on (job) ${SPLIT}`);
   return {
     alert: name,
@@ -109,6 +110,8 @@ const WITH_LEADER = asRemote(
 const UNSTARTED = `(max by (job, Remote) (etcd_network_known_peers${ETCD})
   unless on (job, Remote) ${CONNECTED} unless on (job, Remote) ${asRemote(IDS)})`;
 const NO_SPACE = `(max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="NOSPACE"}) == 1)`;
+const CORRUPT =
+  'max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="CORRUPT"}) == 1';
 const FULL = `(etcd_disk_full${ETCD} == 1)`;
 const withId = (series: string): string =>
   `${series} * on (job, instance) group_left (server_id) etcd_server_id${ETCD}`;
@@ -292,13 +295,9 @@ export const ALERTS: readonly Alert[] = [
     `${NO_SPACE} unless on (job, server_id) (${withId(FULL)}) and on (job, server_id) (${withId(`(${QUOTA_SHARE} < 80)`)})`,
     { alarm: "NOSPACE", why: "there is enough free space" },
   ),
-  alert(
-    "EtcdCorrupt",
-    "server_id",
-    "0s",
-    'max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="CORRUPT"}) == 1',
-    { id: '{{ if eq $labels.server_id "0" }}ID{{ else }}{{ $labels.server_id }}{{ end }}' },
-  ),
+  alert("EtcdCorrupt", "server_id", "0s", CORRUPT, {
+    id: '{{ if eq $labels.server_id "0" }}ID{{ else }}{{ $labels.server_id }}{{ end }}',
+  }),
   alert("EtcdQuotaNearlyUsed", "instance", "10m", `${QUOTA_SHARE} > 80 unless on (job) ${NO_SPACE}`, {
     share: PERCENT,
     revision: REVISION,

@@ -164,6 +164,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
   ["EtcdAlarmLeft", "m3", all(noSpace(3)), /alarm disarm/],
   ["EtcdAlarmLeft", "", all(corrupt(9)), /the member was replaced/],
   ["EtcdCorrupt", "m3", all(corrupt(3)), /etcdctl member remove 3\)/],
+  ["EtcdCorrupt", "m3", all({ ...corrupt(3), ...noSpace(1), ...FULL }), /hashkv/],
   ["EtcdCorrupt", "", all(corrupt(0)), /etcdctl endpoint hashkv --cluster$/m],
   ["EtcdQuotaNearlyUsed", "m3", third({ ...FULL, etcd_mvcc_db_total_size_in_bytes: 1.8e9 }), /83 %/],
   [

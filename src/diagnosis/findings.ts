@@ -63,6 +63,13 @@ export const NEED_ONE_CLUSTER: readonly CauseName[] = [
   "EtcdLearnerReady",
 ];
 
+/** Faults whose remedy is a compaction, which members reject under the CORRUPT alarm. */
+export const NEED_COMPACTION: readonly CauseName[] = [
+  "EtcdNoSpace",
+  "EtcdQuotaNearlyUsed",
+  "EtcdNeverCompacted",
+];
+
 /** Faults of the quorum, which no fault of a learner explains. */
 const OF_VOTERS: readonly CauseName[] = ["EtcdNoLeader", "EtcdWritesStuck"];
 
@@ -106,7 +113,7 @@ const CONSEQUENCES: Partial<Readonly<Record<CauseName, readonly CauseName[]>>> =
   EtcdOwnClock: ["EtcdClock"],
   EtcdNoSpace: ["EtcdQuotaNearlyUsed", "EtcdFreeSpace", "EtcdNeverCompacted"],
   EtcdQuotaNearlyUsed: ["EtcdFreeSpace"],
-  EtcdCorrupt: ["EtcdDataDiffers"],
+  EtcdCorrupt: ["EtcdDataDiffers", ...NEED_COMPACTION],
   EtcdDowngradeUnfinished: ["EtcdVersionsDiffer"],
   EtcdLearnerReady: ["EtcdEvenSize"],
 };

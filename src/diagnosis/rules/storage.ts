@@ -26,7 +26,7 @@ export const STORAGE_RULES = {
   EtcdCorrupt: ({ alarms, members }) =>
     alarms
       .filter((alarm) => reasonFor(alarm, members) === "corruption")
-      .map(({ member }) => ({ params: { id: member?.id ?? "ID" }, member })),
+      .map(({ member }) => ({ params: { id: member?.id ?? "ID" }, member, others: members })),
 
   EtcdDiskHung: perMember((member, { facts }) => {
     const wal = figureOf(member, "etcd_disk_wal_write_pending_seconds") ?? 0;

@@ -320,6 +320,7 @@ groups:
           (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="NOSPACE"}) == 1) unless on (job, server_id) ((etcd_disk_full{job="etcd"} == 1) * on (job, instance) group_left (server_id) etcd_server_id{job="etcd"})
           unless on (job, server_id) ((100 * etcd_mvcc_db_total_size_in_bytes{job="etcd"} / (etcd_server_quota_backend_bytes{job="etcd"} > 0) < 80) * on (job, instance) group_left (server_id) etcd_server_id{job="etcd"})
           and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
+          unless on (job) (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="CORRUPT"}) == 1)
         for: 0s
         labels:
           severity: critical
@@ -360,6 +361,7 @@ groups:
         expr: |-
           100 * etcd_mvcc_db_total_size_in_bytes{job="etcd"} / (etcd_server_quota_backend_bytes{job="etcd"} > 0) > 80 unless on (job) (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="NOSPACE"}) == 1)
           and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
+          unless on (job) (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="CORRUPT"}) == 1)
         for: 10m
         labels:
           severity: warning
@@ -388,6 +390,7 @@ groups:
           max by (job) (etcd_debugging_mvcc_current_revision{job="etcd"})
           - max by (job) (etcd_debugging_mvcc_compact_revision{job="etcd"}) > 1e6 unless on (job) (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="NOSPACE"}) == 1)
           and on (job) ((etcd_server_has_leader{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) unless on (job, instance) etcd_server_proposals_committed_total{job="etcd"} == 0)
+          unless on (job) (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="CORRUPT"}) == 1)
         for: 1h
         labels:
           severity: warning
