@@ -120,13 +120,24 @@ test("follows a limit that is set, lowered and lifted", () => {
 });
 
 test("connections and waiting requests are held to their shares only while memory is in use", () => {
-  const { heap, clock, plan, memory, listeners } = guarded();
+  const { heap, clock, plan, memory, listeners } = guarded(1024);
   heap.native = 30 * MIB;
   clock.advance(1000);
-  expect([listeners.most, Math.round(memory.waiting.limit / MIB)]).toEqual([Number.POSITIVE_INFINITY, 104]);
-  heap.native = 150 * MIB;
+  expect([listeners.most, Math.round(memory.waiting.limit / MIB)]).toEqual([Number.POSITIVE_INFINITY, 516]);
+  heap.native = 600 * MIB;
   clock.advance(1000);
   expect([listeners.most, memory.waiting.limit]).toEqual([plan.connections, plan.waitingRequestBytes]);
+});
+
+test("senders are held back sooner while something else fills the memory", () => {
+  const { heap, clock, memory } = guarded();
+  memory.waiting.bytes = 20 * MIB;
+  const tight = [100, 175, 100].map((mib) => {
+    heap.native = mib * MIB;
+    clock.advance(1000);
+    return memory.isTight;
+  });
+  expect(tight).toEqual([false, true, false]);
 });
 
 test("closes no connection for memory that the key index has not touched", () => {

@@ -19,6 +19,8 @@ const SAMPLE_MS_MAX = 1000;
 const RESPONSE_COPIES = 4;
 /** Below this fill, waiting requests and connections may exceed their shares. The rest is needed to serve them. */
 const FREE_FILL = 0.6;
+/** A burst arrives while the log, the commits and the caches have yet to grow, so this much is not lent to it. */
+const BURST_RESERVE_BYTES = 48 * MIB;
 /** Memory is short above this fill. The rest of the limit is for the program's code and for the page cache. */
 const SHORT_FILL = 0.78;
 /**
@@ -143,7 +145,10 @@ export class MemoryGuard {
     const { limitBytes, plan } = this;
     const { memory } = this.member.connections;
     const freeBytes = Number.isFinite(limitBytes) ? (FREE_FILL - this.sampledFill) * limitBytes : limitBytes;
-    memory.resize(plan.requestBytes, Math.max(plan.waitingRequestBytes, memory.waiting.bytes + freeBytes));
+    const waitingBytes = memory.waiting.bytes + freeBytes - BURST_RESERVE_BYTES;
+    memory.resize(plan.requestBytes, Math.max(plan.waitingRequestBytes, waitingBytes));
+    // Senders wait before any connection is closed.
+    memory.isShort = Number.isFinite(limitBytes) && this.sampledFill > SHORT_FILL - STEP;
     this.member.listeners.limitConnections(freeBytes > 0 ? Number.POSITIVE_INFINITY : plan.connections);
   }
 

@@ -21,15 +21,22 @@ export class MemoryBudget {
   /** The full size of the messages that are arriving, and of those that are held. Neither is charged. */
   announcedBytes = 0;
   heldBytes = 0;
+  /** Set while the process is measured to be close to its memory limit, for whatever reason. */
+  isShort = false;
 
   /** Whether input should be held back, so that nothing has to be rejected. */
   get isTight(): boolean {
-    return this.waiting.bytes > this.waiting.limit / 2;
+    return this.waiting.bytes > this.tightBytes;
   }
 
   /** Whether all held messages could arrive without making memory tight again. */
   get fitsHeld(): boolean {
-    return this.waiting.bytes + this.heldBytes <= this.waiting.limit / 2;
+    return this.waiting.bytes + this.heldBytes <= this.tightBytes;
+  }
+
+  private get tightBytes(): number {
+    const half = this.waiting.limit / 2;
+    return this.isShort ? Math.min(half, this.serving.limit) : half;
   }
 
   resize(servingBytes: number, waitingBytes: number): void {

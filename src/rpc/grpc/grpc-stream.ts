@@ -200,6 +200,8 @@ export const MESSAGE_PREFIX_BYTES = 5;
 
 /** The buffer's growth factor for an expected message. With a smaller one, 1 MB would be copied once more. */
 const GROWTH = 64;
+/** The factor for other messages. Doubling would leave as much garbage as has arrived. */
+const CAUTIOUS_GROWTH = 8;
 
 export class PartialMessage {
   /** The prefix and as much of the body as has arrived. */
@@ -208,7 +210,7 @@ export class PartialMessage {
   /** The length of prefix and body, or of the prefix alone until `expectBody` is called. */
   need = MESSAGE_PREFIX_BYTES;
   bodyExpected = false;
-  /** Whether its buffer may grow far ahead of its bytes. Otherwise it only doubles. */
+  /** Whether its buffer may grow far ahead of its bytes. */
   isExpected = false;
   /** Its part of the connection's `assemblyBytes`. */
   counted = 0;
@@ -231,7 +233,11 @@ export class PartialMessage {
   private grow(newLength: number): void {
     const size = Math.min(
       this.need,
-      Math.max(newLength, this.bytes.length * (this.isExpected ? GROWTH : 2), BUDGETS.smallMessageBytes),
+      Math.max(
+        newLength,
+        this.bytes.length * (this.isExpected ? GROWTH : CAUTIOUS_GROWTH),
+        BUDGETS.smallMessageBytes,
+      ),
     );
     const grown =
       size > BUDGETS.smallMessageBytes ? allocateWithHeadroom(size) : Buffer.allocUnsafeSlow(size);
