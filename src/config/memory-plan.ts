@@ -19,6 +19,8 @@ export const MEMORY_LIMIT_MIN = 256 * MIB;
 
 /** What a member that sends a huge revision uses besides it. Any revision that can be sent should be. */
 const REVISION_RESERVE_BYTES = 64 * MIB;
+/** What serving a flood of writes takes at a low limit. Waiting requests cannot count on it. */
+const WRITE_RESERVE_BYTES = 100 * MIB;
 /** A flood of the largest requests takes up to this many times their size, in queues, copies and garbage. */
 const REQUEST_COPIES = 48;
 
@@ -94,7 +96,7 @@ export function planMemory(limitBytes: number, requestBytesMax: number): MemoryP
     limitBytesMin: RUNTIME_BYTES + REQUEST_COPIES * requestBytesMax,
     collectAtBytes: Math.floor(available * 0.6),
     requestBytes: Math.max(share(12), 2 * requestBytesMax),
-    waitingRequestBytes: share(2),
+    waitingRequestBytes: Math.min(share(2), available - WRITE_RESERVE_BYTES),
     pipelinedRequests: share(16 * KIB),
     writeCopyBytes: revisionBytes,
     connections: share(128 * KIB),

@@ -114,7 +114,7 @@ test("follows a limit that is set, lowered and lifted", () => {
   expect(outcomes).toEqual([
     [2048, false, true],
     [464, false, true],
-    [80, true, false],
+    [60, true, false],
     [2048, false, true],
   ]);
 });

@@ -114,7 +114,8 @@ export class MemoryGuard {
 
   private get trafficBytes(): number {
     const { bytesRead, messageBytesSent } = this.member.connections.counters;
-    return bytesRead + messageBytesSent;
+    // Input takes memory twice: in the socket's chunk, and in the message that is assembled from it.
+    return 2 * bytesRead + messageBytesSent;
   }
 
   private get usedBytes(): number {
