@@ -633,6 +633,11 @@ test("memory is allocated for the bytes received, not for the claimed length", a
   expect(serving.bytes).toBe(0);
 });
 
+async function expectNoMemory(client: Awaited<ReturnType<typeof open>>): Promise<void> {
+  const status = await client.until((f) => f.type === HEADERS);
+  expect(status?.payload.toString()).toContain("too many large requests wait");
+}
+
 test("the first frames of many requests stay within the memory for requests", async () => {
   const { counters, memory } = server.group;
   memory.resize(MIB, MIB);
@@ -642,8 +647,7 @@ test("the first frames of many requests stay within the memory for requests", as
   await flood(client, 300, (i) => Buffer.concat([headers(1 + 2 * i), data(1 + 2 * i, first)]));
   await expect.poll(() => counters.streamsOpened).toBeGreaterThanOrEqual(before + 300);
   expect(memory.serving.bytes + memory.waiting.bytes).toBeLessThan(2.2 * MIB);
-  const refused = await client.until((f) => f.type === RST_STREAM);
-  expect(refused?.payload).toEqual(uint32(ErrorCode.RefusedStream));
+  await expectNoMemory(client);
 });
 
 test("a client that ignores the narrowed windows is rejected once its messages exceed the budget", async () => {
@@ -657,8 +661,7 @@ test("a client that ignores the narrowed windows is rejected once its messages e
       client.send(data(stream, part.subarray(at, at + 16_384)));
     await client.drained();
   }
-  const refused = await client.until((f) => f.type === RST_STREAM);
-  expect(refused?.payload).toEqual(uint32(ErrorCode.RefusedStream));
+  await expectNoMemory(client);
   expect(memory.waiting.bytes).toBeLessThanOrEqual(5 * MIB);
 });
 
@@ -671,8 +674,7 @@ test("an abandoned message is kept until memory is tight", async () => {
   expect([waiting.bytes, logLines]).toEqual([17 * KIB, []]);
   makeMemoryTight();
   await pass(45);
-  const refused = await client.until((f) => f.type === RST_STREAM);
-  expect(refused?.payload).toEqual(uint32(ErrorCode.RefusedStream));
+  await expectNoMemory(client);
 });
 
 function gzipCall(stream: number, body: Buffer, path?: string): Buffer {

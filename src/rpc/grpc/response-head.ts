@@ -1,7 +1,7 @@
 // Parses the headers or trailers of a response into the fields that a client needs, and derives the call's
 // status from them. The result is cached with the header block, as for requests.
 
-import { StatusCode } from "#proto";
+import { ErrRequestMemory, StatusCode } from "#proto";
 import { FieldKind, type HeaderField } from "../http2/header-field.js";
 import type { HeaderBlock } from "../http2/hpack-decoder.js";
 import { CallStatus } from "./call-status.js";
@@ -35,11 +35,9 @@ export class ResponseHead {
   /** Returns the status in the trailers. Without grpc-status, it is derived from the HTTP status. */
   status(): CallStatus {
     if (this.grpcStatus >= 0) {
-      return new CallStatus(
-        this.grpcStatus as StatusCode,
-        decodeStatusMessage(this.grpcMessage),
-        this.metadata,
-      );
+      const message = decodeStatusMessage(this.grpcMessage);
+      const isUnprocessed = message === ErrRequestMemory.message;
+      return new CallStatus(this.grpcStatus as StatusCode, message, this.metadata, isUnprocessed);
     }
     return (
       this.httpFailure() ??

@@ -10,7 +10,7 @@
 
 import { assert, EMPTY_BYTES, errorStack, errorText, Panic, WireError } from "#base";
 import { type ConnectionMemory, type Intake, Reservation, Upload, type UploadOwner } from "#fairness";
-import { messageTooLarge, type RpcError, StatusCode } from "#proto";
+import { ErrRequestMemory, messageTooLarge, type RpcError, StatusCode } from "#proto";
 import { BUDGETS } from "../budgets.js";
 import type { Http2Connection } from "../http2/connection.js";
 import { writeHeaders } from "../http2/frame-writer.js";
@@ -545,8 +545,10 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
     if (this.owner.queue.add(this)) this.owner.awaitTurn();
   }
 
+  /** REFUSED_STREAM would carry no reason, and proxies turn it into other errors. */
   onRejected(): void {
-    this.owner.refuse(this);
+    this.owner.group.overloadLog.rejected(this.owner.account, "request memory");
+    this.onFault(ErrRequestMemory.code, ErrRequestMemory.message);
   }
 
   protected override onGrown({ bytes, length, need }: PartialMessage): void {
