@@ -72,7 +72,7 @@ export class Deployment {
     const proxyUrl = `${this.scheme}://${ROUTER}:${client === "json" ? this.#jsonPort : GRPC_PORT}`;
     const env = [`DRIVER_URLS=${this.#proxy === undefined ? this.urls : proxyUrl}`];
     if (this.hasTls) env.push(`DRIVER_CA=${keys}/ca.pem`);
-    // The Go gRPC proxy serves TLS only to clients with a certificate, although it ignores their names.
+    // The gRPC proxy has --trusted-ca-file, so it requires a certificate, although it ignores the name.
     if (this.hasMtls || (this.hasTls && this.row.path === "grpc-proxy"))
       env.push(`DRIVER_CERT=${keys}/${user}.pem`, `DRIVER_KEY=${keys}/${user}.pem.key`);
     if (this.hasTls && !this.hasMtls) env.push(`DRIVER_USER=${user}`, `DRIVER_PASSWORD=${PASSWORD}`);

@@ -28,7 +28,7 @@ export class Driver {
       else this.#fail(`the driver printed: ${line}`);
     });
     child.stdin.on("error", (error) => this.#fail(error.message));
-    child.on("close", () => this.#fail("the driver has exited"));
+    child.on("close", (code, signal) => this.#fail(`the driver has exited with ${signal ?? code}`));
   }
 
   /** @param {string} request @returns {Call} */

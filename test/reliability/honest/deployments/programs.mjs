@@ -49,7 +49,7 @@ export function preparePrograms(checkout, keys) {
     drivers: {
       go: [buildGoProgram(join(DRIVERS, "go"), join(CACHE, "go"))],
       jetcd: ["java", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-cp", classPath, "Driver"],
-      grpcio: [join(CACHE, "python/bin/python"), join(DRIVERS, "driver.py")],
+      grpcio: [join(CACHE, "python/bin/python"), "-Xfaulthandler", join(DRIVERS, "driver.py")],
       etcd3: [...withHostNames(keys), node, join(DRIVERS, "etcd3.mjs")],
       json: [`NODE_EXTRA_CA_CERTS=${keys}/ca.pem`, node, join(DRIVERS, "json.mjs")],
       ours: [node, join(DRIVERS, "ours.mjs"), checkout],

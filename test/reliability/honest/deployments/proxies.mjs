@@ -128,6 +128,9 @@ function grpcProxy({ endpoints, etcd, keys, hasTls }) {
   if (hasTls)
     flags.push(
       `--cacert=${keys}/ca.pem`,
+      // The Go proxy does not start with a CA alone. This certificate names no user.
+      `--cert=${keys}/server.pem`,
+      `--key=${keys}/server.pem.key`,
       `--trusted-ca-file=${keys}/ca.pem`,
       `--cert-file=${keys}/server.pem`,
       `--key-file=${keys}/server.pem.key`,

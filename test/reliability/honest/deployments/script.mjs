@@ -63,13 +63,13 @@ export class Script {
     this.writer = deployment.startDriver("writer");
     this.watcher = deployment.startDriver("watcher");
     await this.watcher.call("connect", signal);
-    this.idle = await this.watcher.call(`watch ${IDLE_PREFIX} 0`, signal);
+    this.idle = await openWatch(this.watcher, `watch ${IDLE_PREFIX} 0`, signal);
     const hasFoundWatch = async () => {
       this.watched = (await deployment.metric(WATCHERS)).findIndex((count) => count > 0);
       return this.watched >= 0;
     };
     await eventually("a member has the idle watch", hasFoundWatch, STEP_MS);
-    this.lagging = await this.watcher.call(`watch ${WATCHED.prefix} 0`, signal);
+    this.lagging = await openWatch(this.watcher, `watch ${WATCHED.prefix} 0`, signal);
     if (deployment.row.others !== "alone") await this.#startOthers(signal);
     await this.writer.call("connect", signal);
     await this.writer.call("put /first 1", signal);
@@ -93,7 +93,7 @@ export class Script {
       return;
     }
     while (this.#idlers.length < count)
-      this.#idlers.push(...(await together(20, () => driver.call(`idle ${IDLE_PREFIX} 0`, signal))));
+      this.#idlers.push(...(await together(20, () => openWatch(driver, `idle ${IDLE_PREFIX} 0`, signal))));
   }
 
   async #sendTraffic() {
@@ -244,6 +244,18 @@ export class Script {
       return undefined;
     }
   }
+}
+
+/**
+ * Retries, because the Go etcd sometimes rejects a token that another member has just issued.
+ * @param {import("./driver.mjs").Driver} driver @param {string} request @param {AbortSignal} signal
+ * @returns {Promise<Call>}
+ */
+function openWatch(driver, request, signal) {
+  return driver.call(request, signal).catch((error) => {
+    if (!error.message.includes("invalid auth token")) throw error;
+    return openWatch(driver, request, signal);
+  });
 }
 
 /** @param {Call} watch @param {number[]} revisions @param {number} bytes @param {AbortSignal} signal */
