@@ -71,12 +71,12 @@ module.exports = function launch(program, flagsOfProcess) {
   if (isMember) setMemberFlags();
   // A run that only prints its version or help compiles too little to be worth caching. `etcdctl trial` must
   // not write to the member's data directory, which may be its user's home directory.
+  const isBrief = process.argv.some((arg) => /^--?(?:version|help|h)$/.test(arg));
   if (isThread) setTimeout(saveCodeCache, THREAD_SAVES_AFTER_MS).unref();
-  else if (!process.argv.some((arg) => /^(?:--?(?:version|help|h)|trial)$/.test(arg)))
-    process.once("exit", saveCodeCache);
+  else if (!isBrief && !process.argv.includes("trial")) process.once("exit", saveCodeCache);
   load(`./${program}.js`);
   // The single executable's files stay readable when it is replaced.
-  if (isMember && !require("node:sea").isSea()) keepFiles();
+  if (isMember && !isBrief && !require("node:sea").isSea()) keepFiles();
 };
 
 // For scripts/precompile.mjs.
