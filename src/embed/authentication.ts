@@ -5,7 +5,7 @@ import { randomInt } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { NO_TOKENS, parseTokenOptions, SimpleTokens, type TokenOptions, type TokenProvider } from "#auth";
 import { type Clock, errorText, type Logger } from "#base";
-import { ConfigError, type EtcdConfig, type MemoryPlan, orConfigError } from "#config";
+import { ConfigError, type EtcdConfig, orConfigError } from "#config";
 import { BCRYPT_COST_DEFAULT, createJwtSigner, isBcryptCost, JwtTokens, PasswordHasher } from "#server";
 
 /** @throws ConfigError for invalid options, with etcd's message, and for keys that cannot be used */
@@ -32,17 +32,11 @@ function readKey(file: string): Uint8Array | undefined {
   return orConfigError(() => readFileSync(file), explain);
 }
 
-export function createPasswords(
-  { bcryptCost }: EtcdConfig,
-  memory: MemoryPlan | undefined,
-  logger: Logger,
-): PasswordHasher {
-  // A waiting login takes about 4 KiB. A client may log in for its watches and its renewals at the same time.
-  const waitingMax = memory && 2 * memory.connections;
-  if (isBcryptCost(bcryptCost)) return new PasswordHasher(bcryptCost, waitingMax);
+export function createPasswords({ bcryptCost }: EtcdConfig, logger: Logger): PasswordHasher {
+  if (isBcryptCost(bcryptCost)) return new PasswordHasher(bcryptCost);
   logger.warn("use default bcrypt cost instead of the invalid given cost", {
     "default-cost": BCRYPT_COST_DEFAULT,
     "given-cost": bcryptCost,
   });
-  return new PasswordHasher(BCRYPT_COST_DEFAULT, waitingMax);
+  return new PasswordHasher(BCRYPT_COST_DEFAULT);
 }

@@ -101,7 +101,7 @@ export async function createMember(
     readTimeoutMs: config.raftReadTimeoutMs,
     writeTimeoutMs: config.raftWriteTimeoutMs,
   });
-  const passwords = createPasswords(config, memory, logger);
+  const passwords = createPasswords(config, logger);
   const server = await openServer(booted, { links: peers, ask }, { tokens, passwords }, environment);
   client.historyClaim = () => server.history.claim;
   failure.listen((error) => {

@@ -23,6 +23,7 @@ const PASSWORD_BYTES_MAX = 72;
 /**
  * How many passwords may wait, which at the default cost is work for a quarter of an hour. All clients of a
  * member must fit, because the Go client closes a watch for good if the login for it is rejected.
+ * It logs in once for each failed call. At 4 KiB each, this many fit into the lowest memory limit.
  */
 const PASSWORDS_WAITING_MAX = 16_384;
 
@@ -111,7 +112,7 @@ export class PasswordHasher {
     atOnce = availableParallelism() > 4 ? 2 : 1,
   ) {
     this.threads = new Gate(atOnce * QUANTUM, 0, {
-      length: Math.min(waitingMax, PASSWORDS_WAITING_MAX),
+      length: waitingMax,
       bytes: Number.POSITIVE_INFINITY,
     });
   }
