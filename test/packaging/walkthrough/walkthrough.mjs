@@ -91,16 +91,13 @@ async function expectCluster(voters) {
 }
 
 /**
- * Runs `etcdutl setup`, the commands that it prints, and the restarts that those advise.
+ * Runs `etcdutl setup` and the commands that it prints.
  * @type {(command: string) => Promise<void>}
  */
 async function followSetup(command) {
   for (const [, line] of run("admin", command).matchAll(/^ {2}(.*)/gm)) {
-    const output = line.includes("member add")
-      ? await eventually(line, () => run("admin", line))
-      : run("admin", line);
-    const [, machine, restart] = /^(\w+) has new settings.*run: (.*)/m.exec(output) ?? [];
-    if (machine !== undefined) run(machine, restart);
+    if (line.includes("member add")) await eventually(line, () => run("admin", line));
+    else run("admin", line);
   }
 }
 

@@ -22,7 +22,8 @@ The cluster has mTLS, auto-join, compaction, continuous backup and a metrics lis
 An address is an IP address or a host name. Further ones, after commas, are added to the member's certificates.
 
 Repeat the command to add a member or to distribute renewed certificates. It keeps the CAs and your edits. In an
-existing settings file, it changes only the list of members and the variables of --env.
+existing settings file, it changes only the list of members and the variables of --env. After a takeover, give
+the former standby as a member.
 `,
   example: `  etcdutl setup m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3 --backups /mnt/backups/etcd
   etcdutl setup m1=db1.example.com --standby s1=2001:db8::1 --backups s3://bucket/etcd --env AWS_REGION=eu-west-1`,
@@ -84,6 +85,10 @@ function stepsOf(directory: SetupDirectory, changed: readonly Member[], isNewClu
       .filter((one) => !one.isStandby)
       .flatMap(install),
     "Update the existing members, one at a time": changed.filter((one) => !one.isNew).flatMap(install),
+    // A restart waits for a quorum, so it follows the installation of all members.
+    "Restart them with their new settings, one at a time": changed
+      .filter((one) => one.needsRestart)
+      .map(({ hosts: [host] }) => `ssh root@${host} systemctl restart etcd`),
     "Enable RBAC": isNewCluster ? [connect, enable] : [],
     "Add the standby, once the members have run for five seconds": added
       .filter((one) => one.isStandby)

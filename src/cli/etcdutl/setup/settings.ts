@@ -1,6 +1,6 @@
 // Computes the settings file of each machine, which becomes its /etc/default/etcd. A file that exists belongs
-// to the operator: only the list of members and the variables of --env are changed in it. A new member inherits
-// whatever the existing ones have in common, such as the token, a larger quota or the credentials for S3.
+// to the operator: only the list of members, the variables of --env and a former standby's role are changed in it.
+// A new member inherits whatever the existing ones have in common, such as the token or the credentials for S3.
 
 import { isIP } from "node:net";
 import { badArgs } from "#base";
@@ -21,7 +21,13 @@ export interface Member extends Machine {
   readonly settings: string;
   readonly variables: Variables;
   readonly isNew: boolean;
+  /** Whether its existing settings have changed. */
+  readonly needsRestart: boolean;
 }
+
+const STANDBY_COMMENT = '# A standby can start once "etcdctl member add --standby" has added it.';
+const VOTER_COMMENT =
+  "# The listed members form the cluster, and one that has lost its data rejoins by itself.";
 
 const NOT_INHERITED = /^ETCD_(NAME|.*_URLS|.*(CERT|KEY)_FILE|AUTO_JOIN|INITIAL_CLUSTER(_STATE)?|FORCE_.*)$/;
 
@@ -32,15 +38,16 @@ const NOT_INHERITED = /^ETCD_(NAME|.*_URLS|.*(CERT|KEY)_FILE|AUTO_JOIN|INITIAL_C
 export function planMembers(request: Request, existing: ReadonlyMap<string, string>): Member[] {
   const { machines, backups, extra, token } = request;
   const voters = machines.flatMap(({ name, isStandby }) => (isStandby ? [] : (existing.get(name) ?? [])));
-  const shared = { ETCD_INITIAL_CLUSTER_TOKEN: token, ...inCommon(voters.map(environmentFile)), ...backups };
+  const inherited = inCommon((voters.length > 0 ? voters : [...existing.values()]).map(environmentFile));
+  const shared = { ETCD_INITIAL_CLUSTER_TOKEN: token, ...inherited, ...backups };
   const drafts = machines.map((machine) => {
     const old = existing.get(machine.name);
-    if (old !== undefined) requireConsistent(machine, environmentFile(old), backups);
+    if (old !== undefined) requireConsistent(machine, environmentFile(old), backups, existing.size === 1);
     else if (!("ETCD_BACKUP_DIR" in shared || "ETCD_BACKUP_URL" in shared))
       throw badArgs(
         "--backups is required: give a shared directory or s3://BUCKET/PREFIX. By their backups, rebuilt machines know that they must not start an empty cluster",
       );
-    const text = old ?? withVariables(template(machine), shared);
+    const text = old === undefined ? withVariables(template(machine), shared) : withRole(old, machine);
     return {
       machine,
       text,
@@ -56,7 +63,9 @@ export function planMembers(request: Request, existing: ReadonlyMap<string, stri
     const parsed = parseArguments([], { ...variables, JOURNAL_STREAM: "set by systemd" }, "");
     if (parsed.kind === "invalid")
       throw badArgs(`etcd would reject ${machine.name}/etcd.env: ${parsed.reason}`);
-    return { ...machine, settings, variables, isNew: !existing.has(machine.name) };
+    const isNew = !existing.has(machine.name);
+    const needsRestart = !isNew && settings !== existing.get(machine.name);
+    return { ...machine, settings, variables, isNew, needsRestart };
   });
 }
 
@@ -65,8 +74,8 @@ function template({ name, hosts: [host], isStandby }: Machine): string {
   // A member cannot listen on a host name. The wildcard covers IPv6 too.
   const listen = isIP(host) === 0 ? "0.0.0.0" : address;
   const joining = isStandby
-    ? `# A standby can start once "etcdctl member add --standby" has added it.\nETCD_INITIAL_CLUSTER_STATE=existing`
-    : "# The listed members form the cluster, and one that has lost its data rejoins by itself.\nETCD_AUTO_JOIN=true";
+    ? `${STANDBY_COMMENT}\nETCD_INITIAL_CLUSTER_STATE=existing`
+    : `${VOTER_COMMENT}\nETCD_AUTO_JOIN=true`;
   return `# The settings of etcd.service. Edit the administrator's copy, ${name}/etcd.env, and install it again.
 ETCD_NAME=${name}
 ETCD_DATA_DIR=/var/lib/etcd/default
@@ -102,16 +111,38 @@ ETCD_BACKUP_CONTINUOUS=true
 `;
 }
 
-function requireConsistent({ name, hosts, isStandby }: Machine, old: Variables, backups: Variables): void {
+function isOfStandby(variables: Variables): boolean {
+  return variables["ETCD_INITIAL_CLUSTER_STATE"] === "existing" && !("ETCD_AUTO_JOIN" in variables);
+}
+
+/** Turns the settings of a standby that has taken over into those of a voter. */
+function withRole(text: string, { isStandby }: Machine): string {
+  if (isStandby || !isOfStandby(environmentFile(text))) return text;
+  return text
+    .replace(STANDBY_COMMENT, VOTER_COMMENT)
+    .replace(/^[ \t]*ETCD_INITIAL_CLUSTER_STATE[ \t]*=.*/gm, "ETCD_AUTO_JOIN=true");
+}
+
+/** @param isOnlyFile whether no other machine has settings, so that deleting these would lose the token */
+function requireConsistent(
+  { name, hosts, isStandby }: Machine,
+  old: Variables,
+  backups: Variables,
+  isOnlyFile: boolean,
+): void {
   const conflict = (what: string): Error =>
     badArgs(
-      `${name}/etcd.env ${what}. Correct the command or that file, or delete the file to get a new one`,
+      `${name}/etcd.env ${what}. Correct the command or that file${isOnlyFile ? "" : ", or delete the file to get a new one"}`,
     );
   if (old["ETCD_NAME"] !== name) throw conflict(`does not set ETCD_NAME=${name}`);
   if (!peerUrlsIn(old).some((url) => url.includes(`//${inUrl(hosts[0])}:`)))
     throw conflict(`has another address than ${hosts[0]}`);
-  const wasStandby = old["ETCD_INITIAL_CLUSTER_STATE"] === "existing" && !("ETCD_AUTO_JOIN" in old);
-  if (wasStandby !== isStandby) throw conflict(`is that of a ${wasStandby ? "standby" : "voter"}`);
+  if (isStandby && !isOfStandby(old)) throw conflict("is that of a voter");
+  // While the main site has settings, the operator may only have forgotten the flag.
+  if (!isStandby && isOfStandby(old) && !isOnlyFile)
+    throw badArgs(
+      `${name} is a standby: give it with --standby. If it has taken over, first move the other machines' directories out of --dir`,
+    );
   // A standby's site may have a location of its own.
   if (!isStandby && Object.entries(backups).some(([variable, value]) => old[variable] !== value))
     throw conflict("has another backup location than --backups");

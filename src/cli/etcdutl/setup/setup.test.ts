@@ -120,10 +120,50 @@ test.each([
       ETCD_QUOTA_BACKEND_BYTES: "8000000000",
       ETCD_BACKUP_DIR: "/backup",
     });
-    expect(out.match(/\w+\/install.sh|auth enable/g)).toEqual(["m2/install.sh", "m1/install.sh"]);
+    expect(out.match(/\w+\/install.sh|auth enable|ssh.*restart.*/g)).toEqual([
+      "m2/install.sh",
+      "m1/install.sh",
+      "ssh root@10.0.0.1 systemctl restart etcd",
+    ]);
     expect(err.match(/was edited/g)).toHaveLength(3);
   },
 );
+
+test.each(["\n", "\r\n"])(
+  "a standby that has taken over keeps its settings as a member (%j)",
+  async (newline) => {
+    await setup(`${ONE} --standby s1=a --env ETCD_BACKUP_KEEP=168`);
+    writeFileSync(
+      path("s1/etcd.env"),
+      read("s1/etcd.env").replace("=/backup", "=/own").replaceAll("\n", newline),
+    );
+    const { ETCD_INITIAL_CLUSTER_TOKEN } = settings("s1");
+    expect((await setup("m1=10.0.0.1 s1=a")).err).toContain("give it with --standby");
+    for (const file of Object.keys(contents()).filter((one) => /^(m1$|admin\/m1\.)/.test(one)))
+      rmSync(path(file), { recursive: true });
+    expect((await setup("s1=a --backups /backup")).err).toMatch(/Correct the command or that file\n/);
+
+    expect((await setup("s1=a s2=b s3=c")).out).toMatch(/ssh root@a systemctl restart etcd\n$/);
+    for (const name of ["s1", "s2", "s3"]) {
+      expect(read(`${name}/etcd.env`)).not.toMatch(/--standby|CLUSTER_STATE/);
+      expect(settings(name)).toMatchObject({
+        ETCD_INITIAL_CLUSTER_TOKEN,
+        ETCD_INITIAL_CLUSTER: "s1=https://a:2380,s2=https://b:2380,s3=https://c:2380",
+        ETCD_AUTO_JOIN: "true",
+        ETCD_BACKUP_KEEP: "168",
+        ETCD_BACKUP_DIR: "/own",
+      });
+    }
+  },
+);
+
+test("the only voter gets its deleted settings back from the standby", async () => {
+  await setup(`${ONE} --standby s1=a --env ETCD_BACKUP_KEEP=168`);
+  const before = settings("m1");
+  rmSync(path("m1/etcd.env"));
+  await setup(`${ONE} --standby s1=a`);
+  expect(settings("m1")).toEqual(before);
+});
 
 test("a repeated command changes nothing until the certificates are renewed", async () => {
   await setup(ONE);
@@ -131,7 +171,7 @@ test("a repeated command changes nothing until the certificates are renewed", as
   expect((await setup(ONE)).out).toContain("up to date");
   expect(contents()).toEqual(before);
   await new CertificateDirectory(path("admin"), expect.unreachable).renew([], undefined);
-  expect((await setup(ONE)).out).toContain("m1/install.sh");
+  expect((await setup(ONE)).out).toMatch(/m1\/install.sh\n$/);
   expect(read("m1/m1.peer.pem")).toBe(read("admin/m1.peer.pem"));
 });
 
