@@ -22,7 +22,7 @@ import {
   noSpace,
   silent,
 } from "./testkit.js";
-import { gapsIn, gapTexts, type Health, healthOf } from "./verdict.js";
+import { gapsIn, gapsOfEndpoints, gapTexts, type Health, healthOf } from "./verdict.js";
 
 const SEEDS = 800;
 
@@ -132,6 +132,23 @@ test("the findings do not depend on the order of the members", () => {
 test("a cluster about which nothing is known is not healthy", () => {
   expect(healthWith(cluster(), 0)).toBe("incomplete");
 });
+
+test.each([
+  ["force-new-cluster", [1], "incomplete"],
+  ["restore", [1], "incomplete"],
+  ["force-new-cluster", [1, 2, 3], "healthy"],
+  ["bootstrap", [1], "healthy"],
+])(
+  "an unresponsive endpoint of no member is listed, and after %s, the members %j are %s",
+  (cause, ids, health) => {
+    const history = { [`etcd_server_history{cause="${cause}"}`]: 1 };
+    const members = ids.map((id) => member(id, history, { endpoint: `alias${id}:2379` }));
+    const failed = ["10.0.0.1:2379", "10.0.0.9:2379"].map((one) => noResponse(one, "connection refused"));
+    const gaps = gapsOfEndpoints([...members, ...failed], members);
+    expect(gaps).toMatchObject([{ member: "10.0.0.9:2379" }]);
+    expect(healthOf({ confirmed: [], pending: [] }, gaps)).toBe(health);
+  },
+);
 
 test("another process with a member's id is not taken for that member", () => {
   const startedAt = (endpoint: string, value: number) => ({

@@ -2,7 +2,8 @@
 // run, and no fault may be pending because it is too recent to count. `etcdctl doctor` derives its exit code
 // from this, and the web console its headline.
 
-import { type ClusterFacts, figureOf, type MemberFacts } from "./facts.js";
+import { type ClusterFacts, figureOf, labelOf, type MemberFacts } from "./facts.js";
+import { type EndpointResponse, idOf, withoutScheme } from "./members.js";
 import type { Judged } from "./patience.js";
 import { Situation } from "./situation.js";
 import { titleOf } from "./texts.js";
@@ -18,6 +19,7 @@ export interface Gap {
 const CHECKS = {
   members: "the member list",
   member: "all checks",
+  endpoint: "this endpoint",
   read: "linearizable reads",
   write: "whether writes are committed",
   metrics: "disk, links to peers, load, clock, certificates and backups",
@@ -28,6 +30,11 @@ const CHECKS = {
 
 const OTHER_CLUSTER =
   "it is not a member of the examined cluster, so clients of these endpoints may see different data: compare `etcdctl member list` at each endpoint";
+const NOT_REJOINED =
+  "it does not respond, and the cluster was recovered or restored and tolerates no failure";
+const JOIN_OR_OMIT =
+  "If it should be a member, start it and read its log; without --auto-join, first run `etcdctl member add` and move its old data away. Otherwise remove it from the endpoints";
+const FAULT_TOLERANT_VOTERS_MIN = 3;
 
 /**
  * - critical, warning: the severity of the worst confirmed finding
@@ -40,7 +47,7 @@ export function healthOf({ confirmed, pending }: Judged, gaps: readonly Gap[]): 
   if (confirmed.some(({ severity }) => severity === "critical")) return "critical";
   if (confirmed.length > 0) return "warning";
   if (pending.length > 0) return "unsettled";
-  return gaps.length > 0 ? "incomplete" : "healthy";
+  return gaps.some(({ what }) => what !== "endpoint") ? "incomplete" : "healthy";
 }
 
 /** The checks for which the facts are missing. A member that failed to respond is a finding instead. */
@@ -55,6 +62,30 @@ export function gapsIn(facts: ClusterFacts): Gap[] {
       ({ endpoint }): Gap => ({ what: "member", member: endpoint, reason: OTHER_CLUSTER }),
     ),
   ];
+}
+
+/**
+ * The given endpoints that neither respond nor belong to a member. Such an endpoint may be outdated, or an alias
+ * of a healthy member, so it counts as a missing member only while a recovered cluster has not grown back.
+ */
+export function gapsOfEndpoints(
+  responses: readonly EndpointResponse[],
+  members: readonly MemberFacts[],
+): Gap[] {
+  const known = members.flatMap(({ endpoint, clientUrls }) => [endpoint, ...clientUrls]).map(withoutScheme);
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const wasRecovered = voters.some((one) =>
+    ["force-new-cluster", "restore"].includes(labelOf(one, "etcd_server_history", "cause")),
+  );
+  const lacksMembers = wasRecovered && voters.length < FAULT_TOLERANT_VOTERS_MIN;
+  const state = lacksMembers ? NOT_REJOINED : "it does not respond, and no member advertises it";
+  return responses
+    .filter((one) => one.failure !== "" && idOf(one) === "" && !known.includes(withoutScheme(one.endpoint)))
+    .map(({ endpoint }) => ({
+      what: lacksMembers ? "member" : "endpoint",
+      member: endpoint,
+      reason: `${state}. ${JOIN_OR_OMIT}`,
+    }));
 }
 
 function gapsOfResponding(member: MemberFacts): Gap[] {

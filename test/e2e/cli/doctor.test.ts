@@ -110,6 +110,18 @@ test("an endpoint of another cluster is critical, and a second address of a memb
   expect(await doctor(one.endpoint.replace("127.0.0.1", "localhost"))).toMatchObject({ code: 0 });
 });
 
+test("an unresponsive endpoint of no member is listed, and fails the check after a recovery", async () => {
+  await using member = await newMember("embedded", [], join(folder, "recovered")).start();
+  const dead = `127.0.0.1:${await freePort()}`;
+  const doctor = () =>
+    runOurs({ args: ["doctor", "--command-timeout=2s", `--endpoints=${dead},${member.endpoint}`] });
+  const stdout = expect.stringContaining(`not examined: ${dead}`);
+  await expect.poll(doctor).toMatchObject({ code: 0, stdout });
+  await member.stop();
+  await member.start(["--force-new-cluster"]);
+  await expect.poll(doctor).toMatchObject({ code: 1, stdout });
+});
+
 test("a cluster that serves reads but commits nothing is found, even if nobody writes", async () => {
   const members = (await newPlaces(["m0", "m1"])).map((place) => newMember("embedded", [], undefined, place));
   await using first = members[0];

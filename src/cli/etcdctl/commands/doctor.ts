@@ -38,6 +38,7 @@ that may be transient has either cleared or lasted for --patience.
 The exit code is 0 if every check ran and found nothing, 1 if there are warnings or a check could not run, and
 2 if there are critical findings. Checks that could not run are listed last, with the reason. Some members
 serve no metrics at their client URLs, so missing metrics change the exit code only with --metrics-endpoints.
+An unresponsive endpoint of no member changes it only if a recovered cluster has fewer than three voters.
 With --write-out=json the output is meant for scripts.
 
 A cron job that prints only when something is wrong, and does not need root:
@@ -103,7 +104,8 @@ async function doctor(context: Context): Promise<undefined> {
 
 /** A healthy member with --listen-client-http-urls never has metrics at its client URL. */
 function exitCodeOf({ health, gaps }: Report, needsMetrics: boolean): number {
-  const lacksOnlyMetrics = health === "incomplete" && gaps.every(({ what }) => what === "metrics");
+  const lacksOnlyMetrics =
+    health === "incomplete" && gaps.every(({ what }) => what === "metrics" || what === "endpoint");
   return lacksOnlyMetrics && !needsMetrics ? 0 : EXIT_CODES[health];
 }
 

@@ -12,6 +12,7 @@ import {
   exportsAlarms,
   figureOf,
   type Gap,
+  gapsOfEndpoints,
   idOf,
   type Listed,
   listedMembers,
@@ -84,6 +85,7 @@ export async function examine(
   let members = listed === undefined ? unlistedMembers(responses) : listedMembers(listed, responses);
   if (client !== undefined && options.reader !== undefined)
     members = await withAlarms(members, client, call, gaps);
+  gaps.push(...gapsOfEndpoints(responses, members));
   const facts = { nowMs: Date.now(), members, strangers: strangersAmong(responses, members) };
   return { facts, gaps, client };
 }
