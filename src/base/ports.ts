@@ -149,8 +149,9 @@ export interface Disk {
   /**
    * Locks the file at `path` exclusively, creating it if needed. Returns undefined if another process holds
    * the lock.
+   * @param guarded a directory that is locked too if it exists. It suffices if the file may not be created.
    */
-  lock(path: string): Promise<DiskLock | undefined>;
+  lock(path: string, guarded?: string): Promise<DiskLock | undefined>;
 }
 
 export type LogLevel = "debug" | "info" | "warn" | "error" | "fatal";

@@ -9,6 +9,7 @@ import { type Logger, SeededRandom, SILENT, utf8 } from "#base";
 import { until } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { DataDirError, openDataDir } from "./datadir.js";
+import { openLocked } from "./disk/flock.js";
 import { NodeDisk } from "./disk/node-disk.js";
 import { Wal } from "./wal/index.js";
 
@@ -121,6 +122,35 @@ describe("on real files", () => {
     const second = await openDataDir(disk, { dataDir: path.join(temporary, "two"), walDir });
     await second.release();
   });
+
+  test.runIf(process.platform === "linux")(
+    "a WAL directory in an unwritable parent is locked",
+    async ({ onTestFinished }) => {
+      const parent = fs.mkdtempSync(path.join(os.tmpdir(), "datadir-parent-"));
+      onTestFinished(() => fs.rmSync(parent, { recursive: true }));
+      const [dataDir, walDir, uid] = [`${parent}/data`, `${parent}/wal`, process.geteuid!()];
+      for (const directory of [dataDir, walDir]) {
+        fs.mkdirSync(directory);
+        fs.chownSync(directory, uid || 4321, -1);
+      }
+      const open = (): ReturnType<typeof openDataDir> => {
+        fs.chmodSync(parent, 0o555);
+        process.seteuid!(uid || 4321);
+        return openDataDir(disk, { dataDir, walDir }).finally(() => {
+          process.seteuid!(uid);
+          fs.chmodSync(parent, 0o755);
+        });
+      };
+      const opened = await open();
+      // These are the attempts of an earlier release, and of this one from another container.
+      expect(await disk.lock(`${walDir}.lock`)).toBeUndefined();
+      expect(openLocked(walDir, "exclusive", fs.constants.O_RDONLY)).toBeUndefined();
+      await opened.release();
+      // An earlier release may hold a file that this user cannot open.
+      fs.writeFileSync(`${walDir}.lock`, "", { mode: 0 });
+      expect(await refusal(open())).toContain("wal.lock: permission denied");
+    },
+  );
 
   test.runIf(process.platform === "linux")(
     "an etcd that holds its own lock on the database is noticed",

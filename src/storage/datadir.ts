@@ -152,7 +152,7 @@ async function acquireLocks(
   for (const file of files) {
     const lock = await attempt("cannot access data directory", async () => {
       await makeDurableDirectory(disk, parentOf(file));
-      return disk.lock(file);
+      return disk.lock(file, file === files[0] ? undefined : paths.wal);
     });
     if (lock === undefined) throw locked(file === files[0] ? dataDir : paths.wal, "another process");
     locks.push(lock);

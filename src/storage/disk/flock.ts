@@ -31,11 +31,16 @@ const ATTEMPTS = 5;
 /**
  * Opens or creates the file and locks it, until the returned descriptor is closed. Returns undefined if
  * another process holds the lock.
+ * @param flags those of open(2); a directory needs O_RDONLY
  * @throws Error with the code ENOLCK if there is no way to lock the file
  */
-export function openLocked(file: string, mode: LockMode): number | undefined {
+export function openLocked(
+  file: string,
+  mode: LockMode,
+  flags: number = fs.constants.O_RDWR | fs.constants.O_CREAT,
+): number | undefined {
   for (let attempt = 1; ; attempt++) {
-    const fd = open(file, mode);
+    const fd = open(file, mode, flags);
     if (fd === undefined) return undefined;
     let isLocked = false;
     try {
@@ -52,12 +57,11 @@ export function openLocked(file: string, mode: LockMode): number | undefined {
   }
 }
 
-function open(file: string, mode: LockMode): number | undefined {
-  const { O_RDWR, O_CREAT, O_NONBLOCK } = fs.constants;
-  if (process.platform === "linux") return fs.openSync(file, O_RDWR | O_CREAT, 0o600);
+function open(file: string, mode: LockMode, flags: number): number | undefined {
+  if (process.platform === "linux") return fs.openSync(file, flags, 0o600);
   try {
     const lock = mode === "shared" ? O_SHLOCK : O_EXLOCK;
-    return fs.openSync(file, O_RDWR | O_CREAT | O_NONBLOCK | lock, 0o600);
+    return fs.openSync(file, flags | fs.constants.O_NONBLOCK | lock, 0o600);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "EAGAIN") return undefined;
     throw error;

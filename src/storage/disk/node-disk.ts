@@ -153,8 +153,8 @@ export class NodeDisk implements Disk {
     }
   }
 
-  async lock(path: string): Promise<DiskLock | undefined> {
-    return settle("lock", path, lockPath(path));
+  async lock(path: string, guarded?: string): Promise<DiskLock | undefined> {
+    return settle("lock", path, lockPath(path, guarded));
   }
 
   /**

@@ -11,17 +11,22 @@
 //
 // macOS and the BSDs use only the second lock, and Windows uses a named pipe. Releases up to 0.2.0 had a
 // socket in place of the file, which counts as held if it accepts connections.
+//
+// The lock file of a --wal-dir is beside it, where only root may be able to create one. So that directory gets a
+// flock too, and the file may then be missing. Releases up to 0.7.0 do not lock the directory, but they bind the same
+// socket, and cannot run without the file.
 
 import * as fs from "node:fs";
 import * as net from "node:net";
 import * as path from "node:path";
-import type { DiskLock } from "#base";
+import { type DiskLock, errorCode } from "#base";
 import { openLocked } from "./flock.js";
 
 /**
  * Takes the lock at `lockFile`, whose directory must exist. Returns undefined if another process holds it.
+ * @param guarded see `Disk.lock`
  */
-export async function lockPath(lockFile: string): Promise<DiskLock | undefined> {
+export async function lockPath(lockFile: string, guarded?: string): Promise<DiskLock | undefined> {
   const directory = path.dirname(lockFile);
   const { dev, ino } = fs.statSync(directory, { bigint: true });
   const name = `${dev}:${ino}:${path.basename(lockFile)}`;
@@ -30,7 +35,7 @@ export async function lockPath(lockFile: string): Promise<DiskLock | undefined> 
     if (process.platform === "win32")
       return (await held.bind(`\\\\.\\pipe\\etcd-${name}`)) ? held : undefined;
     const isFree = process.platform !== "linux" || (await held.bind(`\0etcd-${name}`));
-    if (isFree && (await clearSocket(lockFile)) && held.lock(lockFile)) return held;
+    if (isFree && (await clearSocket(lockFile)) && held.lock(lockFile, guarded)) return held;
   } catch (error) {
     await held.release();
     throw error;
@@ -41,7 +46,7 @@ export async function lockPath(lockFile: string): Promise<DiskLock | undefined> 
 
 class HeldLock implements DiskLock {
   private server: net.Server | undefined;
-  private fd = -1;
+  private readonly fds: number[] = [];
 
   /** False when another process has the address. */
   async bind(address: string): Promise<boolean> {
@@ -58,15 +63,25 @@ class HeldLock implements DiskLock {
     return true;
   }
 
-  /** False when another process has the lock on the file. */
-  lock(file: string): boolean {
-    this.fd = openLocked(file, "exclusive") ?? -1;
-    return this.fd >= 0;
+  /** False when another process has the lock on the file or on the directory. */
+  lock(file: string, guarded: string | undefined): boolean {
+    const hasDirectory = guarded !== undefined && fs.existsSync(guarded);
+    if (hasDirectory && !this.keep(openLocked(guarded, "exclusive", fs.constants.O_RDONLY))) return false;
+    try {
+      return this.keep(openLocked(file, "exclusive"));
+    } catch (error) {
+      if (hasDirectory && DENIED.has(errorCode(error) ?? "") && !fs.existsSync(file)) return true;
+      throw error;
+    }
+  }
+
+  private keep(fd: number | undefined): boolean {
+    if (fd !== undefined) this.fds.push(fd);
+    return fd !== undefined;
   }
 
   async release(): Promise<void> {
-    if (this.fd >= 0) fs.closeSync(this.fd);
-    this.fd = -1;
+    for (const fd of this.fds.splice(0)) fs.closeSync(fd);
     const { server } = this;
     this.server = undefined;
     if (server !== undefined) await new Promise((resolve) => server.close(resolve));
@@ -100,4 +115,5 @@ function isListening(address: string): Promise<boolean> {
   });
 }
 
+const DENIED = new Set(["EACCES", "EPERM", "EROFS"]);
 const UNHELD = new Set(["ECONNREFUSED", "ENOENT"]);
