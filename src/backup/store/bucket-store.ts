@@ -3,7 +3,7 @@
 // each request, and the object appears only when it is complete.
 
 import { createHash } from "node:crypto";
-import { type Clock, errorText, NODE_CLOCK, piecesOf } from "#base";
+import { type Clock, NODE_CLOCK, piecesOf } from "#base";
 import { withoutUrlPassword } from "#config";
 import { CLEANUP_MS, Deadlines, SILENCE_MS } from "./deadlines.js";
 import {
@@ -15,7 +15,7 @@ import {
   type S3Library,
 } from "./s3-client.js";
 import { download } from "./s3-download.js";
-import { statusOf } from "./s3-failures.js";
+import { readFailureText, statusOf } from "./s3-failures.js";
 import {
   BackupFileError,
   type BackupStore,
@@ -157,7 +157,7 @@ export class BucketStore implements BackupStore {
       yield* download(get, this.deadlines);
     } catch (error) {
       const code = statusOf(error) === 404 ? "ENOENT" : undefined;
-      throw new BackupFileError(fileIn(this, name), errorText(error), error, code);
+      throw new BackupFileError(fileIn(this, name), readFailureText(error), error, code);
     }
   }
 

@@ -102,3 +102,12 @@ test.each([
   };
   expect([await download(bucket), requests]).toEqual([`cannot read s3://bucket/file: ${reason}`, count]);
 });
+
+test("a denied download names the permission and how to use another key", async () => {
+  const bucket = new FakeBucket();
+  bucket.objects.set("file", Buffer.alloc(1));
+  bucket.deliver = () => {
+    throw Object.assign(httpError(403, "Access Denied."), { name: "AccessDenied" });
+  };
+  expect(await download(bucket)).toMatch(/file: Access Denied\. Reading .*s3:GetObject.*AWS_ACCESS_KEY_ID/);
+});

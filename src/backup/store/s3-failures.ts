@@ -113,6 +113,15 @@ export function explained(error: unknown, bundleError: unknown): unknown {
   });
 }
 
+/** Describes a failed download. A key that saves backups need not have the permission to read them. */
+export function readFailureText(error: unknown): string {
+  if (!hasName(error, ["AccessDenied"])) return errorText(error);
+  return (
+    `${errorText(error).replace(/\.$/, "")}. Reading a backup needs the permission s3:GetObject. Grant it, or export ` +
+    "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY of a key that has it, and run the command again"
+  );
+}
+
 export class NoListingError extends Error {
   constructor(readonly $metadata: unknown) {
     super(
