@@ -1,6 +1,7 @@
 // The backup module saves scheduled backups to a directory or an S3 bucket, and lists, downloads, verifies
 // and restores them.
 
+export { listText } from "#server";
 export { catalogOf } from "./archive/index.js";
 export type { Bucket } from "./backup-bucket.js";
 export { type Backup, backupOf, backupsIn } from "./backup-files.js";
@@ -14,6 +15,7 @@ export { type RecoverPorts, type Recovery, recoverMember } from "./recover/recov
 export * from "./replay/index.js";
 export { type RestoreOptions, restoreBackup, restoreSnapshot } from "./restore.js";
 export { checkRestorable } from "./restore-mark.js";
+export { peersOf, planRestore, type RestorePlan } from "./restore-plan.js";
 export * from "./store/index.js";
 export { MemoryStore } from "./store/memory-store.js";
 export { type LocationContent, type SnapshotContent, verifyLocation, verifySnapshot } from "./verify.js";

@@ -99,8 +99,12 @@ export interface RestoreOptions extends SourceOptions {
   readonly autoBump?: boolean;
   /** Receives the amount by which the revision is increased, which the other members must use too. */
   readonly onBump?: (amount: number) => void;
-  /** Receives the standbys of the backup, which the new cluster lacks. By default each causes a warning. */
-  readonly onStandbys?: (standbys: readonly Member[]) => void;
+  /**
+   * Returns the list that replaces `initialCluster`, or rejects the restore. The caller then reports the standbys
+   * that are left out.
+   * @param clusterId the ID that `initialCluster` would give
+   */
+  readonly chooseMembers?: (inBackup: readonly Member[], clusterId: bigint) => Promise<string>;
 }
 
 /** @throws OfflineError if the options are invalid or the snapshot fails its integrity check */
@@ -166,9 +170,10 @@ interface Database {
 async function restoreFile(
   database: Database,
   options: RestoreOptions,
-  { members, local }: NewMembers,
+  given: NewMembers,
   logger: Logger,
 ): Promise<void> {
+  const { members, local } = await chosenMembers(database, options, given, logger);
   const { snapshotPath, dataDir } = options;
   const final = `${dataDir}/member`;
   const building = temporaryName(final);
@@ -242,9 +247,22 @@ function newMembers(options: RestoreOptions): NewMembers {
   return { members: members.value, local: members.value.find((member) => member.name === name)! };
 }
 
+async function chosenMembers(
+  { path }: Database,
+  options: RestoreOptions,
+  given: NewMembers,
+  logger: Logger,
+): Promise<NewMembers> {
+  if (options.chooseMembers === undefined) return given;
+  const inBackup = await withDatabase(path, options, logger, membersOf);
+  const ids = given.members.map(({ id }) => id);
+  const initialCluster = await options.chooseMembers(inBackup, clusterIdOf(ids, sha1));
+  return newMembers({ ...options, initialCluster });
+}
+
 async function writeDatabase(
   { path: snapshotPath, history }: Database,
-  { skipHashCheck, bumpRevision, onStandbys }: RestoreOptions,
+  { skipHashCheck, bumpRevision, chooseMembers }: RestoreOptions,
   members: readonly Member[],
   snapDirectory: string,
   logger: Logger,
@@ -253,9 +271,9 @@ async function writeDatabase(
     checkRevision(revisionOf(source), bumpRevision);
     warnOfOldIds(source, members, logger);
     warnOfCorruption(source, logger);
-    const standbys = standbysLeftOut(source, members);
-    if (onStandbys !== undefined) onStandbys(standbys);
-    else for (const standby of standbys) warnOfStandby(standby, logger);
+    if (chooseMembers === undefined)
+      for (const standby of membersOf(source).filter(isStandby))
+        if (!members.some(({ name }) => name === standby.name)) warnOfStandby(standby, logger);
     const entries = [...members.map(recordOf), ...metaOf(members)];
     if (history !== undefined)
       entries.push({ bucket: "meta", key: utf8(HISTORY_KEY), value: historyBytes(history) });
@@ -325,14 +343,13 @@ function warnOfOldIds(source: DatabaseFile, members: readonly Member[], logger: 
   });
 }
 
-function standbysLeftOut(source: DatabaseFile, members: readonly Member[]): Member[] {
-  const standbys: Member[] = [];
+function membersOf(source: DatabaseFile): Member[] {
+  const members: Member[] = [];
   source.scan("members", (_, value) => {
     const member = parseMember(utf8Text(value));
-    if (member && isStandby(member) && !members.some(({ name }) => name === member.name))
-      standbys.push(member);
+    if (member) members.push(member);
   });
-  return standbys;
+  return members;
 }
 
 function warnOfStandby({ name, peerUrls }: Member, logger: Logger): void {

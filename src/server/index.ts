@@ -11,6 +11,7 @@ export { createJwtSigner } from "./auth/jwt-keys.js";
 export { BCRYPT_COST_DEFAULT, isBcryptCost, PasswordHasher } from "./auth/password-hash.js";
 export { type Identity, Joiner } from "./auto-join/joiner.js";
 export { pollListed } from "./auto-join/poll.js";
+export { listText, sharesUrl } from "./auto-join/report.js";
 export { RivalError } from "./auto-join/rival-error.js";
 export { waitText } from "./auto-join/wait-texts.js";
 export { type Booted, type BootOptions, boot } from "./boot/boot.js";

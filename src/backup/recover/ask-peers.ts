@@ -36,15 +36,21 @@ function closesAtOnce(client: PeerHttpClient, url: string): Promise<boolean> {
   }).finally(() => setImmediate(() => request.destroy()));
 }
 
-/** Returns the names of the listed members that run with data. */
+/** Returns the names of the listed members that run with data, except those already restored into the new cluster. */
 export async function runningMembers(
   ask: AskPeers,
   list: readonly Pick<Member, "name" | "peerUrls">[],
+  newClusterId: bigint,
 ): Promise<string[]> {
-  const responses = await Promise.all(list.map((entry) => pollListed(ask, entry, list)));
-  return list
-    .filter((_, i) => ["running", "unsupported"].includes(responses[i].state))
-    .map(({ name }) => name);
+  const isRunning = await Promise.all(
+    list.map(async (entry) => {
+      const { state } = await pollListed(ask, entry, list);
+      if (state !== "running" && state !== "unsupported") return false;
+      const members = await ask.members(entry.peerUrls, MEMBERS_TIMEOUT_MS);
+      return !members.ok || members.value.clusterId !== newClusterId;
+    }),
+  );
+  return list.filter((_, i) => isRunning[i]).map(({ name }) => name);
 }
 
 export function askPeers(

@@ -10,9 +10,11 @@ import { etcdutl, keysOf, path, root, running, setUp, start, stop, tearDown, url
 
 const BOTH = [0, 1];
 let formerId = 0n;
+let listed = BOTH;
 
 beforeEach(async () => {
   await setUp();
+  listed = BOTH;
   mkdirSync(path("backups"));
   const main = await start(0, [0], {
     backupDir: path("backups"),
@@ -33,7 +35,7 @@ function restore(i: number, autoJoin: boolean, ...args: string[]) {
     "wal-dir": path(`wal${i}`),
     "backup-dir": path("backups"),
     "initial-advertise-peer-urls": urls[i],
-    "initial-cluster": BOTH.map((n) => `m${n}=${urls[n]}`).join(),
+    "initial-cluster": listed.map((n) => `m${n}=${urls[n]}`).join(),
     "auto-join": autoJoin,
   };
   writeFileSync(path("settings"), JSON.stringify(settings));
@@ -69,10 +71,48 @@ test("without --auto-join, the printed command restores the others, and the memb
   await stop(0);
   const uid = process.geteuid!() || 4321;
   execSync(`chown ${uid} . && chown -R ${uid} d0 wal0*`, { cwd: root });
-  const [printed] = /(?<=snapshot restore ).*(?= --config-file)/.exec(await restore(0, false))!;
+  const [printed] = /(?<=snapshot restore ).*(?= --config-file)/.exec(
+    await restore(0, false, "--initial-cluster", `m0=${urls[0]},m1=${urls[1]}`),
+  )!;
   expect(await restore(1, false, ...printed.replaceAll("'", "").split(" "))).toContain("exit 0");
   expect(execSync(`find d0 d1 wal* ! -user ${uid}`, { cwd: root, encoding: "utf8" })).toBe("");
   await Promise.all(BOTH.map((i) => resume(i, false)));
+  expect(await keysOf(1)).toEqual(["kept"]);
+});
+
+test.for([true, false])(
+  "a running member that only the backup lists prevents a restore (auto-join: %s)",
+  async (autoJoin) => {
+    listed = [1];
+    const flags = autoJoin ? [] : ["--initial-cluster", `m1=${urls[1]}`];
+    expect(await restore(1, autoJoin, ...flags)).toMatch(/running with data on m0.*exit 1/s);
+    expect(readdirSync(path("d1"))).toEqual([]);
+    await stop(0);
+    expect(await restore(1, autoJoin, ...flags)).toContain(`does not include m0=${urls[0]}.`);
+  },
+);
+
+test("a machine that only the settings list does not become a voter", async () => {
+  await stop(0);
+  expect(await restore(1, false)).toMatch(/not among the voters.*--initial-cluster.*exit 1/s);
+  expect(await restore(0, false)).toContain(`does not include m1=${urls[1]}.`);
+  await resume(0, false);
+  expect(await keysOf(0)).toEqual(["kept"]);
+});
+
+test("a voter that the settings omit is restored too, even after the first has started", async () => {
+  await stop(0);
+  const grown = ["--initial-cluster", `m0=${urls[0]},m1=${urls[1]}`];
+  await restore(0, false, ...grown, "--data-dir", path("grown"), "--wal-dir=");
+  listed = [0];
+  const output = await restore(0, false, path("grown/member/snap/db"), "--skip-hash-check");
+  expect(output).toContain("On m1, stop etcd");
+  const [printed] = /(?<=snapshot restore ).*(?= --config-file)/.exec(output)!;
+  const first = resume(0, false);
+  await expect.poll(async () => (await fetch(`${urls[0]}/members`)).ok, { timeout: 20_000 }).toBe(true);
+  listed = BOTH;
+  expect(await restore(1, false, ...printed.replaceAll("'", "").split(" "))).toContain("exit 0");
+  await Promise.all([first, resume(1, false)]);
   expect(await keysOf(1)).toEqual(["kept"]);
 });
 

@@ -9,13 +9,16 @@ import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import {
   checkRestorable,
+  listText,
+  peersOf,
+  planRestore,
   type RestoredPoint,
   type RestoreOptions,
+  type RestorePlan,
   restoreBackup,
   runningMembers,
   withPeerClient,
 } from "#backup";
-import { parseInitialCluster } from "#config";
 import { NodeDisk, Wal } from "#storage";
 import { shellWord } from "#text";
 import { badArgs } from "../command/command.js";
@@ -24,8 +27,6 @@ import { MemberSettings } from "./member-settings.js";
 import { peerTlsOf } from "./peer-tls.js";
 import { standbySteps } from "./recover-steps.js";
 import { replaceData } from "./replace-data.js";
-
-type Standbys = Parameters<typeof standbySteps>[0];
 
 /** @param given the options according to the flags alone */
 export async function restoreMember(
@@ -36,52 +37,74 @@ export async function restoreMember(
   const settings = new MemberSettings(flags.text("config-file"));
   const { config, account } = settings;
   const isJoined = config.autoJoin && !flags.has("initial-cluster");
-  const options = optionsOf(context, given, settings, isJoined);
+  const options = optionsOf(context, given, settings);
   const { name, dataDir, walDir } = options;
   await checkNamedDirectories(context, options);
-  const list = parseInitialCluster(isJoined ? config.initialCluster : options.initialCluster, name);
-  const others = [...list]
-    .filter(([other]) => other !== name)
-    .map(([name, peerUrls]) => ({ name, peerUrls }));
-  if (isJoined) await checkStopped(settings, others);
+  const self = { name, peerUrls: options.peerUrls };
+  const inFile = peersOf(config.initialCluster, config.name);
+  const inFlag = flags.has("initial-cluster") ? peersOf(given.initialCluster, name) : undefined;
   settings.exportS3Variables(process.env);
   let restored: RestoredPoint | undefined;
-  let standbys: Standbys = [];
-  let bump = 0;
-  const onBump = (amount: number) => (bump = amount);
-  const onStandbys = (found: Standbys) => (standbys = found);
+  let plan: RestorePlan = { voters: [], standbys: [], leftOut: [] };
+  let { initialCluster, bumpRevision } = options;
+  const onBump = (amount: number) => (bumpRevision = amount);
+  const chooseMembers: RestoreOptions["chooseMembers"] = async (inBackup, clusterId) => {
+    plan = planRestore({ self, inFile, inBackup, intended: isJoined ? inFile : inFlag });
+    await checkStopped(settings, plan, clusterId);
+    if (!isJoined) initialCluster = listText(inFlag ?? [self, ...plan.voters]);
+    return initialCluster;
+  };
   const kept = await replaceData({ dataDir, walDir, account, lockTimeoutMs }, async (path) => {
-    const staged = { ...options, dataDir: path, walDir: "", onBump, onStandbys };
+    const staged = { ...options, dataDir: path, walDir: "", onBump, chooseMembers };
     restored = await restoreBackup(staged, await context.logger("warn"));
   });
-  const names = others.map((other) => other.name).join(", ");
-  const start = `Start ${name}: systemctl start etcd`;
-  const steps = isJoined
-    ? [
-        start,
-        `On ${names}, do not restore. Move any old data directory away, and start etcd, which joins by itself.`,
-      ]
-    : [
-        `On ${names}, stop etcd, and restore the same state. Copy the backups there if they are not shared:\n` +
-          `     ${commandForOthers(context, { ...options, bumpRevision: bump }, restored)}`,
-        "Start all members: systemctl start etcd",
-      ];
-  const all = [...(others.length === 0 ? [start] : steps), ...standbySteps(standbys)];
+  const command = commandForOthers(context, { ...options, initialCluster, bumpRevision }, restored);
+  const steps = stepsOf(name, plan, isJoined ? undefined : command);
   const lines = [
     `The data of ${name} is in ${join(dataDir, "member")}.`,
     ...(kept.length === 0 ? [] : [`Its former data is kept in ${kept.join(" and ")}.`]),
     "",
     "Next steps:",
-    ...all.map((step, i) => `${i + 1}. ${step}`),
+    ...steps.map((step, i) => `${i + 1}. ${step}`),
   ];
   return { restored, lines };
+}
+
+/** @param command restores another voter, or is undefined if those join by themselves */
+function stepsOf(
+  name: string,
+  { voters, standbys, leftOut }: RestorePlan,
+  command: string | undefined,
+): string[] {
+  const names = voters
+    .map((voter) => voter.name)
+    .sort()
+    .join(", ");
+  const start = `Start ${name}: systemctl start etcd`;
+  const steps =
+    command === undefined
+      ? [
+          start,
+          `On ${names}, do not restore. Move any old data directory away, and start etcd, which joins by itself.`,
+        ]
+      : [
+          `On ${names}, stop etcd, and restore the same state. Copy the backups there if they are not shared:\n     ${command}`,
+          "Start all members: systemctl start etcd",
+        ];
+  const keepStopped =
+    `The restored cluster does not include ${listText(leftOut)}. Keep etcd stopped there, or it can serve as a second cluster.\n` +
+    "   To use such a machine again, move its data directory away, and add it as a new member.";
+  return [
+    ...(voters.length === 0 ? [start] : steps),
+    ...standbySteps(standbys),
+    ...(leftOut.length === 0 ? [] : [keepStopped]),
+  ];
 }
 
 function optionsOf(
   { args, flags }: Context,
   given: RestoreOptions,
   settings: MemberSettings,
-  isAlone: boolean,
 ): RestoreOptions {
   const { config, file } = settings;
   const dataDir = resolve(flags.text("data-dir") || settings.dataDir);
@@ -95,7 +118,6 @@ function optionsOf(
   const peerUrls = flags.has("initial-advertise-peer-urls")
     ? given.peerUrls
     : config.initialAdvertisePeerUrls;
-  const list = flags.has("initial-cluster") ? given.initialCluster : config.initialCluster;
   return {
     ...given,
     snapshotPath,
@@ -103,7 +125,7 @@ function optionsOf(
     walDir: walDir && resolve(walDir),
     name,
     peerUrls,
-    initialCluster: isAlone ? peerUrls.map((url) => `${name}=${url}`).join(",") : list,
+    initialCluster: flags.has("initial-cluster") ? given.initialCluster : listText([{ name, peerUrls }]),
     initialClusterToken: flags.has("initial-cluster-token")
       ? given.initialClusterToken
       : `restored-${randomBytes(8).toString("hex")}`,
@@ -121,17 +143,18 @@ async function checkNamedDirectories({ flags }: Context, { dataDir, walDir }: Re
 
 async function checkStopped(
   settings: MemberSettings,
-  others: Parameters<typeof runningMembers>[1],
+  { voters, standbys, leftOut }: RestorePlan,
+  newClusterId: bigint,
 ): Promise<void> {
   const tls = peerTlsOf(settings);
   const running = await withPeerClient(
     () => tls,
-    (ask) => runningMembers(ask, others),
+    (ask) => runningMembers(ask, [...voters, ...standbys, ...leftOut], newClusterId),
   );
   if (running.length === 0) return;
   throw new Error(
     `etcd is running with data on ${running.join(", ")}, so a restore here would create a second cluster. To restore the ` +
-      "whole cluster, stop all members first. To join the running ones instead, start this member on an empty data directory",
+      "whole cluster, stop all members and standbys first. To keep the running cluster instead, let this member join it on an empty data directory",
   );
 }
 
@@ -145,7 +168,6 @@ function commandForOthers(
     restored?.pinned ?? [snapshotPath],
     ["--bump-revision", String(bumpRevision)],
     bumpRevision > 0 ? ["--mark-compacted"] : [],
-    // The members' own lists differ if some were added later.
     ["--initial-cluster", initialCluster, "--initial-cluster-token", initialClusterToken],
     skipHashCheck ? ["--skip-hash-check"] : [],
     flags.list("identity").flatMap((file) => ["--identity", file]),
