@@ -38,7 +38,7 @@ export function forwardService(
       });
     };
     if (methodKind !== "unary") forwardStream(server, client, typeName, name);
-    else server.register(typeName, name, "unary", forward, waitsForOthers);
+    else server.register(typeName, name, "unary", forward, waitsForOthers || name === "Authenticate");
   }
 }
 

@@ -84,6 +84,8 @@ export class Method {
   isUrgent = false;
   /** Whether its handler cleans up after a cancellation. It must still respond, to release its memory. */
   cleansUp = false;
+  /** What a call that waits for others takes beyond its request, unless it competes. */
+  waitingBytes = 0;
   readonly stats = new MethodStats();
   /** Set by the metrics to measure the latency of calls. */
   timer: CallTimer | undefined = undefined;
@@ -402,10 +404,10 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
 
   /** What a call holds that stays open. A small one is free unless it competes, because it may be an Unlock. */
   private get waitingBytes(): number {
-    const { cleansUp, waitsForOthers } = this.method;
+    const { cleansUp, waitingBytes, waitsForOthers } = this.method;
     const isCopied = waitsForOthers && this.messageBytes > BUDGETS.urgentCallBytes;
     return (
-      (cleansUp ? BUDGETS.competingCallBytes : 0) +
+      (cleansUp ? BUDGETS.competingCallBytes : waitingBytes) +
       (isCopied ? this.messageBytes * BUDGETS.waitingCallCopies : 0)
     );
   }

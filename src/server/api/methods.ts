@@ -51,6 +51,9 @@ const CLIENTS = "etcdtspb.Clients";
 /** The services and methods whose calls are urgent: see `MeteredMethod.isUrgent`. */
 const URGENT = new Set([MAINTENANCE, CLUSTER, HEALTH, CLIENTS, "LeaseKeepAlive", "Authenticate"]);
 
+/** The memory of a login that waits for its password check. */
+const LOGIN_BYTES = 4096;
+
 /** The methods that report the whole local state without a linearizable read. */
 const REPORTS = new Set(["Snapshot", "Hash", "HashKV", "LeaseLeases"]);
 
@@ -173,8 +176,13 @@ function reflectLater() {
 
 /** Registers every method of the table with `server`. */
 export function registerMethods(server: RpcServer, services: Services): void {
-  for (const { service, name, kind, isUrgent, handler } of METHODS)
-    server.register(service, name, kind, handler(services)).isUrgent = isUrgent;
+  for (const { service, name, kind, isUrgent, handler } of METHODS) {
+    // Logins can wait for minutes, and must not take the slots of a connection that a proxy's users share.
+    const isLogin = name === "Authenticate";
+    const method = server.register(service, name, kind, handler(services), isLogin);
+    method.isUrgent = isUrgent;
+    if (isLogin) method.waitingBytes = LOGIN_BYTES;
+  }
 }
 
 /** "/service/name", as in the :path of a call. */
