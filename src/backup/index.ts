@@ -15,7 +15,7 @@ export { type RecoverPorts, type Recovery, recoverMember } from "./recover/recov
 export * from "./replay/index.js";
 export { type RestoreOptions, restoreBackup, restoreSnapshot } from "./restore.js";
 export { checkRestorable } from "./restore-mark.js";
-export { peersOf, planRestore, type RestorePlan } from "./restore-plan.js";
+export { isCopy, peersOf, planRestore, type RestoreLists, type RestorePlan } from "./restore-plan.js";
 export * from "./store/index.js";
 export { MemoryStore } from "./store/memory-store.js";
 export { type LocationContent, type SnapshotContent, verifyLocation, verifySnapshot } from "./verify.js";

@@ -1,8 +1,8 @@
 // Decides which machines form the cluster after `snapshot restore --config-file`.
 //
-// The backup says who the voters are. etcd reads the initial-cluster of its settings only at the first start, so
-// that list is stale after `member add` or a takeover. Only a list that states an intent replaces the backup's: that
-// of the command line, or the one that --auto-join maintains.
+// The settings, the backup and the data that is replaced each list the members, and any of them can be stale. A
+// machine that is wrongly left out can serve as a second cluster, so their voters must agree. Otherwise it takes a
+// list that states an intent: that of the command line, or the one that --auto-join maintains.
 
 import { hexId, type Member } from "#cluster";
 import { parseInitialCluster } from "#config";
@@ -11,10 +11,12 @@ import { listText, sharesUrl } from "#server";
 
 type Peer = Pick<Member, "name" | "peerUrls">;
 
-interface Lists {
+export interface RestoreLists {
   readonly self: Peer;
   readonly inFile: readonly Peer[];
   readonly inBackup: readonly Member[];
+  /** It is empty if this machine has no readable data. */
+  readonly inData: readonly Member[];
   readonly intended: readonly Peer[] | undefined;
 }
 
@@ -25,15 +27,10 @@ export interface RestorePlan {
   readonly leftOut: readonly Peer[];
 }
 
-/** @throws Error if the backup decides, and this member is not one of its voters */
-export function planRestore({ self, inFile, inBackup, intended }: Lists): RestorePlan {
-  // A member without a name was added, but has never started.
-  const cluster = intended ?? inBackup.filter(({ isLearner, name }) => !isLearner && name !== "");
-  if (intended === undefined && !cluster.some((voter) => sharesUrl(voter, self)))
-    throw new Error(
-      `${listText([self])} is not among the voters of the backup (${listText(cluster) || "none"}): restore on one ` +
-        "of them, or list the members of the new cluster with --initial-cluster",
-    );
+/** @throws Error if no list states an intent, and the others disagree */
+export function planRestore(lists: RestoreLists): RestorePlan {
+  const { self, inFile, inBackup, inData, intended } = lists;
+  const cluster = intended ?? agreedVoters(lists);
   const seen = [self];
   const isNew = (peer: Peer): boolean => {
     if (seen.some((other) => sharesUrl(other, peer))) return false;
@@ -41,12 +38,38 @@ export function planRestore({ self, inFile, inBackup, intended }: Lists): Restor
     return true;
   };
   const isOther = ({ name }: Peer): boolean => name !== self.name;
-  const named = inBackup.map((member) => ({ ...member, name: member.name || hexId(member.id) }));
+  const named = [...inData, ...inBackup].map((member) => ({
+    ...member,
+    name: member.name || hexId(member.id),
+  }));
   return {
     voters: cluster.filter(isOther).filter(isNew),
     standbys: named.filter(isStandby).filter(isNew),
     leftOut: [...named, ...inFile.filter(isOther)].filter(isNew),
   };
+}
+
+function agreedVoters({ inFile, inBackup, inData }: RestoreLists): readonly Peer[] {
+  // A member without a name was added, but has never started.
+  const votersOf = (members: readonly Member[]): Peer[] =>
+    members.filter(({ isLearner, name }) => !isLearner && name !== "");
+  const lists = Object.entries({
+    "the settings": inFile,
+    "the backup": votersOf(inBackup),
+    "this member's data": votersOf(inData),
+  }).filter(([, list]) => list.length > 0);
+  const agrees = (list: readonly Peer[]): boolean =>
+    list.length === inFile.length && list.every((one) => inFile.some((other) => sharesUrl(one, other)));
+  if (lists.every(([, list]) => agrees(list))) return inFile;
+  throw new Error(
+    "the lists of voters differ, so give the members of the restored cluster with --initial-cluster" +
+      lists.map(([source, list]) => `\n  ${source}: ${listText(list)}`).join(""),
+  );
+}
+
+/** Whether the command line lists only machines that the backup does not know. */
+export function isCopy(inFlag: readonly Peer[] | undefined, inBackup: readonly Peer[]): boolean {
+  return inFlag?.every((one) => !inBackup.some((other) => sharesUrl(one, other))) ?? false;
 }
 
 export function peersOf(initialCluster: string, ownName: string): Peer[] {

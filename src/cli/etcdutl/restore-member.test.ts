@@ -80,22 +80,31 @@ test("without --auto-join, the printed command restores the others, and the memb
   expect(await keysOf(1)).toEqual(["kept"]);
 });
 
-test.for([true, false])(
-  "a running member that only the backup lists prevents a restore (auto-join: %s)",
-  async (autoJoin) => {
-    listed = [1];
-    const flags = autoJoin ? [] : ["--initial-cluster", `m1=${urls[1]}`];
-    expect(await restore(1, autoJoin, ...flags)).toMatch(/running with data on m0.*exit 1/s);
-    expect(readdirSync(path("d1"))).toEqual([]);
-    await stop(0);
-    expect(await restore(1, autoJoin, ...flags)).toContain(`does not include m0=${urls[0]}.`);
-  },
-);
+test("a running member that only the backup lists prevents a restore, but not an explicit copy", async () => {
+  listed = [1];
+  expect(await restore(1, true)).toMatch(/running with data on m0.*exit 1/s);
+  expect(readdirSync(path("d1"))).toEqual([]);
+  expect(await restore(1, true, "--initial-cluster", `m1=${urls[1]}`)).toContain("exit 0");
+  await stop(0);
+  expect(await restore(1, true)).toContain(`does not include m0=${urls[0]}.`);
+});
+
+test("a voter that only the replaced data lists is not left out silently", async () => {
+  await stop(0);
+  listed = [0];
+  expect(await restore(0, false)).toContain("exit 0");
+  await restore(0, false, "--initial-cluster", `m0=${urls[0]},m1=${urls[1]}`);
+  expect(await restore(0, false)).toMatch(/voters differ.*member's data: .*m1=.*exit 1/s);
+  writeFileSync(path("d0/member/snap/db"), "corrupt");
+  expect(await restore(0, false)).toContain("exit 0");
+});
 
 test("a machine that only the settings list does not become a voter", async () => {
   await stop(0);
-  expect(await restore(1, false)).toMatch(/not among the voters.*--initial-cluster.*exit 1/s);
-  expect(await restore(0, false)).toContain(`does not include m1=${urls[1]}.`);
+  for (const i of BOTH) expect(await restore(i, false)).toMatch(/voters differ.*--initial-cluster.*exit 1/s);
+  expect(await restore(0, false, "--initial-cluster", `m0=${urls[0]}`)).toContain(
+    `does not include m1=${urls[1]}.`,
+  );
   await resume(0, false);
   expect(await keysOf(0)).toEqual(["kept"]);
 });
@@ -105,7 +114,9 @@ test("a voter that the settings omit is restored too, even after the first has s
   const grown = ["--initial-cluster", `m0=${urls[0]},m1=${urls[1]}`];
   await restore(0, false, ...grown, "--data-dir", path("grown"), "--wal-dir=");
   listed = [0];
-  const output = await restore(0, false, path("grown/member/snap/db"), "--skip-hash-check");
+  const source = [path("grown/member/snap/db"), "--skip-hash-check"];
+  expect(await restore(0, false, ...source)).toMatch(/voters differ.*the backup: .*m1=.*exit 1/s);
+  const output = await restore(0, false, ...source, ...grown);
   expect(output).toContain("On m1, stop etcd");
   const [printed] = /(?<=snapshot restore ).*(?= --config-file)/.exec(output)!;
   const first = resume(0, false);

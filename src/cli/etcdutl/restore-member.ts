@@ -9,17 +9,21 @@ import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import {
   checkRestorable,
+  isCopy,
   listText,
   peersOf,
   planRestore,
   type RestoredPoint,
+  type RestoreLists,
   type RestoreOptions,
   type RestorePlan,
   restoreBackup,
   runningMembers,
   withPeerClient,
 } from "#backup";
-import { NodeDisk, Wal } from "#storage";
+import { errorText, type Logger } from "#base";
+import { membershipIn } from "#offline";
+import { databasePaths, dataDirPaths, NodeDisk, Wal } from "#storage";
 import { shellWord } from "#text";
 import { badArgs } from "../command/command.js";
 import type { Context } from "./context.js";
@@ -49,7 +53,15 @@ export async function restoreMember(
   let { initialCluster, bumpRevision } = options;
   const onBump = (amount: number) => (bumpRevision = amount);
   const chooseMembers: RestoreOptions["chooseMembers"] = async (inBackup, clusterId) => {
-    plan = planRestore({ self, inFile, inBackup, intended: isJoined ? inFile : inFlag });
+    const inData = membersInData(dataDir, await context.logger("warn"));
+    // With its own list, this can be a copy of a cluster that keeps running.
+    plan = planRestore({
+      self,
+      inFile,
+      inData,
+      inBackup: isCopy(inFlag, inBackup) ? [] : inBackup,
+      intended: isJoined ? inFile : inFlag,
+    });
     await checkStopped(settings, plan, clusterId);
     if (!isJoined) initialCluster = listText(inFlag ?? [self, ...plan.voters]);
     return initialCluster;
@@ -68,6 +80,17 @@ export async function restoreMember(
     ...steps.map((step, i) => `${i + 1}. ${step}`),
   ];
   return { restored, lines };
+}
+
+/** Corruption is a usual reason for a restore, so unreadable data does not prevent one. */
+function membersInData(dataDir: string, logger: Logger): RestoreLists["inData"] {
+  const { bbolt } = databasePaths(dataDirPaths(dataDir).snap);
+  try {
+    return existsSync(bbolt) ? membershipIn(bbolt).list() : [];
+  } catch (error) {
+    logger.warn("cannot read the members from the data that is replaced", { error: errorText(error) });
+    return [];
+  }
 }
 
 /** @param command restores another voter, or is undefined if those join by themselves */
@@ -154,7 +177,8 @@ async function checkStopped(
   if (running.length === 0) return;
   throw new Error(
     `etcd is running with data on ${running.join(", ")}, so a restore here would create a second cluster. To restore the ` +
-      "whole cluster, stop all members and standbys first. To keep the running cluster instead, let this member join it on an empty data directory",
+      "whole cluster, stop all members and standbys first. To keep the running cluster instead, let this member join it on an empty data directory. " +
+      "For a separate copy, list only its own members with --initial-cluster",
   );
 }
 
