@@ -35,6 +35,8 @@ export interface Bounds {
   /** The total cost of the writes, and of the reads, that may be in flight. */
   readonly windowMax?: number;
   readonly watchQueueResponses?: number;
+  /** How many responses one step of the delivery to watchers queues. */
+  readonly watchStepResponses?: number;
   /** Watch responses above this size are fragmented for clients that asked for fragments. */
   readonly watchFragmentBytes?: number;
   readonly leaseCheckpointIntervalMs?: number;

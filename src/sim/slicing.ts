@@ -7,7 +7,7 @@ import type { Plan } from "./plan.js";
 import type { World } from "./world.js";
 
 /** One run in four has the product's slices, which its requests never fill. */
-export function slicingBounds(plan: Plan, world: World, life: Life): Pick<Bounds, "sliceMs" | "stepKeys"> {
+export function slicingBounds(plan: Plan, world: World, life: Life): Bounds {
   if (plan.seed % 4 === 0) return {};
   const random = world.fork(`slices ${life.place} ${life.number}`);
   const stepKeys = (): number => {
@@ -15,5 +15,6 @@ export function slicingBounds(plan: Plan, world: World, life: Life): Pick<Bounds
     life.busyUntil = Math.max(life.busyUntil, world.now) + random.float() * (isSlow ? 30 : 0.2);
     return 1 + random.below(6);
   };
-  return { sliceMs: 0, stepKeys };
+  // Below one response per step, every event goes through a backlog.
+  return { sliceMs: 0, stepKeys, watchStepResponses: [0.5, 2, undefined][plan.seed % 3] };
 }

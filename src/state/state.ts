@@ -88,6 +88,7 @@ export class State {
       fragmentBytes: bounds?.watchFragmentBytes ?? maxRequestBytes + GRPC_OVERHEAD_BYTES,
       progressIntervalMs: watchProgressNotifyIntervalMs,
       queueResponsesMax: bounds?.watchQueueResponses,
+      stepResponses: bounds?.watchStepResponses,
       queueBytesMax: bounds?.memory?.watchQueueBytes,
       revisionBytesMax: bounds?.memory?.watchRevisionBytes,
       onTooLarge: (revision) =>

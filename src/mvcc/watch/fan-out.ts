@@ -7,7 +7,11 @@
 // A large response is split, but only on revision boundaries. Watchers with different filters or prev_kv
 // settings get different variants of a response. A watcher whose start revision falls among the gathered
 // events gets a response of its own.
+//
+// A flush queues only so many responses. A group that needs more gets a backlog (backlog.ts), which does not
+// delay the other groups.
 
+import { Backlog, type Totals, type Variants } from "./backlog.js";
 import type { CatchUp } from "./catch-up.js";
 import { type EventBatch, type SharedEvent, segmentsOf } from "./events.js";
 import type { History } from "./history.js";
@@ -16,16 +20,17 @@ import {
   FAN_OUT_MATCHES_PER_EVENT,
   FAN_OUT_STEP_EVENTS,
   GATHERED_BYTES_MAX,
+  SMALL_GROUP_PART,
 } from "./limits.js";
 import { eventResponse, type Response } from "./response.js";
 import { VARIANTS, type Watcher, type WatcherGroup } from "./watcher.js";
 import type { WatcherIndex } from "./watcher-index.js";
 
-/** What a group has gathered of a large revision. It is summed up step by step, so that the flush is short. */
-interface Totals {
-  deletes: number;
-  size: number;
-  sizeWithPrev: number;
+interface Hub {
+  readonly history: History;
+  readonly queueBytesMax: number;
+  readonly revision: number;
+  readonly revisionBytesMax: number;
 }
 
 export class FanOut {
@@ -37,23 +42,23 @@ export class FanOut {
   private prevBytes = 0;
   private matches = 0;
   private readonly totals = new Map<WatcherGroup, Totals>();
+  /** In the order of their next turns. */
+  readonly backlogs = new Map<WatcherGroup, Backlog<Watcher>>();
+  /** How many responses the current flush may still queue. */
+  private responsesLeft = 0;
 
   // Scratch arrays, reused to avoid allocations per event.
   private readonly found: WatcherGroup[] = [];
   private readonly overflowed: Watcher[] = [];
-  /**
-   * The response to the current segment for each variant. Null means that the variant's filters reject every
-   * event.
-   */
-  private readonly variants: (Response | null | undefined)[] = new Array(VARIANTS).fill(undefined);
+  private readonly variants: Variants = new Array(VARIANTS).fill(undefined);
 
   constructor(
-    private readonly history: History,
+    private readonly hub: Hub,
     private readonly catchUp: CatchUp,
     /** The synced watchers. */
     private readonly index: WatcherIndex,
     private readonly responseBytesMax: number,
-    private readonly revisionBytesMax: number,
+    private readonly stepResponses: number,
   ) {}
 
   get size(): number {
@@ -98,13 +103,13 @@ export class FanOut {
         const group = found[j];
         // Look it up now, because a compaction in the same event-loop iteration could remove the previous
         // value.
-        if (group.prevWatchers > 0) this.prevBytes += event.resolvePrev(this.history);
+        if (group.prevWatchers > 0) this.prevBytes += event.resolvePrev(this.hub.history);
         if (group.gather(event)) groups.push(group);
         if (isLarge(changes)) this.sumUp(group, event);
       }
       this.bytes += event.bytes;
       this.matches += found.length;
-      if (this.prevBytes > this.revisionBytesMax || this.matches > matchesMax) return undefined;
+      if (this.prevBytes > this.hub.revisionBytesMax || this.matches > matchesMax) return undefined;
     }
     return end;
   }
@@ -123,10 +128,11 @@ export class FanOut {
     this.totals.clear();
   }
 
-  /** Queues all gathered events on the watchers' streams. */
+  /** Queues all gathered events on the watchers' streams, or adds them to backlogs. */
   flush(): void {
     const { groups } = this;
     if (groups.length === 0) return;
+    this.responsesLeft = this.stepResponses;
     for (let i = 0; i < groups.length; i++) this.deliver(groups[i]);
     groups.length = 0;
     if (this.totals.size > 0) this.totals.clear();
@@ -134,18 +140,74 @@ export class FanOut {
   }
 
   private deliver(group: WatcherGroup): void {
-    for (const events of segmentsOf(group.takeGathered(), this.responseBytesMax))
-      this.deliverSegment(group.watchers, events, this.totals.get(group));
+    const { backlog, watchers } = group;
+    if (backlog !== undefined) {
+      if (!backlog.add(group.takeGathered(), this.hub.queueBytesMax)) this.dropBacklog(group, backlog);
+      return;
+    }
+    const segments = segmentsOf(group.takeGathered(), this.responseBytesMax);
+    const totals = this.totals.get(group);
+    const responses = segments.length * watchers.length;
+    if (responses > this.responsesLeft && watchers.length > this.stepResponses * SMALL_GROUP_PART) {
+      group.backlog = new Backlog(watchers, segments, totals);
+      this.backlogs.set(group, group.backlog);
+      return;
+    }
+    this.responsesLeft = Math.max(0, this.responsesLeft - responses);
+    for (const events of segments)
+      this.deliverSegment(watchers, events, this.variants.fill(undefined), totals);
+  }
+
+  /** Queues responses from the backlogs, which take turns. `part` is the part of a whole step to do. */
+  step(part: number): void {
+    let left = Math.ceil(this.stepResponses * part);
+    for (const [group, backlog] of this.backlogs) {
+      if (left <= 0) return;
+      left -= this.serve(group, backlog, left);
+      const isServed = backlog.unserved.length === 0;
+      this.backlogs.delete(group);
+      if (!isServed || backlog.advance(this.responseBytesMax)) this.backlogs.set(group, backlog);
+      else group.backlog = undefined;
+      if (!isServed) continue;
+      const streams = [...backlog.progressRequests];
+      backlog.progressRequests.clear();
+      for (const stream of streams) stream.requestProgress();
+    }
+  }
+
+  /** Gives the first segment to some more watchers, and returns how many it has visited. */
+  private serve(group: WatcherGroup, backlog: Backlog<Watcher>, watchersMax: number): number {
+    const [events] = backlog.segments;
+    const visited = backlog.unserved.splice(-watchersMax).reverse();
+    const watchers = visited.filter((watcher) => watcher.group === group);
+    this.deliverSegment(watchers, events, backlog.variants, backlog.totals);
+    // If the backlog is dropped, they must not read this segment from history again.
+    const next = events[events.length - 1].revision + 1;
+    for (const watcher of watchers) if (watcher.synced) watcher.cursor = Math.max(watcher.cursor, next);
+    return visited.length;
+  }
+
+  /** Leaves the events of all backlogs to catch-up. */
+  dropBacklogs(): void {
+    for (const [group, backlog] of this.backlogs) this.dropBacklog(group, backlog);
+  }
+
+  private dropBacklog(group: WatcherGroup, { segments }: Backlog<Watcher>): void {
+    this.backlogs.delete(group);
+    group.backlog = undefined;
+    for (const watcher of group.watchers)
+      if (watcher.cursor <= this.hub.revision) this.overflowed.push(watcher);
+    this.settleOverflowed(segments[0][0].revision);
   }
 
   private deliverSegment(
     watchers: readonly Watcher[],
     events: readonly SharedEvent[],
+    variants: Variants,
     totals?: Totals,
   ): void {
-    const { variants, overflowed } = this;
+    const { overflowed } = this;
     const first = events[0].revision;
-    variants.fill(undefined);
     for (let i = 0; i < watchers.length; i++) {
       const watcher = watchers[i];
       let response: Response | null | undefined;

@@ -6,6 +6,7 @@ import { WatchHub } from "./hub.js";
 import {
   ENCODE_STEP_BYTES,
   FAN_OUT_STEP_EVENTS,
+  FAN_OUT_STEP_RESPONSES,
   QUEUE_BYTES_MAX,
   UNREAD_MS,
   UNREAD_QUEUES,
@@ -56,6 +57,20 @@ test("a live watcher that falls behind gets no response above 4 MiB", () => {
   const responses = read(stream);
   expect(revisionsOf(responses)).toEqual(revisions);
   expect(Math.max(...responses.map(({ size }) => size))).toBeLessThan(4 << 20);
+});
+
+test("a key with very many watchers is served in steps, which delay no other watcher", () => {
+  const { hub, watch, put, read } = setUp();
+  const last = Array.from({ length: FAN_OUT_STEP_RESPONSES + 1 }, () => watch()).at(-1)!;
+  const other = watch(0, { rangeEnd: utf8("m") });
+  const revisions = put(3, 1);
+  expect(revisionsOf(read(other))).toEqual(revisions);
+  expect([other.requestProgress(), last.requestProgress()]).toEqual([true, false]);
+  hub.deliverStep(false);
+  expect(hub.pendingEvents).toBe(FAN_OUT_STEP_RESPONSES);
+  while (hub.hasBacklog) hub.deliverStep(false);
+  // The events that have waited share a response, and the progress notification follows them.
+  expect(read(last).map(({ events }) => events.length)).toEqual([1, 2, 0]);
 });
 
 test("unread streams hold a fixed amount together, and lose no event", () => {

@@ -6,8 +6,8 @@
 //
 // Invariants:
 // 1. Every watcher is either synced or lagging. For a synced watcher, every matching event up to the hub's
-//    revision has been queued or is gathered in its group. For a lagging watcher, every matching event below
-//    its cursor has been queued, and the rest will be read from history (catch-up.ts).
+//    revision has been queued or is in its group, gathered or in a backlog. For a lagging watcher, every matching
+//    event below its cursor has been queued, and the rest will be read from history (catch-up.ts).
 // 2. Each watcher's responses are queued in revision order. Every operation that responds to a client or
 //    reports a revision flushes first, or waits, so a progress notification never overtakes an event.
 // 3. All of a watcher's events from one revision are in the same response.
@@ -25,9 +25,11 @@ import { FanOut, isLarge } from "./fan-out.js";
 import { WatchHeader } from "./header.js";
 import type { History } from "./history.js";
 import {
+  BUSY_STEP_PART,
   CATCH_UP_BYTES,
   CATCH_UP_RECORDS,
   CATCH_UP_RESPONSE_PART,
+  FAN_OUT_STEP_RESPONSES,
   GATHERED_BYTES_MAX,
   PROGRESS_INTERVAL_MS_MIN,
   QUEUE_BYTES_MAX,
@@ -51,6 +53,7 @@ export interface WatchHubOptions {
   /** Lowers QUEUE_BYTES_MAX. */
   readonly queueBytesMax?: number;
   readonly responseBytesMax?: number;
+  readonly stepResponses?: number;
   /** Limits the watched events of one revision, and separately their previous values. The default is no limit. */
   readonly revisionBytesMax?: number;
   /** Called when watchers are canceled because of that limit. It must not call the hub or the store. */
@@ -112,7 +115,8 @@ export class WatchHub implements EventSink {
     );
     const synced = new WatcherIndex(options.random);
     const responseBytesMax = options.responseBytesMax ?? RESPONSE_BYTES_MAX;
-    this.fanOut = new FanOut(history, this.catchUp, synced, responseBytesMax, this.revisionBytesMax);
+    const stepResponses = options.stepResponses ?? FAN_OUT_STEP_RESPONSES;
+    this.fanOut = new FanOut(this, this.catchUp, synced, responseBytesMax, stepResponses);
   }
 
   get watchers(): number {
@@ -214,13 +218,29 @@ export class WatchHub implements EventSink {
     if (!this.isGathering) this.fanOut.flush();
   }
 
+  /** Whether `deliverStep` has work to do. */
+  get hasBacklog(): boolean {
+    return this.fanOut.backlogs.size > 0;
+  }
+
+  /**
+   * Queues some of the events that had too many watchers for `flush`. Call it once per event-loop iteration.
+   * @param isBusy whether earlier responses still wait to be sent
+   */
+  deliverStep(isBusy: boolean): void {
+    this.flush();
+    this.fanOut.step(isBusy ? BUSY_STEP_PART : 1);
+  }
+
   /**
    * Frees the events that are queued for blocked streams. Their watchers catch up from history when their
    * clients read again.
    * @param sinceMs spares the streams that have been blocked only after this time
    * @param keptBytes spares streams whose queues together take at most this much. A shared response counts once.
+   *   Without it, the backlogs are freed too.
    */
   releaseUnread(sinceMs = Number.POSITIVE_INFINITY, keptBytes = 0): void {
+    if (keptBytes === 0) this.fanOut.dropBacklogs();
     let bytesLeft = keptBytes;
     const kept = new Set<Response>();
     for (const stream of this.streams) {
@@ -304,6 +324,7 @@ export class WatchHub implements EventSink {
   }
 
   private requeueFrom(revision: number): void {
+    this.fanOut.dropBacklogs();
     for (const stream of this.streams) {
       for (const watcher of stream.watchers.values()) {
         if (!watcher.synced) continue;

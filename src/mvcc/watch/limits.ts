@@ -73,6 +73,15 @@ export const EVENT_OVERHEAD_BYTES = 184;
  * the heap, it adds up to 5 ms for what about a hundred events allocate.
  */
 export const FAN_OUT_STEP_EVENTS = 256;
+/** The responses that one flush, or one step of the backlogs, queues. That takes about a millisecond. */
+export const FAN_OUT_STEP_RESPONSES = 8192;
+/** A group with at most this part of that many watchers gets no backlog, which would cost more than serving it. */
+export const SMALL_GROUP_PART = 1 / 512;
+/**
+ * The part of a step that is done while responses wait to be sent. Backlogs then still advance beside other
+ * busy streams, but do not fill the queues faster than the server empties them.
+ */
+export const BUSY_STEP_PART = 1 / 256;
 /** A response above this size is encoded in steps of this size. */
 export const ENCODE_STEP_BYTES = 256 * 1024;
 /** A buffer in which responses are encoded is released after an event that has made it larger than this. */

@@ -99,6 +99,7 @@ export class WatchStream extends BaseStream {
   /**
    * Queues a progress notification for the whole stream, and returns true, if every watcher is synced and
    * none starts at a future revision. Otherwise it does nothing, as in etcd, and the client has to ask again.
+   * A request that meets a large revision or a backlog is repeated after it.
    */
   requestProgress(): boolean {
     this.hub.flush();
@@ -108,7 +109,10 @@ export class WatchStream extends BaseStream {
     }
     const revision = this.hub.revision;
     if (this.watchers.size === 0 || this.lagging.size > 0) return false;
-    for (const watcher of this.watchers.values()) if (watcher.startRevision > revision) return false;
+    for (const { group, startRevision } of this.watchers.values()) {
+      group?.backlog?.progressRequests.add(this);
+      if (startRevision > revision || group?.backlog !== undefined) return false;
+    }
     this.push(WHOLE_STREAM, progressResponse(revision));
     return true;
   }

@@ -128,7 +128,7 @@ class Run {
    * @param queue bound of a stream's queue; 0 is none, then everything is pulled at the end of each turn and
    *   no watcher ever lags
    */
-  constructor(queue: number) {
+  constructor(queue: number, stepResponses: number | undefined) {
     this.prompt = queue === 0;
     this.hub = new WatchHub(this.store, {
       random: new SeededRandom(7),
@@ -136,6 +136,7 @@ class Run {
       progressIntervalMs: 100,
       queueResponsesMax: queue === 0 ? 1000 : queue,
       responseBytesMax: RESPONSE_BYTES,
+      ...(this.prompt || stepResponses === undefined ? {} : { stepResponses, queueBytesMax: 1500 }),
     });
     this.hub.header.set(0xfedcba9876543210n, 0x8123456789abcdefn, 7);
     for (let i = 0; i < 3; i++) this.open(i);
@@ -156,7 +157,7 @@ class Run {
         this.sync(operation.records);
         break;
       case "turnEnd":
-        this.hub.flush();
+        this.hub.deliverStep(false);
         break;
       case "progress":
         this.streams[operation.stream].requestProgress();
@@ -284,7 +285,8 @@ class Run {
   private drain(target: WatchStream): void {
     for (;;) {
       this.pull(target, 1000);
-      if (this.turns.length === 0) return;
+      if (this.turns.length === 0 && !this.hub.hasBacklog) return;
+      this.hub.deliverStep(false);
       this.sync(3);
     }
   }
@@ -395,13 +397,18 @@ class Run {
 const promises = fc.property(
   fc.constantFrom(0, 1, 2, 3, 5, 9),
   fc.array(operation, { maxLength: 80, size: "max" }),
-  (queue, operations) => {
-    const run = new Run(queue);
-    for (const each of operations) run.perform(each);
+  fc.constantFrom(undefined, undefined, 1, 2),
+  (queue, operations, stepResponses) => {
+    const run = new Run(stepResponses === 2 ? 10 * queue : queue, stepResponses);
+    for (const each of operations) {
+      // Three watchers of one range need several steps.
+      const times = each.kind === "watch" && stepResponses !== undefined ? 3 : 1;
+      for (let i = 0; i < times; i++) run.perform(each);
+    }
     run.finish();
   },
 );
-const RUNS = { numRuns: cases(300), seed: 20240 };
+const RUNS = { numRuns: cases(500), seed: 20240 };
 
 describe("watch", () => {
   test("keeps its guarantees", () => {

@@ -4,10 +4,11 @@
 // A watcher's `cursor` records its progress: every matching event below it has been queued for the client or
 // was never requested. A synced watcher receives new events as they are applied. A lagging watcher reads
 // history starting at its cursor, and has received nothing at or above it. While a watcher is synced, its
-// real position is the hub's revision and the field is not updated. It then serves only as a lower bound, so
-// that a watcher with a future start revision receives no earlier events.
+// real position is the hub's revision or in its group's backlog. The field then serves only as a lower bound,
+// so that a watcher with a future start revision receives no earlier events.
 
 import { compareBytes, copyBytes, EMPTY_BYTES, panic, printable } from "#base";
+import type { Backlog } from "./backlog.js";
 import type { SharedEvent } from "./events.js";
 import { Receiver, ResponseQueue, type WatchId } from "./queue.js";
 import { progressResponse, type Response } from "./response.js";
@@ -128,6 +129,7 @@ export class WatcherGroup {
   readonly watchers: Watcher[] = [];
   /** The number of these watchers that requested previous values. */
   prevWatchers = 0;
+  backlog: Backlog<Watcher> | undefined = undefined;
   /** The events that have not yet been queued for the watchers, in order. See fan-out.ts. */
   private gathered: SharedEvent[] | undefined = undefined;
 
@@ -292,7 +294,8 @@ export class BaseStream {
     for (const watcher of this.progressWatchers) {
       // The watchers from here on were moved to the back during this tick.
       if (left-- === 0) break;
-      if (watcher.idle && watcher.synced && watcher.startRevision <= revision && this.hasRoom) {
+      const isCurrent = watcher.synced && watcher.group?.backlog === undefined;
+      if (watcher.idle && isCurrent && watcher.startRevision <= revision && this.hasRoom) {
         this.push(watcher, progressResponse(revision));
         this.progressWatchers.delete(watcher);
         this.progressWatchers.add(watcher);

@@ -62,6 +62,7 @@ export class WatchService {
   private readonly runPump = (): void => {
     this.pumpScheduled = false;
     this.budget = WATCH_TURN_COST;
+    if (this.hub.hasBacklog) this.hub.deliverStep(this.ready.length > 0);
     this.pump();
   };
   /** Lagging watchers catch up from history, one slice per event-loop iteration. */
@@ -115,9 +116,9 @@ export class WatchService {
 
   /** Moves what the hub has queued to the transports. It is also called at the end of each driver round. */
   pump(): void {
-    if (this.sessions.size + this.ready.length === 0) return;
+    if (this.sessions.size + this.ready.length === 0 && !this.hub.hasBacklog) return;
     this.hub.flush();
-    if (this.ready.length > 0) this.serveReady();
+    if (this.ready.length > 0 || this.hub.hasBacklog) this.serveReady();
   }
 
   private serveReady(): void {
