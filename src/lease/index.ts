@@ -9,4 +9,4 @@ export {
   type RenewFailure,
   ttlSecondsMin,
 } from "./lessor.js";
-export { PAUSE_MS_MIN, REVOKES_IN_FLIGHT_MAX, TTL_SECONDS_MAX } from "./limits.js";
+export { CHECKPOINTS_PER_BATCH_MAX, PAUSE_MS_MIN, REVOKES_IN_FLIGHT_MAX, TTL_SECONDS_MAX } from "./limits.js";

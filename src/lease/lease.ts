@@ -15,11 +15,10 @@ export class Lease {
   isCheckpointing = false;
   /** The expiry time in milliseconds on the lessor's clock, or FOREVER if this member is not the primary. */
   expiryMs = FOREVER;
-  /**
-   * When this member last saw the lease granted or renewed. For a lease that was loaded from the database, it
-   * is the time at which this member next becomes the primary.
-   */
-  renewedMs = FOREVER;
+  /** The index of the entry that granted the lease, or 0 if it was loaded from the database. */
+  grantIndex = 0;
+  /** Primary only: this member has renewed the lease since it became the primary. */
+  isRenewed = false;
   /** Primary only: the expiry has been detected, and the revocation is proposed or queued. */
   isExpired = false;
   /** Primary only: when the next checkpoint is due. */

@@ -4,7 +4,7 @@
 // Only the primary, which is the Raft leader, tracks expiry. On the other members leases never expire. A new
 // leader does not know how much of each TTL has elapsed, so it restarts every lease with its full TTL (or the
 // checkpointed remainder) plus an election timeout. Keys therefore live for at least their TTL, and somewhat
-// longer if the leader changes.
+// longer if the leader changes. After a transfer, the previous leader reports what had remained (`inherit`).
 //
 // The current time is passed in, as milliseconds on a monotonic clock. Leases are persisted in the `lease`
 // bucket, but their attached keys are not. Each key records its lease, so the store reattaches the keys when
@@ -134,12 +134,12 @@ export class Lessor {
    * Grants a lease with the requested `ttl` in seconds. Returns the actual TTL, which is raised to the
    * minimum if necessary.
    */
-  grant(id: LeaseId, ttl: number, nowMs: number): Outcome<number> {
+  grant(id: LeaseId, ttl: number, nowMs: number, index = 0): Outcome<number> {
     if (id === NO_LEASE) return { ok: false, error: ErrLeaseNotFound };
     if (ttl > TTL_SECONDS_MAX) return { ok: false, error: ErrLeaseTTLTooLarge };
     if (this.leases.has(id)) return { ok: false, error: ErrLeaseExist };
     const lease = new Lease(id, Math.max(ttl, this.options.ttlMin), 0);
-    lease.renewedMs = nowMs;
+    lease.grantIndex = index;
     this.leases.set(id, lease);
     if (this.isPrimary) this.refresh(lease, 0, nowMs);
     this.persist(lease);
@@ -202,7 +202,7 @@ export class Lessor {
       return "checkpointed";
     }
     this.refresh(lease, 0, nowMs);
-    lease.renewedMs = nowMs;
+    lease.isRenewed = true;
     this.renewedTotal++;
     return lease;
   }
@@ -237,7 +237,7 @@ export class Lessor {
     for (const lease of this.leases.values()) {
       // A checkpoint that an earlier leader proposed has been either applied or lost.
       lease.isCheckpointing = false;
-      lease.renewedMs = Math.min(lease.renewedMs, nowMs);
+      lease.isRenewed = false;
       this.refresh(lease, extendMs, nowMs);
     }
     if (this.leases.size < SPREAD_FROM) return;
@@ -252,14 +252,24 @@ export class Lessor {
     }
   }
 
+  /** Returns what is left of each TTL, rounded up, for the next primary. */
+  remainingTtls(nowMs: number): LeaseCheckpoint[] {
+    return Array.from(this.leases.values(), ({ id, expiryMs }) => ({
+      id,
+      remainingTtl: Math.max(0, Math.ceil((expiryMs - nowMs) / 1000)),
+    }));
+  }
+
   /**
-   * Whether some lease has not been seen renewed for its TTL and `byMs` more. Changes of leader keep such a
-   * lease alive. It visits every lease.
+   * Shortens the TTLs that `promote` has restarted to what the previous primary had left, counted from `fromMs`.
+   * @param appliedIndex the last entry that it had applied
    */
-  hasOverdue(nowMs: number, byMs: number): boolean {
-    for (const { renewedMs, ttl } of this.leases.values())
-      if (nowMs - renewedMs > ttl * 1000 + byMs) return true;
-    return false;
+  inherit(ttls: readonly LeaseCheckpoint[], appliedIndex: number, fromMs: number): void {
+    for (const { id, remainingTtl } of ttls) {
+      const lease = this.leases.get(id);
+      if (lease === undefined || lease.isRenewed || lease.grantIndex > appliedIndex) continue;
+      lease.expiryMs = Math.min(lease.expiryMs, fromMs + remainingTtl * 1000);
+    }
   }
 
   /** Stops being the primary. Leases no longer expire on this member, and it proposes no revocations. */

@@ -12,6 +12,7 @@ import { ASK_MS_MAX, MESSAGE_BYTES_MAX, PEER_STATUS_MS_MAX, PROBED_PEER_STATUS_M
 import {
   AUTO_JOIN_PATH,
   type BatchTtls,
+  type HandedTtls,
   type HashKv,
   type LeaseTimeToLive,
   type PeerStatus,
@@ -154,6 +155,14 @@ export class Ask {
     const read: Read<BatchTtls> = ({ body }) =>
       Object.values(objectIn(body)).map((ttl) => (typeof ttl === "number" ? ttl : undefined));
     return this.ask(urls, this.leaseRequest("/leases/batch"), question, read, []);
+  }
+
+  /** Returns whether the new leader has accepted them. The Go etcd and earlier releases do not. */
+  handOverTtls(urls: readonly string[], { term, appliedIndex, ttls }: HandedTtls): Promise<Outcome<boolean>> {
+    const checkpoints = ttls.map(({ id, remainingTtl }) => ({ ID: id, remainingTTL: BigInt(remainingTtl) }));
+    const body = messageBytes(rpcpb.LeaseCheckpointRequestSchema, { checkpoints });
+    const request = this.leaseRequest(`/leases/remaining/${term}/${appliedIndex}`);
+    return this.ask(urls, request, body, ({ text }) => text === "true", false);
   }
 
   leaseTimeToLive(urls: readonly string[], id: bigint, withKeys: boolean): Promise<Outcome<LeaseTimeToLive>> {

@@ -41,6 +41,13 @@ export interface LeaseTimeToLive {
   readonly keys: readonly Uint8Array[];
 }
 
+/** What was left of some leases, in seconds, when the leader of `term` handed over. */
+export interface HandedTtls {
+  readonly term: number;
+  readonly appliedIndex: number;
+  readonly ttls: readonly { readonly id: bigint; readonly remainingTtl: number }[];
+}
+
 export interface HashKv {
   /** The responding member's current revision. */
   readonly revision: number;
@@ -146,6 +153,8 @@ export interface PeerHost {
   /** Renews a lease and returns its TTL in seconds, or ErrNotLeader if this member is not the leader. */
   renewLease(id: bigint): Promise<Outcome<number>>;
   renewLeases(ids: readonly bigint[]): Promise<Outcome<BatchTtls>>;
+  /** Returns whether this member has accepted them. */
+  inheritTtls?(handed: HandedTtls): Promise<boolean>;
   leaseTimeToLive(id: bigint, withKeys: boolean): Promise<Outcome<LeaseTimeToLive>>;
   /** Computes a HashKV. A `revision` of 0 means the current one. */
   hashKv(revision: number): Promise<Outcome<HashKv>>;

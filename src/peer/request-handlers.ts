@@ -112,6 +112,16 @@ export async function renewalBatch(host: PeerHost, request: IncomingMessage): Pr
   return outcome.ok ? okReply(JSON_TYPE, JSON.stringify(outcome.value)) : reject(outcome.error);
 }
 
+/** `path` is the part after `/leases/remaining/`: the sender's term as the leader, and its applied index. */
+export async function handedTtls(host: PeerHost, request: IncomingMessage, path: string): Promise<Reply> {
+  const body = await readBody(request, LEASE_BODY_BYTES_MAX);
+  const question = decoded(() => fromBinary(rpcpb.LeaseCheckpointRequestSchema, body));
+  if (question === undefined || !/^\d+\/\d+$/.test(path)) return UNREADABLE;
+  const [term, appliedIndex] = path.split("/").map(Number);
+  const ttls = question.checkpoints.map((one) => ({ id: one.ID, remainingTtl: Number(one.remainingTTL) }));
+  return okReply("text/plain", String(await host.inheritTtls?.({ term, appliedIndex, ttls })));
+}
+
 export async function timeToLive(host: PeerHost, request: IncomingMessage): Promise<Reply> {
   const body = await readBody(request, LEASE_BODY_BYTES_MAX);
   const question = decoded(() =>

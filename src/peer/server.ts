@@ -53,6 +53,7 @@ const ROUTES: readonly Route[] = [
   ["GET", "/members/hashkv", (parts, { request }) => handlers.hashKv(parts, request)],
   ["POST", "/leases", ({ host }, { request }) => handlers.renewal(host, request)],
   ["POST", "/leases/batch", ({ host }, { request }) => handlers.renewalBatch(host, request)],
+  ["POST", "/leases/remaining/", ({ host }, { request, rest }) => handlers.handedTtls(host, request, rest)],
   ["POST", "/leases/internal", ({ host }, { request }) => handlers.timeToLive(host, request)],
   ["GET", "/version", ({ host }) => handlers.version(host)],
   ["GET", "/downgrade/enabled", ({ host }) => handlers.downgradeEnabled(host)],

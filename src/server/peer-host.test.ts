@@ -47,6 +47,7 @@ function hostOf(storage: MemoryLogStorage, isLearner: boolean, store = {}): Peer
       fullDisk: {} as never,
       hashKv: async () => ({ ok: true, value: { hash: 1, revision: 9, compactRevision: 0 } }),
       history,
+      remainingTtls: {} as never,
       removal: {} as never,
       votingRight: unused,
     },

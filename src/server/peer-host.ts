@@ -23,7 +23,7 @@ export function createPeerHost(
   replica: Replica,
   tasks: Pick<
     BackgroundTasks,
-    "archive" | "diskCheck" | "fullDisk" | "hashKv" | "history" | "removal" | "votingRight"
+    "archive" | "diskCheck" | "fullDisk" | "hashKv" | "history" | "remainingTtls" | "removal" | "votingRight"
   >,
   { cluster, lease }: Pick<Services, "cluster" | "lease">,
   { auditLog, clock, config, failure }: Pick<Environment, "clock" | "config" | "failure"> & Audited,
@@ -94,6 +94,7 @@ export function createPeerHost(
     },
     renewLease: (id) => lease.renewals.renew(id),
     renewLeases: (ids) => lease.renewals.renewBatch(ids),
+    inheritTtls: (handed) => tasks.remainingTtls.inherit(handed),
     leaseTimeToLive: (id, withKeys) => lease.timeToLiveHere(id, withKeys),
     hashKv: async (wanted) => {
       // After a compaction at revision 0, a Go leader takes that hash for the current one, and compares it with ours.

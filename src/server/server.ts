@@ -3,7 +3,7 @@
 // A server is created from the files that boot/ has opened, and the embed module gives it its listeners.
 
 import type { TokenProvider } from "#auth";
-import type { Clock, Failure } from "#base";
+import { type Clock, type Failure, withDeadline } from "#base";
 import type { Environment, MemoryPlan } from "#config";
 import type { PeerHost } from "#peer";
 import { Replica, type ReplicaEnvironment } from "#replica";
@@ -104,8 +104,10 @@ export class Server {
   }
 
   /** Transfers leadership before a stop, so that the cluster need not wait for an election. */
-  handOver(): Promise<void> {
-    return this.tasks.placeLeader.handOver("shutdown");
+  async handOver(): Promise<void> {
+    const { clock, config } = this.environment;
+    await this.tasks.placeLeader.handOver("shutdown");
+    await withDeadline(this.tasks.remainingTtls.sent, clock, config.electionTimeoutMs);
   }
 
   /** Stops accepting requests, commits everything that is applied, and closes the files. */

@@ -103,7 +103,10 @@ export class SimCluster {
       config: { ...configOf(plan, place), initialCluster: this.initialCluster },
       firstCluster,
       linksOf: (life) => network.linksOf(life),
-      questionsOf: (life) => questionsOf(world, network, life, this.hosts),
+      questionsOf: (life) =>
+        questionsOf(world, network, life, this.hosts, (term) =>
+          this.recorder.memberEvent(life, "sent TTLs", String(term)),
+        ),
     };
     const host = plan.autoJoin === undefined ? new Host(parts) : new JoiningHost(parts, listOf);
     this.hosts.push(host);

@@ -401,6 +401,7 @@ export interface MemberEvent {
     | "snapshot installed"
     | "leader"
     | "not leader"
+    | "sent TTLs"
     | "removed"
     | "refused";
   /** The term for leadership, the error text for failures, otherwise empty. */

@@ -108,7 +108,7 @@ export class Operator {
     if (others.length === 0) return;
     const target = pick(this.random, others);
     this.world.say(() => `operator hands leadership to m${this.cluster.byId(target)?.place}`);
-    leader.server?.replica.driver.report((node) => node.transferLeader(target));
+    void leader.server?.tasks.transferLeadership.transfer(target);
   }
 
   /**

@@ -19,7 +19,14 @@ import type { World } from "./world.js";
 const PATIENCE_MS = 1000;
 const RESPONSE_MS_MAX = 7000;
 
-export function questionsOf(world: World, network: Network, life: Life, hosts: readonly Host[]): Questions {
+/** @param onSentTtls is told the term whose remaining TTLs the member sends to its successor */
+export function questionsOf(
+  world: World,
+  network: Network,
+  life: Life,
+  hosts: readonly Host[],
+  onSentTtls?: (term: number) => void,
+): Questions {
   const pass = async (from: End, target: End): Promise<boolean> => {
     await world.sleep(network.delay(), EventKind.Message, life);
     return !network.isBlocked(from, target) && !network.losesMessage();
@@ -86,6 +93,10 @@ export function questionsOf(world: World, network: Network, life: Life, hosts: r
       }),
     renewLease: (urls, id) => askOwnHistory(urls, (host) => host.renewLease(id)),
     renewLeases: (urls, ids) => askOwnHistory(urls, (host) => host.renewLeases(ids)),
+    handOverTtls: (urls, handed) => {
+      onSentTtls?.(handed.term);
+      return askOwnHistory(urls, async (host) => ({ ok: true, value: await host.inheritTtls!(handed) }));
+    },
     leaseTimeToLive: (urls, id, withKeys) =>
       askOwnHistory(urls, (host) => host.leaseTimeToLive(id, withKeys)),
     hashKv: (urls, _clusterId, revision) => askOwnHistory(urls, (host) => host.hashKv(revision)),

@@ -143,11 +143,11 @@ function compact(
 function grant(
   state: Applied,
   { ID, TTL }: rpcpb.LeaseGrantRequest,
-  { nowMs, out }: Applying,
+  { entry, nowMs, out }: Applying,
 ): RpcError | undefined {
   const rejection = state.alarms.refusal(true);
   if (rejection !== undefined) return rejection;
-  const granted = state.leases.grant(ID, clamp(TTL), nowMs);
+  const granted = state.leases.grant(ID, clamp(TTL), nowMs, entry.index);
   if (!granted.ok) return granted.error;
   if (out !== undefined) {
     out.byte(0x10);

@@ -30,19 +30,17 @@ function memberOf(random: SeededRandom, place: number) {
     id: BigInt(place + 1),
     priority,
     leases,
-    placement: new Placement(priority, leases),
+    placement: new Placement(priority),
     isDiskDown: outages(random, hasFlakyDisk),
     isLinkDown: outages(random, place === 0 ? !hasFlakyDisk : random.below(4) === 0),
     match: 0,
   };
 }
 
-/** Returns when the members transferred leadership, and how far that kept a lease beyond twice its TTL. */
+/** Returns when the members transferred leadership, and the most that one transfer added to a lease. */
 function run(seed: number): { transfersMs: number[]; excessMs: number } {
   const random = new SeededRandom(seed);
   const members = Array.from({ length: seed % 3 === 0 ? 5 : 3 }, (_, place) => memberOf(random, place));
-  /** The leases, none of which is ever renewed, with the time of their grant. */
-  const granted = new Map<bigint, { readonly atMs: number; readonly ttl: number }>();
   const result = { transfersMs: [] as number[], excessMs: Number.NEGATIVE_INFINITY };
   let leader = members[0];
   const elect = (next: typeof leader, nowMs: number): void => {
@@ -60,12 +58,10 @@ function run(seed: number): { transfersMs: number[]; excessMs: number } {
       continue;
     }
     if (random.below(600) === 0) {
-      const lease = { atMs: nowMs, ttl: TTLS[random.below(TTLS.length)] };
-      granted.set(BigInt(index), lease);
-      for (const { leases } of members) leases.grant(BigInt(index), lease.ttl, nowMs);
+      const ttl = TTLS[random.below(TTLS.length)];
+      for (const { leases } of members) leases.grant(BigInt(index), ttl, nowMs);
     }
     for (const id of leader.leases.expired(nowMs)) {
-      granted.delete(id);
       for (const { leases } of members) leases.revoke(id);
     }
     const move = leader.placement.observe({
@@ -79,19 +75,22 @@ function run(seed: number): { transfersMs: number[]; excessMs: number } {
       quorum: (members.length >> 1) + 1,
     });
     if (move === undefined || move.delay !== undefined) continue;
+    const ttls = leader.leases.remainingTtls(nowMs);
+    const before = ttls.map(({ id }) => Math.max(nowMs, leader.leases.lookup(id)!.expiryMs));
     elect(members[Number(move.candidates[0]) - 1], nowMs);
+    leader.leases.inherit(ttls, index, nowMs + ELECTION_MS);
     result.transfersMs.push(nowMs);
-    for (const [id, { atMs, ttl }] of granted)
-      result.excessMs = Math.max(result.excessMs, leader.leases.lookup(id)!.expiryMs - atMs - 2000 * ttl);
+    for (const [i, { id }] of ttls.entries())
+      result.excessMs = Math.max(result.excessMs, leader.leases.lookup(id)!.expiryMs - before[i]);
   }
   return result;
 }
 
-test("with flapping disks and links, transfers become rare, and keep no lease beyond twice its TTL plus 30 s", () => {
+test("with flapping disks and links, transfers become rare, and each adds at most 2 s to a lease", () => {
   const byQuarter = [0, 0, 0, 0];
   for (let seed = 1; seed <= 12; seed++) {
     const { transfersMs, excessMs } = run(seed);
-    expect(excessMs, `seed ${seed}`).toBeLessThanOrEqual(30_000);
+    expect(excessMs, `seed ${seed}`).toBeLessThanOrEqual(2000);
     // By then, each of the five members or fewer is offered leadership twice at most.
     expect(transfersMs.filter((ms) => ms >= RUN_MS / 2).length, `seed ${seed}`).toBeLessThanOrEqual(10);
     for (const ms of transfersMs) byQuarter[Math.floor((4 * ms) / RUN_MS)]++;

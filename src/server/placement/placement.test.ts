@@ -14,8 +14,8 @@ const stalling =
     (tick + phase) % 5 === 0;
 
 /** The first disk is the leader's. One entry is appended in each tick. */
-function firstMove(disks: Disk[], priorities = [0, 0, 0], isBacklogFull = false, isLeaseOverdue = false) {
-  const placement = new Placement(priorities[0], { hasOverdue: () => isLeaseOverdue });
+function firstMove(disks: Disk[], priorities = [0, 0, 0], isBacklogFull = false) {
+  const placement = new Placement(priorities[0]);
   const durable = disks.map(() => 0);
   for (let tick = 1; tick <= 1000; tick++) {
     for (const [i, disk] of disks.entries()) if (disk(tick)) durable[i] = tick;
@@ -91,10 +91,4 @@ test("the voter with the highest priority takes over, but only while its disk ke
 
 test("a slow leader hands over to the best of the others, whatever its priority", () => {
   expect(firstMove([hung, healthy, healthy], [9, 0, 1])).toMatchObject({ to: 3n, reason: "slow disk" });
-});
-
-test("a lease that is overdue holds up every move, unless the leader's disk blocks all writes", () => {
-  expect(firstMove([healthy, healthy, healthy], [0, 1, 2], false, true)).toBeUndefined();
-  expect(firstMove([hung, healthy, healthy], [0, 0, 0], false, true)).toBeUndefined();
-  expect(firstMove([hung, healthy, healthy], [0, 0, 0], true, true)).toMatchObject({ to: 2n });
 });

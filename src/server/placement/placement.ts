@@ -13,9 +13,8 @@
 // been behind is a candidate, so when all disks are slow, nothing moves. A new leader starts without samples,
 // which keeps transfers at least a window apart.
 //
-// Every transfer restarts the TTLs of all leases. So a move waits for a candidate's backoff (backoff.ts), and
-// for the expiry of a lease that earlier changes of leader have already kept alive beyond its TTL. It waits
-// for neither if the leader's disk blocks all writes, because then no lease can expire anyway.
+// Every transfer pauses the writes. So a move waits for a candidate's backoff (backoff.ts), unless the leader's
+// disk blocks all writes anyway.
 //
 // A transfer is an election, and a vote must be durable. So nothing moves unless the WALs of a quorum keep
 // up, or, for the third reason, a candidate reports that it reaches such a quorum. The cluster would lose its
@@ -30,13 +29,6 @@ export const SLOW_WINDOW_SAMPLES = 30;
 export const PRIORITY_WINDOW_SAMPLES = 100;
 /** A candidate may have been behind in this many samples of the window. */
 const CANDIDATE_BEHIND_MAX = 3;
-/**
- * A lease holds up a move once it has outlived its TTL by this much. A move before that gives it one more
- * TTL, which leaves 10 s for the transfer until twice its TTL plus 30 s.
- */
-const OVERDUE_MS = 20_000;
-/** The interval at which a move that waits is reconsidered. Each time, all leases are visited. */
-const RECONSIDER_MS = 1000;
 
 export interface Sample {
   readonly nowMs: number;
@@ -73,22 +65,15 @@ export interface Move {
   readonly isUrgent: boolean;
 }
 
-export interface Leases {
-  /** Whether some lease has not been renewed for its TTL and `byMs` more. */
-  hasOverdue(nowMs: number, byMs: number): boolean;
-}
-
 export class Placement {
   private readonly backoff = new Backoff();
   private previous: Sample | undefined;
   /** Whether the leader, and each follower, was behind in the latest samples, oldest first. */
   private ownHistory: boolean[] = [];
   private histories = new Map<MemberId, boolean[]>();
-  private reconsiderAtMs = 0;
 
   constructor(
     private readonly priority: number,
-    private readonly leases: Leases,
     private readonly isCorrupt: (id: MemberId) => boolean = () => false,
   ) {}
 
@@ -124,11 +109,8 @@ export class Placement {
         record(this.histories.get(id) ?? [], match < previous.lastIndex),
       ]),
     );
-    if (sample.nowMs < this.reconsiderAtMs) return undefined;
     if (!canElect(sample, previous.lastIndex)) return sample.isStuck ? this.unstick(sample) : undefined;
-    const move = this.decide(sample);
-    if (move?.delay !== undefined) this.reconsiderAtMs = sample.nowMs + RECONSIDER_MS;
-    return move;
+    return this.decide(sample);
   }
 
   /**
@@ -146,16 +128,12 @@ export class Placement {
       .map(({ id }) => id);
   }
 
-  /** Applies the backoffs and the wait for leases to a move that is not urgent. */
+  /** Applies the backoffs to a move that is not urgent. */
   pace(ranked: readonly MemberId[], nowMs: number): Pick<Move, "candidates" | "delay"> {
     const candidates = ranked.filter((id) => this.backoff.remainingMs(id, nowMs) === 0);
     if (candidates.length === 0)
       return { candidates: ranked, delay: "the candidates have recently failed to keep leadership" };
-    const isOverdue = this.leases.hasOverdue(nowMs, OVERDUE_MS);
-    return {
-      candidates,
-      delay: isOverdue ? "a lease that has not been renewed must expire first" : undefined,
-    };
+    return { candidates, delay: undefined };
   }
 
   private decide({ nowMs, followers, isBacklogFull, isDiskStalled }: Sample): Move | undefined {

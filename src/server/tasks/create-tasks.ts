@@ -26,6 +26,7 @@ import { FullDisk } from "./full-disk.js";
 import { NoSpace } from "./no-space.js";
 import { PlaceLeader } from "./place-leader.js";
 import { Readiness } from "./readiness.js";
+import { RemainingTtls } from "./remaining-ttls.js";
 import { Removal } from "./removal.js";
 import { reportStalls } from "./report-stalls.js";
 import { RevokeLeases } from "./revoke-leases.js";
@@ -52,6 +53,7 @@ export interface BackgroundTasks {
   readonly noSpace: NoSpace;
   readonly placeLeader: PlaceLeader;
   readonly readiness: Readiness;
+  readonly remainingTtls: RemainingTtls;
   readonly removal: Removal;
   readonly revokeLeases: RevokeLeases;
   readonly standbyLag: StandbyLag;
@@ -81,7 +83,6 @@ export function createBackgroundTasks(
     ask.peerStatus(members.member(id)?.peerUrls ?? [], booted.origin.clusterId, replica.localId, probesDisk);
   const placeLeader = new PlaceLeader(
     members,
-    leases,
     (id) => state.isCorrupt(id),
     replica,
     transferLeadership,
@@ -95,6 +96,7 @@ export function createBackgroundTasks(
   const leaderLag = new LeaderLag(replica, auth, environment);
   const revoked = { has: (id: bigint): boolean => leaderLag.revokes(id) };
   const revokeLeases = new RevokeLeases(leases, alarms, auth, replica, revoked, environment);
+  const remainingTtls = new RemainingTtls(state, replica, revokeLeases, transferLeadership, ask, environment);
   const history = new MemberHistory(booted, state, replica, ask, environment);
   const votingRight = new VotingRight(booted, members, replica, history, ask, environment);
   const removal = new Removal(members, replica.localId, booted.removalMark, environment);
@@ -120,6 +122,7 @@ export function createBackgroundTasks(
     followMembers(members, links),
     history,
     new ClusterVersion(members, replica, ask, environment),
+    remainingTtls,
     revokeLeases,
     removal,
     compact,
@@ -151,6 +154,7 @@ export function createBackgroundTasks(
     noSpace,
     placeLeader,
     readiness,
+    remainingTtls,
     removal,
     revokeLeases,
     standbyLag,

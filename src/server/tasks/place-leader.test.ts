@@ -49,17 +49,8 @@ function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagg
   };
   const members = { list: () => ids.map((id) => ({ id })) as never };
   const transfers = new TransferLeadership(replica, environment);
-  const leases = { hasOverdue: () => false };
   const corrupt = new Set<MemberId>();
-  const task = new PlaceLeader(
-    members,
-    leases,
-    (id) => corrupt.has(id),
-    replica,
-    transfers,
-    ask,
-    environment,
-  );
+  const task = new PlaceLeader(members, (id) => corrupt.has(id), replica, transfers, ask, environment);
   const run = async (ms: number): Promise<void> => {
     for (let left = ms; left > 0; left -= 100) {
       task.onTick(clock.now());
@@ -67,7 +58,7 @@ function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagg
       clock.advance(100);
     }
   };
-  return { clock, corrupt, leases, node, offered, replica, run, task };
+  return { clock, corrupt, node, offered, replica, run, task };
 }
 
 test.each<[string, Other[], MemberId[], MemberId[]]>([
@@ -122,9 +113,8 @@ test.each<[string, Other[], MemberId[]]>([
   ["a voter that needs the leader's vote", [lacking("3"), lacking("2")], [2n]],
   ["no member if all disks are full", [{ isDiskFull: true }, { isDiskFull: true }], []],
 ])("a leader whose full database blocks all writes chooses %s", async (_, others, expected) => {
-  const { leases, offered, replica, run } = leaderOf(others, { stopsLeader: true, hasStalled: false });
+  const { offered, replica, run } = leaderOf(others, { stopsLeader: true, hasStalled: false });
   Object.assign(replica, { spaceProblem: new Error("ENOSPC") });
-  leases.hasOverdue = () => true;
   await run(3500);
   expect(offered).toEqual(expected);
 });
@@ -204,13 +194,6 @@ test("moves for a full disk become rarer", async () => {
   expect(leader.offered).toHaveLength(6);
   await stayFull(leader, 10);
   expect(leader.offered).toHaveLength(6);
-});
-
-test("only a repeated move for a full disk waits for an abandoned lease", async () => {
-  const leader = leaderOf([{}, {}]);
-  leader.leases.hasOverdue = () => true;
-  await stayFull(leader, 3);
-  expect(leader.offered).toHaveLength(1);
 });
 
 test("a leader that is to be removed chooses the best of the voters that stay", async () => {

@@ -23,7 +23,7 @@ import {
   successorOfStuck,
   withLinks,
 } from "../placement/objection.js";
-import { type Follower, type Leases, type Move, Placement } from "../placement/placement.js";
+import { type Follower, type Move, Placement } from "../placement/placement.js";
 import type { BackgroundTask } from "./background-task.js";
 import type { TransferLeadership } from "./transfer-leadership.js";
 
@@ -51,14 +51,13 @@ export class PlaceLeader implements BackgroundTask {
 
   constructor(
     private readonly members: Pick<Membership, "list">,
-    leases: Leases,
     isCorrupt: (id: MemberId) => boolean,
     private readonly replica: Replica,
     private readonly transfers: Pick<TransferLeadership, "transfer">,
     private readonly askPeerStatus: AskPeerStatus,
     private readonly environment: Pick<Environment, "clock" | "config" | "failure" | "logger">,
   ) {
-    this.placement = new Placement(environment.config.leaderPriority ?? 0, leases, isCorrupt);
+    this.placement = new Placement(environment.config.leaderPriority ?? 0, isCorrupt);
   }
 
   onLeadership(): void {
@@ -93,7 +92,7 @@ export class PlaceLeader implements BackgroundTask {
   /**
    * If this member leads, transfers leadership to the best voter. The choice and the transfer take at most one
    * election timeout each, after a move that is already under way. The member may be about to exit, so it does
-   * not wait for backoffs or leases, unless its disk is full yet again. Once that blocks writes, `onTick`
+   * not wait for backoffs, unless its disk is full yet again. Once that blocks writes, `onTick`
    * makes an urgent move.
    */
   async handOver(reason: "full disk" | "shutdown"): Promise<void> {

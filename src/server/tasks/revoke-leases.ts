@@ -23,6 +23,8 @@ interface Waiter {
 }
 
 export class RevokeLeases implements BackgroundTask {
+  /** The term in which this member last became the primary. */
+  primaryTerm = 0;
   /** Renewals that wait for a lease to be gone. */
   private readonly waiting = new Map<LeaseId, Waiter[]>();
   /** The last time at which this member is known to have been running. */
@@ -69,8 +71,9 @@ export class RevokeLeases implements BackgroundTask {
   onApplied(): void {
     const { leases, replica } = this;
     if (this.waiting.size > 0) this.callBack((id) => !leases.exists(id));
-    if (!leases.isPrimary && replica.isLeader && replica.hasAppliedInTerm)
-      leases.promote(this.nowAfterPause(), this.environment.config.electionTimeoutMs);
+    if (leases.isPrimary || !replica.isLeader || !replica.hasAppliedInTerm) return;
+    this.primaryTerm = replica.term;
+    leases.promote(this.nowAfterPause(), this.environment.config.electionTimeoutMs);
   }
 
   onLeadership(): void {

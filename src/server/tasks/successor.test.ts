@@ -46,17 +46,8 @@ class Member {
     const members = { list: () => cluster.ids.map((id) => ({ id })) as never };
     const problem = () => (this.disk === "full WAL" ? ENOSPC : undefined);
     const wal = Object.defineProperty({ spaceProblem: undefined }, "spaceProblem", { get: problem });
-    const leases = { hasOverdue: () => cluster.hasAbandonedLease };
     this.transfers = new TransferLeadership(replica, environment);
-    this.placeLeader = new PlaceLeader(
-      members,
-      leases,
-      () => false,
-      replica,
-      this.transfers,
-      ask,
-      environment,
-    );
+    this.placeLeader = new PlaceLeader(members, () => false, replica, this.transfers, ask, environment);
     this.fullDisk = new FullDisk(replica, wal, this.placeLeader, ask, environment);
   }
 
@@ -136,7 +127,6 @@ class Cluster {
   lastIndex = 0;
   commitIndex = 0;
   committedAtMs = 0;
-  hasAbandonedLease = false;
   /** When the transfers of this phase succeeded. */
   transfersMs: number[] = [];
   /** The targets that could not be elected, although the leader had the means to know that. */
@@ -179,7 +169,6 @@ class Cluster {
     for (const member of this.members) member.disk = DISKS[random.below(DISKS.length)];
     const pairs = ids.flatMap((a) => ids.filter((b) => a < b).map((b) => `${a}-${b}`));
     this.brokenLinks = new Set(pairs.filter(() => random.below(6) === 0));
-    this.hasAbandonedLease = random.below(2) === 0;
     this.transfersMs = [];
     this.faultsAtMs = this.clock.now();
     // The writes that fill the leader's backlog.

@@ -27,6 +27,10 @@ export class TransferLeadership implements BackgroundTask {
     private readonly environment: Pick<Environment, "clock" | "logger">,
   ) {}
 
+  get isPending(): boolean {
+    return this.waiting.length > 0;
+  }
+
   /** Resolves to undefined once the other member is the leader, or to an error. */
   transfer(to: MemberId, timeoutMs = REQUEST_TIMEOUT_MS): Promise<RpcError | undefined> {
     const { replica } = this;

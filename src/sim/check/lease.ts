@@ -4,7 +4,7 @@
 // - Never early: a lease does not expire before its TTL has passed since the grant, since the call of each
 //   successful renewal, and since the election of the leader that logs the revocation. (A new leader gives
 //   every lease its full TTL, or what the last checkpoint left.) The last rule also detects a revocation by a
-//   deposed leader, which must have no effect.
+//   deposed leader, which must have no effect. After a transfer, it counts from the predecessor's election.
 // - Never forgotten: without faults, a lease is revoked within its TTL, two election timeouts and some slack
 //   after the last possible renewal or change of leader.
 // - One revision: the keys of a lease are deleted together with it. The model does this, and watches, reads
@@ -152,11 +152,14 @@ class LeaseCheck {
         life,
         renewal,
       );
-    const election = this.elections.find((event) => Number(event.detail) === revoke.term);
+    const handedOver = this.history.memberEvents.filter(({ kind }) => kind === "sent TTLs");
+    let { term } = revoke;
+    while (handedOver.some(({ detail }) => Number(detail) === term - 1)) term--;
+    const election = this.elections.find((event) => Number(event.detail) === term);
     const remaining = this.leastMs(leastRemaining(life, revoke.time));
     if (election !== undefined && revoke.time - election.time < Math.min(least, remaining))
       report.add(
-        `never early: ${what} ${Math.round(revoke.time - election.time)} ms after the leader of term ${revoke.term} was elected, who owed it ${Math.round(Math.min(least, remaining))} ms`,
+        `never early: ${what} ${Math.round(revoke.time - election.time)} ms after the leader of term ${term} was elected, who owed it ${Math.round(Math.min(least, remaining))} ms`,
         revoke.time,
         life,
         election,
