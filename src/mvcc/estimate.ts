@@ -28,7 +28,6 @@ import { exclusiveEndOf, hasRevisionFilters, passes, readStored } from "./range.
 import { responseSize } from "./response-size.js";
 import type { StoreState } from "./state.js";
 
-/** The store reuses one instance, so it is valid only until the next estimate. */
 export interface Estimate {
   /** The work, in visits of a key. */
   readonly cost: number;
@@ -58,12 +57,9 @@ function isOneKey(op: Compare | RequestOp): boolean {
   return !(op instanceof TxnRequest) && op?.rangeEnd.length === 0;
 }
 
-export class Estimator implements Estimate {
-  cost = 0;
-  bytes = 0;
-  rejection: RpcError | undefined = undefined;
-  needsCount = false;
-  needsCatchUp = false;
+export class Estimator {
+  private cost = 0;
+  private bytes = 0;
   /** See `Store.limitCopiesBy`. */
   copyRoom = (_neededBytes: number): number => Number.POSITIVE_INFINITY;
   private readonly cursor: KeyCursor;
@@ -102,11 +98,11 @@ export class Estimator implements Estimate {
     if (!isExact && (this.keptValues > 0 || (this.values > 1 && mayExceed)))
       return this.of(req, countedBytes, true);
     this.bytes += responseBytes + this.keptBytes;
-    this.needsCatchUp = this.keptValues * valueBytes > copyBytes;
-    this.rejection = this.visitsLeft < 0 ? ErrTooManyOps : this.sizeRejection(responseBytes);
+    const needsCatchUp = this.keptValues * valueBytes > copyBytes;
+    const rejection = this.visitsLeft < 0 ? ErrTooManyOps : this.sizeRejection(responseBytes);
     const isGuess = !this.isCounted && (this.isSampled || !isExact);
-    this.needsCount = isGuess && this.visitsLeft >= 0 && this.rejection !== undefined;
-    return this;
+    const needsCount = isGuess && this.visitsLeft >= 0 && rejection !== undefined;
+    return { cost: this.cost, bytes: this.bytes, rejection, needsCount, needsCatchUp };
   }
 
   *count(req: RequestOp): Steps<number> {

@@ -10,19 +10,16 @@ import type { Membership } from "#cluster";
 import { type Environment, lowered } from "#config";
 import type { Lessor } from "#lease";
 import {
-  checkDelete,
   checkPut,
   checkRange,
   checkTxn,
   type Estimate,
-  isFlat,
   isTxnReadOnly,
   isTxnSerializable,
   PUT_COST,
   putCost,
   rangeStreamRejection,
   type Store,
-  txnCost,
   txnPartsMax,
 } from "#mvcc";
 import {
@@ -30,7 +27,7 @@ import {
   canonicalPut,
   canonicalTxn,
   closeReversedRanges,
-  type DeleteRangeRequest,
+  DeleteRangeRequest,
   decodeDeleteRangeRequest,
   decodePutHead,
   decodePutRequest,
@@ -42,6 +39,7 @@ import {
   ErrNotSupportedForLearner,
   ErrTooManyOps,
   encodedTxn,
+  type LogOperation,
   NO_LEASE,
   needsRangeGuards,
   Operation,
@@ -49,7 +47,7 @@ import {
   type RangeRequest,
   rpcpb,
   StatusCode,
-  TxnRequest,
+  type TxnRequest,
   withRangeGuards,
 } from "#proto";
 import { OutcomeCallbacks } from "#replica";
@@ -57,6 +55,7 @@ import type { CallObserver } from "#rpc";
 import { noteHealthCheck } from "../clients/session.js";
 import { KEY_COST, READ_COST, STREAM_MESSAGES_PER_REPLY, WHOLE_REPLY_BYTES } from "../limits.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
+import { AskedWrite, type WriteChecks, type WriteRequest } from "./asked-write.js";
 import { decodeMessage, failWith, type StreamCall, type UnaryCall, type Unauthorized } from "./call.js";
 import { costOfLeases, leasesOf } from "./lease-cost.js";
 import { replyToRange } from "./range/message-reply.js";
@@ -64,21 +63,16 @@ import { Ranges } from "./range/ranges.js";
 import { StreamReply } from "./range/stream-reply.js";
 import { TxnReplies } from "./range/txn-replies.js";
 import { type Responder, WriteReply } from "./responder.js";
+import { type Proposal, planWrite } from "./write-plan.js";
 
 /** Stored in a call's `context` to mark a read-only transaction for the metrics. */
 export const READONLY_TXN = "ReadonlyTxn";
 
-/** What has been found out for a call since it arrived. */
-interface Known {
-  /** Whether this member has caught up. It may lack the grant of a permission until then. */
-  readonly isCurrent: boolean;
-  /** The size of the response, if it has been counted. */
-  readonly countedBytes: number | undefined;
+interface WriteEntry {
+  readonly operation: LogOperation;
+  readonly body: Uint8Array;
+  readonly Reply: typeof WriteReply;
 }
-
-const ON_ARRIVAL: Known = { isCurrent: false, countedBytes: undefined };
-
-type Handler = (call: Unauthorized<UnaryCall>, message: Uint8Array, known: Known) => void;
 
 const beginStream = (_call: unknown, reply: StreamReply): void => reply.begin();
 
@@ -86,6 +80,7 @@ const beginStream = (_call: unknown, reply: StreamReply): void => reply.begin();
 const putHead = new PutHead();
 
 export class KvService {
+  private readonly checks: WriteChecks;
   private readonly ranges: Ranges;
   private readonly txnReplies: TxnReplies;
   /** The target size of a message of RangeStream. */
@@ -97,8 +92,10 @@ export class KvService {
     private readonly members: Pick<Membership, "mayBeBefore37">,
     private readonly responder: Responder,
     private readonly tasks: Pick<BackgroundTasks, "compact" | "noSpace">,
-    private readonly environment: Pick<Environment, "bounds" | "clock" | "config">,
+    environment: Pick<Environment, "bounds" | "clock" | "config">,
   ) {
+    const { maxTxnOps } = environment.config;
+    this.checks = { store, authorizer: responder.authorizer, noSpace: tasks.noSpace, maxTxnOps };
     const memory = environment.bounds?.memory;
     const wholeBytes = lowered(WHOLE_REPLY_BYTES, memory?.wholeResponseBytes);
     this.ranges = new Ranges(
@@ -176,97 +173,68 @@ export class KvService {
     this.responder.authorizer.propose(call, Operation.Put, body, new WriteReply(call, this.responder), cost);
   };
 
-  deleteRange(call: Unauthorized<UnaryCall>, message: Uint8Array, known = ON_ARRIVAL): void {
-    const request = decodeDeleteRangeRequest(message, 0, message.length);
-    const rejection = checkDelete(request);
-    if (rejection !== undefined) return failWith(call, rejection);
-    const estimate = this.admit(call, message, request, known, this.deleteRange);
-    if (estimate === undefined) return;
-    const body = canonicalDeleteRange(message, request);
-    const reply = new WriteReply(call, this.responder);
-    this.responder.authorizer.propose(call, Operation.DeleteRange, body, reply, workOf(estimate, message));
+  deleteRange(call: Unauthorized<UnaryCall>, message: Uint8Array): void {
+    this.advance(new AskedWrite(this.checks, call, message, decodeDeleteRangeRequest(message)));
   }
 
-  txn(call: Unauthorized<UnaryCall>, message: Uint8Array, known = ON_ARRIVAL): void {
-    const { maxTxnOps } = this.environment.config;
-    const request = decodeTxnRequest(message, 0, message.length, txnPartsMax(maxTxnOps));
-    if (request === undefined) return failWith(call, ErrTooManyOps);
-    const rejection = this.tasks.noSpace.rejection(txnCost(request), checkTxn(request, maxTxnOps));
-    if (rejection !== undefined) return failWith(call, rejection);
-    if (isTxnReadOnly(request)) return this.readTxn(call, message, request, known.isCurrent);
-    const estimate = this.admit(call, message, request, known, this.txn);
-    if (estimate !== undefined) this.proposeTxn(call, message, request, estimate, known);
+  txn(call: Unauthorized<UnaryCall>, message: Uint8Array): void {
+    const request = decodeTxnRequest(message, 0, message.length, txnPartsMax(this.checks.maxTxnOps));
+    if (request === undefined) failWith(call, ErrTooManyOps);
+    else if (isTxnReadOnly(request)) this.readTxn(call, message, request);
+    else this.advance(new AskedWrite(this.checks, call, message, request));
   }
 
-  /** Returns the estimate of a write that may be proposed. Otherwise the call has failed, or goes to `again` later. */
-  private admit(
-    call: Unauthorized<UnaryCall>,
-    message: Uint8Array,
-    request: TxnRequest | DeleteRangeRequest,
-    known: Known,
-    again: Handler,
-  ): Estimate | undefined {
-    const { authorizer } = this.responder;
-    // Every member authorizes the entry, but the estimate of a range already reads keys.
-    const isChecked = authorizer.auth.enabled && !isFlat(request);
-    const denial = isChecked ? authorizer.requestRejection(call, request) : undefined;
-    const estimate = denial === undefined ? this.store.estimate(request, known.countedBytes) : undefined;
-    const rejection = denial ?? estimate?.rejection;
-    if (!known.isCurrent && (estimate?.needsCatchUp ?? true)) this.catchUp(call, message, again);
-    else if (rejection === undefined) return estimate;
-    else if (estimate?.needsCount) this.count(call, copyBytes(message), request, known, again);
-    else failWith(call, authorizer.requestRejection(call, request) ?? rejection);
-    return undefined;
+  /** Carries out the next step of a write's plan. */
+  private advance(write: AskedWrite, plan = planWrite(write), countedBytes?: number): void {
+    const step = plan.next(countedBytes).value;
+    switch (step.kind) {
+      case "reject":
+        return failWith(write.call, step.error);
+      case "catchUp":
+        write.keep();
+        return this.catchUp(write.call, () => this.advance(write, plan));
+      case "count":
+        write.keep();
+        return this.txnReplies.count(write.call, write.request, (bytes) => this.advance(write, plan, bytes));
+      case "propose":
+        return this.propose(write, step);
+    }
   }
 
-  /** Handles the call again in its client's turn, after a linearizable read. */
-  private catchUp(call: Unauthorized<UnaryCall>, message: Uint8Array, again: Handler): void {
-    this.responder.read(call, copyBytes(message), (_call, kept) =>
-      this.responder.scheduler.resume(call, () =>
-        again.call(this, call, kept, { ...ON_ARRIVAL, isCurrent: true }),
-      ),
-    );
+  /** Continues in the client's turn, after a linearizable read. */
+  private catchUp(call: Unauthorized<UnaryCall>, then: () => void): void {
+    this.responder.read(call, undefined, () => this.responder.scheduler.resume(call, then));
   }
 
-  /** Handles the call again once its response has been counted. */
-  private count(
-    call: Unauthorized<UnaryCall>,
-    kept: Uint8Array,
-    request: TxnRequest | DeleteRangeRequest,
-    known: Known,
-    again: Handler,
-  ): void {
-    const decode = request instanceof TxnRequest ? decodeTxnRequest : decodeDeleteRangeRequest;
-    this.txnReplies.count(call, decode(kept, 0, kept.length), (countedBytes) =>
-      again.call(this, call, kept, { ...known, countedBytes }),
-    );
-  }
-
-  private proposeTxn(
-    call: Unauthorized<UnaryCall>,
-    message: Uint8Array,
-    request: TxnRequest,
-    estimate: Estimate,
-    { countedBytes }: Known,
-  ): void {
+  private propose({ call, message, request }: AskedWrite, { estimate, countedBytes }: Proposal): void {
     const { responder } = this;
-    const { enabled } = responder.authorizer.auth;
-    const isChanged = enabled && closeReversedRanges(request);
+    const { operation, body, Reply } = this.entryOf(request, message);
+    const reply = new Reply(call, responder);
     let cost = workOf(estimate, message);
     if (this.checksLeases(call)) cost += costOfLeases(this.leases, leasesOf(request));
-    const isGuarded = needsRangeGuards(request, enabled) && this.members.mayBeBefore37;
-    const reply = isGuarded ? new GuardedTxnReply(call, responder) : new WriteReply(call, responder);
     // Every member copies the values that are kept, and does so again at each start if that has killed it.
     if (estimate.needsCatchUp)
       reply.recheck = () => {
         const { needsCount, rejection } = this.store.estimate(request, countedBytes);
         return needsCount ? this.store.estimate(request, 0).rejection : rejection;
       };
-    let body: Uint8Array;
-    if (isGuarded) body = withRangeGuards(request);
-    else if (isChanged) body = encodedTxn(request, message.length);
-    else body = canonicalTxn(message, request);
-    responder.authorizer.propose(call, Operation.Txn, body, reply, cost);
+    responder.authorizer.propose(call, operation, body, reply, cost);
+  }
+
+  /** Encodes a request so that it means the same to the members of every version. */
+  private entryOf(request: WriteRequest, message: Uint8Array): WriteEntry {
+    if (request instanceof DeleteRangeRequest)
+      return {
+        operation: Operation.DeleteRange,
+        body: canonicalDeleteRange(message, request),
+        Reply: WriteReply,
+      };
+    const { enabled } = this.responder.authorizer.auth;
+    const isChanged = enabled && closeReversedRanges(request);
+    if (needsRangeGuards(request, enabled) && this.members.mayBeBefore37)
+      return { operation: Operation.Txn, body: withRangeGuards(request), Reply: GuardedTxnReply };
+    const body = isChanged ? encodedTxn(request, message.length) : canonicalTxn(message, request);
+    return { operation: Operation.Txn, body, Reply: WriteReply };
   }
 
   /** Whether every member checks the caller's permissions for all keys of a lease that it attaches a key to. */
@@ -278,15 +246,17 @@ export class KvService {
   }
 
   /** A transaction that only reads needs no log entry. */
-  private readTxn(
-    asked: Unauthorized<UnaryCall>,
-    message: Uint8Array,
-    request: TxnRequest,
-    isCurrent: boolean,
-  ): void {
-    asked.context = READONLY_TXN;
-    const isLocal = isCurrent || isTxnSerializable(request) || this.responder.replica.readableNow;
-    if (!isLocal) return this.catchUp(asked, message, this.txn);
+  private readTxn(call: Unauthorized<UnaryCall>, message: Uint8Array, request: TxnRequest): void {
+    const rejection = checkTxn(request, this.checks.maxTxnOps);
+    if (rejection !== undefined) return failWith(call, rejection);
+    call.context = READONLY_TXN;
+    if (isTxnSerializable(request) || this.responder.replica.readableNow)
+      return this.serveTxn(call, message, request);
+    const kept = copyBytes(message);
+    this.catchUp(call, () => this.serveTxn(call, kept, decodeTxnRequest(kept)!));
+  }
+
+  private serveTxn(asked: Unauthorized<UnaryCall>, message: Uint8Array, request: TxnRequest): void {
     const call = this.responder.authorizer.authorize(asked, request);
     if (call !== undefined) this.txnReplies.serve(call, request, message);
   }
