@@ -2,7 +2,7 @@
 // gate, because each builds its whole response in memory. A response that looks too large is counted there too.
 
 import { copyBytes, type Steps, WireWriter } from "#base";
-import { Gate, WINDOW_MAX } from "#fairness";
+import { Gate } from "#fairness";
 import { RECORD_COST } from "#mvcc";
 import { decodeTxnRequest, type RequestOp, type RpcError, type TxnRequest } from "#proto";
 import { auditOf } from "../../audit/audited-call.js";
@@ -11,6 +11,14 @@ import { KEY_COST, RANGE_SLICE_KEYS } from "../../limits.js";
 import { failWith, type UnaryCall, type Unauthorized } from "../call.js";
 import type { Responder } from "../responder.js";
 import type { Ranges } from "./ranges.js";
+
+/** A transaction runs at once if its estimate is at most this size, and it then ends within this many steps. */
+const SHORT_BYTES = 2 * 1024 * 1024;
+const SHORT_STEPS = 6;
+/** Growing a buffer would copy it in one step, so it begins this much larger than the estimate. */
+const BUFFER_MARGIN = 1.125;
+/** The estimate includes values that are only compared, so it can be far above the response. */
+const RESERVED_BYTES_MAX = 128 * 1024 * 1024;
 
 export class TxnReplies {
   private readonly gate: Gate;
@@ -29,9 +37,24 @@ export class TxnReplies {
     if (needsCount) return this.serveOnceCounted(call, copyBytes(message));
     if (rejection !== undefined) return failWith(call, rejection);
     // After a count, the permissions are checked again, which `execute` does.
-    if (countedBytes !== undefined || cost > RANGE_SLICE_KEYS * RECORD_COST || bytes > WINDOW_MAX)
-      return this.runInSlices(call, this.execute(call, copyBytes(message)), Math.max(cost * KEY_COST, bytes));
-    if (hasSucceeded(call, store.applyTxn(request, this.responder.begin()).error)) this.responder.reply(call);
+    const looksShort =
+      countedBytes === undefined && cost <= RANGE_SLICE_KEYS * RECORD_COST && bytes <= SHORT_BYTES;
+    if (looksShort && this.serveAtOnce(call, request)) return;
+    const weight = looksShort ? this.ranges.wholeBytes : Math.max(cost * KEY_COST, bytes);
+    this.runInSlices(call, this.execute(call, copyBytes(message), bytes), weight);
+  }
+
+  /** Returns false, and discards its work, if the transaction is longer than its estimate. */
+  private serveAtOnce(call: UnaryCall, request: TxnRequest): boolean {
+    const steps = this.ranges.store.readTxn(request, this.responder.begin());
+    for (let left = SHORT_STEPS; left > 0; left--) {
+      const step = steps.next();
+      if (!step.done) continue;
+      if (hasSucceeded(call, step.value.error)) this.responder.reply(call);
+      return true;
+    }
+    (steps as Steps<unknown>).return(undefined);
+    return false;
   }
 
   private serveOnceCounted(call: UnaryCall, kept: Uint8Array): void {
@@ -63,15 +86,16 @@ export class TxnReplies {
     this.gate.admit({ account, cost, bytes: 0, call, start, drop: () => {} });
   }
 
-  private *execute(call: UnaryCall, message: Uint8Array): Steps {
+  private *execute(call: UnaryCall, message: Uint8Array, estimatedBytes: number): Steps {
     const { responder } = this;
     const request = decodeTxnRequest(message)!;
     // It reads the revision of this moment, and the permissions may have changed while it waited.
     const denial = responder.authorizer.requestRejection(call, request);
     if (denial !== undefined) return failWith(call, denial);
     const out = responder.begin(0, new WireWriter(1024));
+    out.reserve(Math.min(estimatedBytes * BUFFER_MARGIN, RESERVED_BYTES_MAX));
     const { error } = yield* this.ranges.store.readTxn(request, out);
-    if (hasSucceeded(call, error)) call.reply(out.view());
+    if (hasSucceeded(call, error)) call.replyLent(out.view(), () => {});
     responder.scheduler.afterResponse();
   }
 }
