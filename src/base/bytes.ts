@@ -21,6 +21,11 @@ export function latin1Text(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }
 
+/** The inverse of `latin1Text`. */
+export function latin1Bytes(text: string): Uint8Array {
+  return Buffer.from(text, "latin1");
+}
+
 /**
  * Compares lexicographically by unsigned bytes. Returns a negative number, zero or a positive number if `a`
  * sorts before, equal to or after `b`.

@@ -35,6 +35,11 @@ export function quoteText(text: string): string {
   return quoteBytes(utf8(text));
 }
 
+/** Removes a pair of quotation marks, plain or typographic, that encloses the whole text. */
+export function unquoted(text: string): string {
+  return text.replace(/^(?:"([^"]*)"|'([^']*)'|“([^”]*)”|‘([^’]*)’)$/, "$1$2$3$4");
+}
+
 function quoteCharacter(character: string): string {
   const short = SHORT_ESCAPES[character];
   if (short !== undefined) return short;

@@ -68,7 +68,7 @@ export class EtcdError extends Error {
    */
   get retryable(): boolean {
     if (!TRANSIENT.has(this.code)) return this.row === ErrRequestTooManyRequests;
-    return this.row !== ErrNoSpace && !TOO_LARGE.test(this.text);
+    return !isOutOfSpace(this) && !TOO_LARGE.test(this.text);
   }
 }
 
@@ -186,4 +186,9 @@ export function nameCall(
 ): void {
   const key = keyIn(method, request);
   Object.assign(error, { method }, endpoint && { endpoint }, key && { key });
+}
+
+/** Whether the database, or the quota of a prefix, is full. That lasts until keys are deleted and compacted. */
+export function isOutOfSpace({ row, text }: EtcdError): boolean {
+  return row === ErrNoSpace || text.includes("etcdserver: prefix quota exceeded");
 }

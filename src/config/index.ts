@@ -6,6 +6,7 @@ export * from "./features.js";
 export * from "./initial-cluster.js";
 export * from "./memory-plan.js";
 export * from "./passwords.js";
+export * from "./prefix-quotas.js";
 export { type Extras, isRow, type Kind, type Row, type Rows } from "./row.js";
 export * from "./settings.js";
 export * from "./urls.js";

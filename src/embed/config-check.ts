@@ -16,6 +16,7 @@ import {
   ownUrls,
   parseInitialCluster,
   parseMemberUrl,
+  parsePrefixQuotas,
   type Tracing,
   type TransportSecurity,
   withDefaults,
@@ -60,6 +61,7 @@ export function checkConfig(given: Partial<EtcdConfig>): void {
   );
   checkBackups(config);
   encodingOf(config);
+  orConfigError(() => parsePrefixQuotas(config.prefixQuotas));
   for (const text of config.clientLimits)
     orConfigError(
       () => parseLimit(text),

@@ -17,6 +17,7 @@ import { ErrCompacted, ErrFutureRev, type RpcError } from "#proto";
 import { type HashCache, RevisionHasher } from "./hash.js";
 import { KeyCompaction } from "./keys/compaction.js";
 import { FINISHED_COMPACTION, SCHEDULED_COMPACTION, writeMark } from "./meta.js";
+import { keyOfRecord } from "./record.js";
 import type { StoreState } from "./state.js";
 
 /** The result of a compaction step, which tells the caller what to do next. */
@@ -137,6 +138,10 @@ export class Compactor {
     const neededByWatch = tombstone && main === job.revision;
     if (!readable && !neededByWatch) {
       this.state.logSpace -= this.state.backend.spaceOf(value.length);
+      if (!tombstone && this.state.prefixUsage !== undefined) {
+        const key = keyOfRecord(value);
+        this.state.prefixUsage.count(key, 0, key.length, value.length, -1);
+      }
       this.mainsToDelete.push(main);
       this.subsToDelete.push(sub);
     }

@@ -5,7 +5,7 @@
 import { PutRequest, type PutShape, type RequestOp, TxnRequest } from "#proto";
 
 /** The overhead per key in bytes, the same constant as in etcd. */
-const KEY_OVERHEAD_BYTES = 256;
+export const KEY_OVERHEAD_BYTES = 256;
 /** The estimated size of a new lease in bytes. */
 export const LEASE_GRANT_COST = 64;
 

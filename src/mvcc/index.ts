@@ -8,6 +8,7 @@ export { type Estimate, isFlat } from "./estimate.js";
 export type { HashReader, RevisionHash } from "./hash.js";
 export { PUT_COST, RECORD_COST, txnPartsMax, writeLimits } from "./limits.js";
 export type { EventSink, Leases } from "./ports.js";
+export type { PrefixCounter } from "./prefix-table.js";
 export type { RangeReader, RangeSource } from "./range.js";
 export { rangeStreamRejection } from "./range-stream.js";
 export { keyOfRecord } from "./record.js";

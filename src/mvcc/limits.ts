@@ -16,6 +16,9 @@ export const DELETE_COST = 20;
 /** A request for single keys is charged for records of this size, of which the store remembers this many. */
 export const LARGE_RECORD_BYTES = 32 * 1024;
 export const LARGE_RECORDS_MAX = 4096;
+/** A pattern of --prefix-quotas counts this many prefixes separately, and tells them apart by this many bytes. */
+export const PREFIXES_MAX = 10_000;
+export const PREFIX_BYTES_MAX = 256;
 
 /**
  * Returns the limit on a transaction's comparisons and operations, including nested ones, given --max-txn-ops.

@@ -13,6 +13,8 @@ import type { Compactor } from "./compaction.js";
 import { KeyIndex } from "./keys/key-index.js";
 import { Pieces } from "./keys/pieces.js";
 import { FINISHED_COMPACTION, readMark, SCHEDULED_COMPACTION } from "./meta.js";
+import type { PrefixRule } from "./prefix-table.js";
+import { PrefixUsage } from "./prefix-usage.js";
 import { RecordHead } from "./record.js";
 import type { StoreState } from "./state.js";
 
@@ -21,10 +23,17 @@ const LAYOUT = 4;
 
 /**
  * Yields the index's memory, together with the other values that startup would compute from the revision log.
+ * The counters of prefixes come last, where a member without quotas, or of an older release, ignores them.
  */
-export function* saveIndex({ index, logSpace, currentRevision }: StoreState): Generator<ArrayBufferView> {
-  yield Float64Array.of(LAYOUT, logSpace, currentRevision);
+export function* saveIndex({
+  index,
+  logSpace,
+  currentRevision,
+  prefixUsage,
+}: StoreState): Generator<ArrayBufferView> {
+  yield Float64Array.of(LAYOUT, logSpace, currentRevision, Number(prefixUsage !== undefined));
   yield* index.save();
+  if (prefixUsage !== undefined) yield prefixUsage.save();
 }
 
 /** A key index, and what else is computed from the revision log. */
@@ -33,6 +42,11 @@ export class BuiltIndex {
   logSpace = 0;
   /** The main revision of the newest record, or 0 if there are no records. */
   revision = 0;
+  readonly prefixUsage: PrefixUsage | undefined;
+
+  constructor(rules: readonly PrefixRule[]) {
+    this.prefixUsage = rules.length > 0 ? new PrefixUsage(rules) : undefined;
+  }
 }
 
 /** Replaces all in-memory state. `built` must describe the content of `state.backend`. */
@@ -42,6 +56,7 @@ export function restoreState(state: StoreState, compactor: Compactor, built: Bui
   const scheduled = readMark(backend, SCHEDULED_COMPACTION);
   state.index = built.index;
   state.logSpace = built.logSpace;
+  state.prefixUsage = built.prefixUsage;
   state.recordLengths = undefined;
   state.epoch++;
   const newest = Math.max(1, built.revision, finished, scheduled);
@@ -51,13 +66,20 @@ export function restoreState(state: StoreState, compactor: Compactor, built: Bui
 
 /**
  * Returns the index of a backend at once.
- * @param kept the output of `saveIndex` for exactly this content. It is ignored if its layout version differs.
+ * @param kept the output of `saveIndex` for exactly this content. It is ignored if its layout version differs,
+ *   or if it lacks the counters of these rules.
  */
-export function loadIndex(backend: Backend, kept: readonly ArrayBuffer[] | undefined): BuiltIndex {
-  const built = new BuiltIndex();
+export function loadIndex(
+  backend: Backend,
+  kept: readonly ArrayBuffer[] | undefined,
+  rules: readonly PrefixRule[],
+): BuiltIndex {
+  const built = new BuiltIndex(rules);
   const pieces = kept && new Pieces(kept);
-  const [layout, logSpace, revision] = pieces?.numbers() ?? [];
-  if (pieces !== undefined && layout === LAYOUT) {
+  const [layout, logSpace, revision, hasCounters] = pieces?.numbers() ?? [];
+  const loadCounters = (usage: PrefixUsage | undefined): boolean =>
+    usage === undefined || (hasCounters === 1 && usage.load(new Uint8Array(kept!.at(-1)!)));
+  if (pieces !== undefined && layout === LAYOUT && loadCounters(built.prefixUsage)) {
     built.index.load(pieces);
     return Object.assign(built, { logSpace, revision });
   }
@@ -66,15 +88,15 @@ export function loadIndex(backend: Backend, kept: readonly ArrayBuffer[] | undef
   return built;
 }
 
-export function* buildIndex(log: RevisionLog): Steps<BuiltIndex> {
-  const built = new BuiltIndex();
+export function* buildIndex(log: RevisionLog, rules: readonly PrefixRule[]): Steps<BuiltIndex> {
+  const built = new BuiltIndex(rules);
   yield* log.walk(beginIndexing(built, log));
   yield* built.index.endRestore();
   return built;
 }
 
 function beginIndexing(built: BuiltIndex, log: Pick<Backend, "spaceOf">): RevisionWalker {
-  const { index } = built;
+  const { index, prefixUsage } = built;
   const head = new RecordHead();
   index.beginRestore();
   return (main, sub, tombstone, bytes, start, end, length) => {
@@ -82,6 +104,7 @@ function beginIndexing(built: BuiltIndex, log: Pick<Backend, "spaceOf">): Revisi
     const { keyStart, keyEnd, createRevision, version, lease } = head;
     index.restore(bytes, keyStart, keyEnd, main, sub, tombstone, createRevision, version, lease);
     built.logSpace += log.spaceOf(length);
+    if (!tombstone) prefixUsage?.count(bytes, keyStart, keyEnd, length, 1);
     built.revision = main;
   };
 }

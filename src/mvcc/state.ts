@@ -5,6 +5,7 @@ import type { Backend } from "#proto";
 import { KeyRevision } from "./keys/history.js";
 import { KeyIndex } from "./keys/key-index.js";
 import { LARGE_RECORDS_MAX } from "./limits.js";
+import type { PrefixUsage } from "./prefix-usage.js";
 import { keyOfRecord } from "./record.js";
 import type { RecordLengths } from "./record-lengths.js";
 
@@ -34,6 +35,8 @@ export class StoreState {
   index = new KeyIndex();
   /** The size of the revision log without fragmentation: the sum of `backend.spaceOf` over all records. */
   logSpace = 0;
+  /** Undefined without --prefix-quotas. */
+  prefixUsage: PrefixUsage | undefined = undefined;
   /**
    * Incremented whenever the state is rebuilt, so that a paused reader can detect that the store was
    * replaced.

@@ -28,8 +28,11 @@ import { HashCache, HashReader, type RevisionHash } from "./hash.js";
 import { KeyRevision } from "./keys/history.js";
 import { type WriteLimits, writeLimits } from "./limits.js";
 import type { EventSink, Leases } from "./ports.js";
+import type { PrefixRule } from "./prefix-table.js";
+import type { PrefixUsage } from "./prefix-usage.js";
 import { ownedRange, RangeReader, readStored, successorOf } from "./range.js";
 import { RangeStream } from "./range-stream.js";
+import { valueOfRecord } from "./record.js";
 import { type BuiltIndex, buildIndex, loadIndex, restoreState, saveIndex } from "./restore.js";
 import { type StoreCounters, StoreState } from "./state.js";
 import { StepBudget } from "./step-budget.js";
@@ -39,6 +42,8 @@ import { WriteTxn } from "./write-txn.js";
 
 export interface StoreOptions {
   readonly leases: Leases;
+  /** The prefixes whose space is counted. */
+  readonly prefixRules?: readonly PrefixRule[];
   /** Overrides the limits on a single write. */
   readonly limits?: WriteLimits;
   /** Overrides the size of each step of a write or transaction. */
@@ -73,6 +78,7 @@ export interface WriteTrace {
 export class Store implements History {
   private readonly state: StoreState;
   private readonly leases: Leases;
+  private readonly prefixRules: readonly PrefixRule[];
   private readonly write: WriteTxn;
   private readonly txns: TxnRunner;
   private readonly createRunner: () => TxnRunner;
@@ -94,6 +100,7 @@ export class Store implements History {
   constructor(backend: Backend, options: StoreOptions) {
     this.state = new StoreState(backend);
     this.leases = options.leases;
+    this.prefixRules = options.prefixRules ?? [];
     const limits = options.limits ?? writeLimits();
     this.createRunner = () => {
       const write = new WriteTxn(
@@ -125,7 +132,7 @@ export class Store implements History {
    */
   restore(backend: Backend = this.state.backend, keptIndex?: readonly ArrayBuffer[]): void {
     this.state.backend = backend;
-    const built = loadIndex(backend, keptIndex);
+    const built = loadIndex(backend, keptIndex, this.prefixRules);
     this.restoreFrom(built);
     runSteps(built.index.forEachLeased((key, lease) => this.leases.attach(lease, key)));
   }
@@ -136,7 +143,7 @@ export class Store implements History {
    * @returns the function to call at the moment when the backend switches to that database
    */
   *prepareRestore(log: RevisionLog, leases: Pick<Leases, "attach">): Steps<() => void> {
-    const built = yield* buildIndex(log);
+    const built = yield* buildIndex(log, this.prefixRules);
     yield* built.index.forEachLeased((key, lease) => leases.attach(lease, key));
     return () => this.restoreFrom(built);
   }
@@ -181,6 +188,26 @@ export class Store implements History {
   /** The bytes that all revisions would occupy in a fully defragmented database. */
   get logSpace(): number {
     return this.state.logSpace;
+  }
+
+  /** Undefined if no prefixes are counted. A restore replaces it. */
+  get prefixUsage(): PrefixUsage | undefined {
+    return this.state.prefixUsage;
+  }
+
+  /** Returns a view of a key's value, which the next read invalidates. */
+  currentValue(key: Uint8Array): Uint8Array | undefined {
+    const record = this.previousKv(key, this.state.currentRevision + 1);
+    return record && valueOfRecord(record);
+  }
+
+  /** Returns how often a key was overwritten since the last compaction, or undefined if it does not exist. */
+  updatesSinceCompaction(key: Uint8Array): number | undefined {
+    const { compactedRevision, currentRevision, index } = this.state;
+    if (!index.get(key, currentRevision, this.revision)) return undefined;
+    const { created, version } = this.revision;
+    const isOlder = created <= compactedRevision && index.get(key, compactedRevision, this.revision);
+    return version - (isOlder ? this.revision.version : 1);
   }
 
   get counters(): StoreCounters {

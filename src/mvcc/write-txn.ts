@@ -134,6 +134,7 @@ export class WriteTxn {
     backend.appendRevision(this.main, sub, false, record);
     this.state.logSpace += backend.spaceOf(record.length);
     this.budget.addBytes(record.length);
+    this.state.prefixUsage?.count(req.key, 0, req.key.length, record.length, 1);
     counters.puts++;
     counters.putBytes += req.key.length + value.length;
     this.publish(EventType.Put, record);

@@ -140,3 +140,9 @@ export function tooLargeForMemory(bytes: number, bytesMax: number): RpcError {
   const cause = `the values that the request returns or keeps make a message larger than max (${bytes} vs. ${bytesMax})`;
   return row("TooLargeForMemory", ResourceExhausted, `${cause}. Split it, or raise the member's memory limit`);
 }
+
+/** The error for a write that --prefix-quotas has no room for. The arguments are formatted for people. */
+export function prefixQuotaExceeded(prefix: string, used: string, limit: string): RpcError {
+  const cause = `etcdserver: prefix quota exceeded: ${prefix} uses ${used} of ${limit}, including history, and has no room for this write`;
+  return row("PrefixQuotaExceeded", ResourceExhausted, `${cause}. Delete keys and wait for a compaction, or raise the limit with "etcdctl quota set"`);
+}

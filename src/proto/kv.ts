@@ -87,6 +87,9 @@ export class PutRequest implements PutShape {
   }
 }
 
+/** Followed by a prefix, this is the key whose value, such as `2GB`, raises that prefix's quota. */
+export const QUOTA_KEY_PREFIX = "etcd-ts/quota/";
+
 export class DeleteRangeRequest {
   key: Uint8Array = EMPTY_BYTES;
   rangeEnd: Uint8Array = EMPTY_BYTES;

@@ -9,6 +9,7 @@ import { JoiningHost } from "./auto-join/joining-host.js";
 import { Host, type HostParts } from "./host.js";
 import type { Network } from "./network.js";
 import type { Plan } from "./plan.js";
+import { SIM_QUOTAS } from "./prefix-recount.js";
 import { questionsOf } from "./questions.js";
 import type { Recorder } from "./recorder.js";
 import type { World } from "./world.js";
@@ -148,6 +149,7 @@ const FIXED = {
   initialClusterToken: TOKEN,
   maxSnapshots: 2,
   maxWals: 2,
+  prefixQuotas: SIM_QUOTAS,
   compactHashCheckTimeMs: 10_000,
 };
 

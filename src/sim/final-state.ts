@@ -11,6 +11,7 @@ import type { SimCluster } from "./cluster.js";
 import type { FinalState, Kv } from "./history.js";
 import type { Host } from "./host.js";
 import type { Life } from "./life.js";
+import { checkPrefixCounters } from "./prefix-recount.js";
 import type { Recorder } from "./recorder.js";
 import { decodeResult } from "./results.js";
 import { PLAIN_RANGE } from "./workload.js";
@@ -31,6 +32,7 @@ export class FinalStates {
     if (reason !== undefined)
       this.recorder.violate("liveness", `the cluster does not come to rest: ${reason}`);
     for (const host of this.belonging()) {
+      if (host.life !== undefined) checkPrefixCounters(host.life, this.recorder, "at the end");
       if (host.life?.services !== undefined) this.recorder.history.finals.push(stateOf(host, host.life));
     }
   }

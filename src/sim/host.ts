@@ -25,6 +25,7 @@ import { BboltBackend } from "#storage";
 import { EventKind } from "./event-queue.js";
 import { Life } from "./life.js";
 import { around, type Plan } from "./plan.js";
+import { checkPrefixCounters } from "./prefix-recount.js";
 import type { Recorder } from "./recorder.js";
 import { SimDisk } from "./sim-disk.js";
 import { slicingBounds } from "./slicing.js";
@@ -157,7 +158,10 @@ export class Host {
       applyObserver: {
         wantsBodies: plan.comparesBodies,
         onApplied: (entry, outcome) => recorder.applied(life, entry, outcome),
-        onSnapshotInstalled: (index) => recorder.installed(life, index),
+        onSnapshotInstalled: (index) => {
+          recorder.installed(life, index);
+          checkPrefixCounters(life, recorder, "after a snapshot");
+        },
       },
     };
     const ask = this.parts.questionsOf(life);
@@ -201,6 +205,7 @@ export class Host {
     const { life } = this;
     if (life?.server === undefined || life.isOver) return;
     this.parts.recorder.memberEvent(life, "stop");
+    checkPrefixCounters(life, this.parts.recorder, "before a stop");
     life.services = undefined;
     const { server } = life;
     life.server = undefined;
@@ -263,6 +268,7 @@ export class Host {
     life.startedMs = this.parts.world.now;
     life.appliedIndex = server.replica.appliedIndex;
     recorder.started(life);
+    checkPrefixCounters(life, recorder, "after a start");
     recorder.countShortcuts(life);
     server.start({ flush: () => {} });
     server.ready().then(

@@ -231,7 +231,8 @@ export class Workload {
 
 /** Draws one of this many keys. */
 export function keyOf(random: Random, keys: number): string {
-  return `${KEY_PREFIX}${String(random.below(keys)).padStart(2, "0")}`;
+  // Every tenth key ends a segment, for the wildcard of prefix-recount.ts. A slash sorts just before a zero.
+  return `${KEY_PREFIX}${String(random.below(keys)).padStart(2, "0")}`.replace(/0$/, "/");
 }
 
 export const PLAIN_RANGE: RangeOp = {

@@ -11,7 +11,7 @@
 import { Auth, type TokenProvider } from "#auth";
 import { type Logger, panic, runSteps, type Steps } from "#base";
 import { encodeV2Store, Membership, membersOfSnapshot } from "#cluster";
-import { type Environment, featureEnabled, requestTimeoutMs } from "#config";
+import { type Environment, featureEnabled, parsePrefixQuotas, requestTimeoutMs } from "#config";
 import { LeaseKeys, Lessor, ttlSecondsMin } from "#lease";
 import { Store, txnCost, WatchHub, writeLimits } from "#mvcc";
 import {
@@ -82,7 +82,8 @@ export class State {
     this.alarms = new Alarms(backend);
     this.throttles = new Throttles(backend);
     const limits = writeLimits(config.maxTxnOps, maxRequestBytes, bounds?.memory?.writeCopyBytes);
-    this.store = new Store(backend, { leases: this.leases, limits, stepKeys: bounds?.stepKeys });
+    const prefixRules = parsePrefixQuotas(config.prefixQuotas);
+    this.store = new Store(backend, { leases: this.leases, limits, prefixRules, stepKeys: bounds?.stepKeys });
     this.watch = new WatchHub(this.store, {
       random,
       fragmentBytes: bounds?.watchFragmentBytes ?? maxRequestBytes + GRPC_OVERHEAD_BYTES,

@@ -26,6 +26,7 @@ const OWN = [
     "enable-console",
     "force-new-cluster-beside-others",
     "leader-priority",
+    "prefix-quotas",
   ],
 ];
 /** Flags that set no field: the first five are read by name, the others have no effect. */

@@ -4,8 +4,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { backoffMs } from "#base";
-import { ErrNoSpace } from "#proto";
-import { canceled, EtcdError, UnreachableError } from "../errors.js";
+import { canceled, EtcdError, isOutOfSpace, UnreachableError } from "../errors.js";
 import { shareSignal, within } from "../within.js";
 
 const PAUSE_MS_MIN = 50;
@@ -68,8 +67,8 @@ export function isTransient(error: unknown): boolean {
 }
 
 /**
- * Like `isTransient`, for loops that run as long as the application does. They also wait out a NOSPACE alarm.
+ * Like `isTransient`, for loops that run as long as the application does. They also wait out a full database or prefix.
  */
 export function isTransientOrNoSpace(error: unknown): boolean {
-  return isTransient(error) || (error instanceof EtcdError && error.row === ErrNoSpace);
+  return isTransient(error) || (error instanceof EtcdError && isOutOfSpace(error));
 }

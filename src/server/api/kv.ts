@@ -44,6 +44,7 @@ import {
   needsRangeGuards,
   Operation,
   PutHead,
+  PutRequest,
   type RangeRequest,
   rpcpb,
   StatusCode,
@@ -54,6 +55,7 @@ import { OutcomeCallbacks } from "#replica";
 import type { CallObserver } from "#rpc";
 import { noteHealthCheck } from "../clients/session.js";
 import { KEY_COST, READ_COST, STREAM_MESSAGES_PER_REPLY, WHOLE_REPLY_BYTES } from "../limits.js";
+import type { Quotas } from "../quotas/quotas.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { AskedWrite, type WriteChecks, type WriteRequest } from "./asked-write.js";
 import { decodeMessage, failWith, type StreamCall, type UnaryCall, type Unauthorized } from "./call.js";
@@ -92,10 +94,11 @@ export class KvService {
     private readonly members: Pick<Membership, "mayBeBefore37">,
     private readonly responder: Responder,
     private readonly tasks: Pick<BackgroundTasks, "compact" | "noSpace">,
+    private readonly quotas: Quotas | undefined,
     environment: Pick<Environment, "bounds" | "clock" | "config">,
   ) {
     const { maxTxnOps } = environment.config;
-    this.checks = { store, authorizer: responder.authorizer, noSpace: tasks.noSpace, maxTxnOps };
+    this.checks = { store, authorizer: responder.authorizer, noSpace: tasks.noSpace, quotas, maxTxnOps };
     const memory = environment.bounds?.memory;
     const wholeBytes = lowered(WHOLE_REPLY_BYTES, memory?.wholeResponseBytes);
     this.ranges = new Ranges(
@@ -163,7 +166,10 @@ export class KvService {
     return reply;
   }
 
+  /** Without quotas, a put never has to wait, so it needs no plan and is not even decoded. */
   readonly put = (call: Unauthorized<UnaryCall>, message: Uint8Array): void => {
+    if (this.quotas !== undefined)
+      return this.advance(new AskedWrite(this.checks, call, message, decodePutRequest(message)));
     const head = decodePutHead(message, 0, message.length, putHead);
     const rejection = this.tasks.noSpace.rejection(putCost(head), checkPut(head));
     if (rejection !== undefined) return failWith(call, rejection);
@@ -190,6 +196,8 @@ export class KvService {
     switch (step.kind) {
       case "reject":
         return failWith(write.call, step.error);
+      case "overQuota":
+        return failWith(write.call, this.quotas!.reject(step.counter));
       case "catchUp":
         write.keep();
         return this.catchUp(write.call, () => this.advance(write, plan));
@@ -206,10 +214,14 @@ export class KvService {
     this.responder.read(call, undefined, () => this.responder.scheduler.resume(call, then));
   }
 
-  private propose({ call, message, request }: AskedWrite, { estimate, countedBytes }: Proposal): void {
+  private propose(
+    { call, charges, message, request }: AskedWrite,
+    { estimate, countedBytes }: Proposal,
+  ): void {
     const { responder } = this;
     const { operation, body, Reply } = this.entryOf(request, message);
     const reply = new Reply(call, responder);
+    if (charges.length > 0) reply.release = this.quotas?.hold(charges);
     let cost = workOf(estimate, message);
     if (this.checksLeases(call)) cost += costOfLeases(this.leases, leasesOf(request));
     // Every member copies the values that are kept, and does so again at each start if that has killed it.
@@ -223,6 +235,8 @@ export class KvService {
 
   /** Encodes a request so that it means the same to the members of every version. */
   private entryOf(request: WriteRequest, message: Uint8Array): WriteEntry {
+    if (request instanceof PutRequest)
+      return { operation: Operation.Put, body: canonicalPut(message), Reply: WriteReply };
     if (request instanceof DeleteRangeRequest)
       return {
         operation: Operation.DeleteRange,

@@ -143,6 +143,9 @@ class PendingRead<Call extends Unauthorized<unknown>, Request> extends ReadWaite
 
 /** Responds to a write when its log entry is applied: the header, then the body that applying it produced. */
 export class WriteReply extends Waiter {
+  /** Ends the write's charge on the quotas of its prefixes. */
+  declare release?: (() => void) | undefined;
+
   constructor(
     private readonly asked: Unauthorized<UnaryCall>,
     private readonly responder: Responder,
@@ -152,6 +155,7 @@ export class WriteReply extends Waiter {
 
   /** The call is authorized by now, because every member checks the user when it applies the entry. */
   onApplied(outcome: EntryOutcome): void {
+    this.release?.();
     const call = this.asked as UnaryCall;
     if (call.cancelled) return;
     call.agreedMs = outcome.beganMs;
@@ -163,6 +167,7 @@ export class WriteReply extends Waiter {
   }
 
   onFailed(error: RpcError): void {
+    this.release?.();
     if (!this.asked.cancelled) failWith(this.asked, error);
   }
 }

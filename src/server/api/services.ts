@@ -10,6 +10,7 @@ import type { PasswordHasher } from "../auth/password-hash.js";
 import { Clients } from "../clients/clients.js";
 import { Scheduler } from "../clients/scheduler.js";
 import { Throttling } from "../clients/throttling.js";
+import { Quotas } from "../quotas/quotas.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { Admission } from "./admission.js";
 import { AuthService } from "./auth.js";
@@ -33,6 +34,8 @@ export class Services {
   readonly throttling: Throttling;
   readonly clientsService: ClientsService;
   readonly health: HealthService;
+  /** Undefined without --prefix-quotas. */
+  readonly quotas: Quotas | undefined;
   readonly kv: KvService;
   readonly lease: LeaseService;
   readonly watch: WatchService;
@@ -77,7 +80,8 @@ export class Services {
       auditor,
     );
     this.health = new HealthService(logger);
-    this.kv = new KvService(store, leases, members, responder, tasks, environment);
+    this.quotas = store.prefixUsage && new Quotas(store);
+    this.kv = new KvService(store, leases, members, responder, tasks, this.quotas, environment);
     this.lease = new LeaseService(leases, responder, tasks, leaderGuard, clock);
     this.watch = new WatchService(state.watch, authorizer, leaderGuard, clock);
     this.cluster = new ClusterService(members, responder, tasks, environment);

@@ -1,16 +1,17 @@
 // Tests the decision about a write, with facts that change during each of its waits.
 
 import { expect, test } from "vitest";
-import type { Estimate } from "#mvcc";
+import type { Estimate, PrefixCounter } from "#mvcc";
 import { ErrNoSpace, ErrPermissionDenied, ErrTooManyOps, type RpcError } from "#proto";
 import { planWrite } from "./write-plan.js";
 
-type Moment = Partial<Estimate & Record<"fault" | "denial", RpcError>>;
+type Moment = Partial<Estimate & Record<"fault" | "denial", RpcError> & { full: PrefixCounter }>;
 
 const CHEAP: Estimate = { cost: 0, bytes: 0, rejection: undefined, needsCount: false, needsCatchUp: false };
 const DENIED: Moment = { denial: ErrPermissionDenied };
 const LARGE: Moment = { rejection: ErrTooManyOps };
 const GUESSED: Moment = { ...LARGE, needsCount: true };
+const FULL: Moment = { full: {} as PrefixCounter };
 const KEEPS: Moment = { needsCatchUp: true };
 
 /** Returns the expensive checks and the steps in their order. Each wait leads to the next moment. */
@@ -20,6 +21,7 @@ function trace(needsPermission: boolean, moments: readonly Moment[]): string {
   const plan = planWrite({
     needsPermission,
     fault: () => moments[now].fault,
+    fullPrefix: () => moments[now].full,
     denial: () => {
       words.push("authorize");
       return moments[now].denial;
@@ -51,6 +53,8 @@ test.each<[string, boolean, Moment[], string]>([
   ["a count refutes a guess", true, [GUESSED, {}], "authorize estimate count authorize estimate7 propose"],
   ["a count confirms a guess", true, [GUESSED, LARGE], "authorize estimate count authorize estimate7 TooManyOps"],
   ["a count may uncover kept values", false, [GUESSED, KEEPS, KEEPS], "estimate authorize count estimate7 catchUp estimate7 propose"],
+  ["a full prefix is confirmed", false, [FULL, FULL], "estimate catchUp estimate overQuota"],
+  ["a limit that was just raised counts", false, [FULL, {}], "estimate catchUp estimate propose"],
 ])("%s", (_name, needsPermission, moments, expected) => {
   expect(trace(needsPermission, moments)).toBe(expected);
 });

@@ -4,21 +4,24 @@
 // The decision is pure. It yields what it has to wait for, and kv.ts resumes it afterwards. Anything may change
 // during a wait, so all checks run again after each.
 
-import type { Estimate } from "#mvcc";
+import type { Estimate, PrefixCounter } from "#mvcc";
 import type { RpcError } from "#proto";
 
 /** What this member knows about one write at the moment. These are functions because they can be expensive. */
 export interface WriteFacts {
-  /** Every member authorizes the entry, so this one need not, unless the checks do work for the caller. */
+  /** Every member authorizes the entry, so this one need not, unless the checks read ranges or quotas. */
   readonly needsPermission: boolean;
   /** Why the request is invalid, or the database has no space for it. */
   fault(): RpcError | undefined;
   denial(): RpcError | undefined;
   estimate(countedBytes: number | undefined): Estimate;
+  /** A prefix whose quota has no room for the write. */
+  fullPrefix(): PrefixCounter | undefined;
 }
 
 export type WriteStep =
   | { readonly kind: "reject"; readonly error: RpcError }
+  | { readonly kind: "overQuota"; readonly counter: PrefixCounter }
   /** Wait until this member has applied everything that is committed. */
   | { readonly kind: "catchUp" }
   /** Count the response, and resume the plan with its size in bytes. */
@@ -65,5 +68,8 @@ function judge(facts: WriteFacts, countedBytes: number | undefined): Verdict {
   const { needsCatchUp: mayBeStale, needsCount, rejection } = estimate;
   if (needsCount) return { step: { kind: "count" }, mayBeStale };
   if (rejection !== undefined) return { step: { kind: "reject", error: rejection }, mayBeStale };
+  const counter = facts.fullPrefix();
+  // The limit may have been raised, or the key created, through another member.
+  if (counter !== undefined) return { step: { kind: "overQuota", counter }, mayBeStale: true };
   return { step: { kind: "propose", estimate, countedBytes }, mayBeStale };
 }

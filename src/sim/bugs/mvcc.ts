@@ -64,6 +64,12 @@ export const MVCC_BUGS: readonly PlantedBug[] = [
     ],
   },
   {
+    name: "tombstonesRecounted",
+    breaks:
+      "the recount after a crash or a snapshot charges prefixes for tombstones, which compaction never subtracts",
+    patches: [{ file: "mvcc/restore.js", find: "if (!tombstone)", replace: "if (true)" }],
+  },
+  {
     name: "progressBeforeQueuedEvents",
     breaks:
       "a progress notice goes to the head of the stream's queue, before events that it promises to have been sent",

@@ -1,0 +1,132 @@
+// Tests --prefix-quotas with a real member: what a full prefix rejects, and how its tenant gets out.
+
+import { expect, onTestFinished, test } from "vitest";
+import { Client, type ClientConfig, EtcdError, op } from "#client";
+import { StatusCode } from "#proto";
+import { Etcd } from "./etcd.js";
+
+const FULL = /prefix quota exceeded: "\/a\/" uses \d+ kB of 100 kB.*etcdctl quota set/;
+
+const kB = (count: number): Uint8Array => new Uint8Array(count * 1000);
+
+async function start(): Promise<{
+  client: Client;
+  url: string;
+  connect(more: Partial<ClientConfig>): Client;
+}> {
+  const settings = {
+    listenClientUrls: ["http://127.0.0.1:0"],
+    listenPeerUrls: [],
+    bcryptCost: 4,
+    prefixQuotas: ["/*/=100kB"],
+  };
+  const etcd = await Etcd.start({ ...settings, logLevel: "error" }, { memory: true });
+  onTestFinished(() => etcd.stop());
+  const url = `http://127.0.0.1:${etcd.clientPort()}`;
+  const connect = (more: Partial<ClientConfig>): Client => {
+    const client = new Client({ endpoints: [url], ...more });
+    onTestFinished(() => client.close());
+    return client;
+  };
+  return { client: connect({}), url, connect };
+}
+
+/** Returns how many writes succeed before the quota rejects one. */
+async function untilFull(write: (i: number) => Promise<unknown>): Promise<number> {
+  for (let i = 0; i < 1000; i++) {
+    const error = await write(i).catch((thrown: unknown) => thrown);
+    if (!(error instanceof EtcdError)) continue;
+    expect(error).toMatchObject({
+      code: StatusCode.ResourceExhausted,
+      retryable: false,
+      text: expect.stringMatching(FULL),
+    });
+    return i;
+  }
+  throw new Error("no write was rejected");
+}
+
+test("a full prefix stops only itself, and works again after a delete and a compaction", async () => {
+  const { client } = await start();
+  const { kv } = client;
+  expect(await untilFull((i) => kv.put(`/a/${i}`, kB(10)))).toBe(9);
+  await kv.put("/b/1", kB(90));
+  await kv.put("elsewhere", kB(500));
+  expect((await client.maintenance.alarms()).alarms).toEqual([]);
+  const { header } = await kv.txn({ success: [op.delete("/a/0"), op.get("/a/1")] });
+  await expect(kv.put("/a/new", kB(10))).rejects.toThrow(FULL);
+  await kv.compact(header.revision, { physical: true });
+  await kv.put("/a/new", kB(10));
+});
+
+test("each kind of runaway leaves the reserve that the way out needs", async () => {
+  const { kv } = (await start()).client;
+  await kv.put("/a/leader", kB(0.5));
+  await kv.put("/a/object", kB(10));
+  await untilFull(() => kv.put("/a/loop", kB(1)));
+  const locks = await untilFull((i) => kv.put(`/a/lock${i}`, kB(0.25)));
+  expect(locks).toBeGreaterThan(40);
+  await expect(kv.put("/a/object", kB(13))).rejects.toThrow(FULL);
+  expect(await untilFull(() => kv.put("/a/object", kB(11.5)))).toBe(2);
+  for (let i = 0; i < 10; i++) await kv.put("/a/leader", kB(0.5));
+  expect(await untilFull((i) => kv.put(`/a/lock${i}`, kB(4)))).toBe(4);
+});
+
+test("writes in flight count, and a failed one leaves no charge", async () => {
+  const { kv } = (await start()).client;
+  await expect(kv.put("/a/x", kB(90), { lease: 7n })).rejects.toThrow("lease not found");
+  const burst = await Promise.allSettled(Array.from({ length: 200 }, (_, i) => kv.put(`/a/${i}`, kB(2))));
+  expect(burst.filter(({ status }) => status === "fulfilled").length).toBeOneOf([43, 44]);
+});
+
+test("a transaction is charged for its larger branch, with nested and kept values", async () => {
+  const { kv } = (await start()).client;
+  const [one, two] = [op.put("/a/1", kB(95)), op.put("/a/2", kB(10))];
+  await expect(kv.txn({ failure: [one, op.txn({ success: [two] })] })).rejects.toThrow("uses 0 B of 100 kB");
+  await kv.txn({ success: [one], failure: [one] });
+  await expect(kv.put("/a/1", "", { ignoreValue: true })).rejects.toThrow(FULL);
+});
+
+test("JSON, locks and elections meet the quota too", async () => {
+  const { client, url } = await start();
+  const post = (path: string, body: object): Promise<Response> =>
+    fetch(`${url}/v3/${path}`, { method: "POST", body: JSON.stringify(body) });
+  await client.kv.put("/a/1", kB(99.7));
+  const [name, value] = [btoa("/a/x"), btoa("v".repeat(999))];
+  const put = await post("kv/put", { key: name, value });
+  expect([put.status, await put.text()]).toEqual([429, expect.stringContaining("prefix quota exceeded")]);
+  const campaign = await post("election/campaign", { name, value });
+  expect([campaign.status, await campaign.text()]).toEqual([
+    429,
+    expect.stringContaining("prefix quota exceeded"),
+  ]);
+  expect((await post("lock/lock", { name })).status).toBe(200);
+});
+
+test("a stranger learns nothing, and a tenant cannot raise its own limit", async () => {
+  const { client, connect } = await start();
+  for (const name of ["root", "a", "b"]) {
+    await client.auth.addUser(name, "pw");
+    await client.auth.addRole(name);
+    await client.auth.grantRole(name, name);
+    await client.auth.grantPermission(name, "readwrite", `/${name}/`, { prefix: true });
+  }
+  await client.auth.enable();
+  const [root, a, b] = ["root", "a", "b"].map((username) => connect({ username, password: "pw" }).kv);
+  await a.put("/a/1", kB(90));
+  await expect(b.put("/a/2", kB(90))).rejects.toThrow("permission denied");
+  await expect(b.txn({ success: [op.put("/a/2", kB(90))] })).rejects.toThrow("permission denied");
+  await expect(a.put("etcd-ts/quota//a/", "1GB")).rejects.toThrow("permission denied");
+  for (const ignored of ["lots", "1kB"]) {
+    await root.put("etcd-ts/quota//a/", ignored);
+    await expect(root.put("/a/2", kB(90))).rejects.toThrow(FULL);
+  }
+  await root.put("etcd-ts/quota//a/", "1 MB\n");
+  await a.put("/a/2", kB(90));
+});
+
+test("a bad pattern prevents the start", async () => {
+  await expect(Etcd.start({ prefixQuotas: ["/a/*=1MB"] }, { memory: true })).rejects.toThrow(
+    'invalid --prefix-quotas "/a/*=1MB": * must',
+  );
+});
