@@ -133,8 +133,6 @@ export const BUDGETS = {
   tinyDataBytes: 64,
   /** How many PINGs may violate the keepalive policy before GOAWAY is sent. Go's gRPC allows two. */
   pingStrikes: 2,
-  /** How long a server may delay the acknowledgement of a PING that follows a response (delayed-ack.ts). */
-  pingAckDelayMs: 10,
 
   // -- new connections and timeouts ---------------------------------------------------------------------
 

@@ -11,7 +11,6 @@ import type { CutReason } from "../http2/abuse.js";
 import { CLOSED_BY_US } from "../http2/closed-streams.js";
 import { Http2Connection } from "../http2/connection.js";
 import { type ConnectionGroup, sweeps } from "../http2/connection-group.js";
-import { DelayedAck } from "../http2/delayed-ack.js";
 import type { FrameReader } from "../http2/frame-reader.js";
 import { writeGoaway, writeHeaders, writePing, writeSettings } from "../http2/frame-writer.js";
 import type { HeaderBlock } from "../http2/hpack-decoder.js";
@@ -97,7 +96,6 @@ export class ServerConnection extends Http2Connection {
   private readonly queueWatch = new StallWatch(BUDGETS.unreadMs);
   private sentAtSweep = 0;
   private lastPingAt = Number.NEGATIVE_INFINITY;
-  private readonly delayedAck: DelayedAck = new DelayedAck(this, this.group.clock);
   private pingStrikes = 0;
   private sentAtLastPing = 0;
   private drain = DRAIN_NONE;
@@ -376,12 +374,8 @@ export class ServerConnection extends Http2Connection {
     const now = this.group.clock.now();
     const since = now - this.lastPingAt;
     this.lastPingAt = now;
-    const followsResponse = this.sender.framesSent !== this.sentAtLastPing;
-    // A timer pays off only for frequent pings. While output is queued, the client needs an exact estimate to
-    // size its windows.
-    const isBusy = followsResponse && since < 2 * BUDGETS.pingAckDelayMs;
-    this.delayedAck.acknowledge(buf, start, isBusy && this.sender.queuedBytes === 0);
-    if (followsResponse) {
+    writePing(this.out, true, buf, start);
+    if (this.sender.framesSent !== this.sentAtLastPing) {
       this.sentAtLastPing = this.sender.framesSent;
       this.pingStrikes = 0;
       return true;

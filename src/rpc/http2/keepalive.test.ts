@@ -19,7 +19,6 @@ import {
   settings,
   windowUpdate,
 } from "../../../test/compatibility/http2/raw-client.js";
-import { BUDGETS } from "../budgets.js";
 import { RpcServer, type RpcServerOptions } from "../grpc/server.js";
 import type { ServerCall } from "../grpc/server-call.js";
 import { dial } from "../net/dial.js";
@@ -117,31 +116,6 @@ test("a response between pings resets the strikes", async () => {
     await pingOnce(client, `n${i}`);
   }
   expect(client.frames.some((f) => f.type === GOAWAY)).toBe(false);
-  client.destroy();
-});
-
-test("a ping that closely follows a response and another ping is acknowledged late, but in order", async () => {
-  const client = await open();
-  const acknowledged = () =>
-    client.frames.filter((f) => f.type === PING).map((f) => String(f.payload).trim());
-  let id = -1;
-  const echo = async () => {
-    id += 2;
-    client.send(call(id));
-    expect(await client.until((f) => f.type === DATA && f.streamId === id)).toBeDefined();
-  };
-  await pingOnce(client, "first");
-  await echo();
-  client.send(ping("late"));
-  await echo();
-  expect(acknowledged()).toEqual(["first"]);
-  clock.advance(BUDGETS.pingAckDelayMs);
-  await echo();
-  expect(acknowledged()).toEqual(["first", "late"]);
-  client.send(ping("waits"));
-  await echo();
-  await pingOnce(client, "follows");
-  expect(acknowledged()).toEqual(["first", "late", "waits", "follows"]);
   client.destroy();
 });
 
