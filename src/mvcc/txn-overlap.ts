@@ -27,6 +27,7 @@ import {
   type RpcError,
   TxnRequest,
 } from "#proto";
+import { hashBytes } from "./keys/hash.js";
 import { exclusiveEndOf } from "./range.js";
 
 /** Checks both branches of a transaction. */
@@ -67,16 +68,20 @@ function firstKey(a: string, b: string): string {
   return b;
 }
 
-/**
- * A fast path that needs no sets: a conflict is impossible with at most one write and no nested transaction.
- */
+/** A fast path that needs no strings. A single write cannot conflict, nor can puts whose keys' hashes differ. */
 function mayOverlap(ops: readonly RequestOp[]): boolean {
-  let writes = 0;
+  let puts = 0;
+  let deletes = 0;
   for (const op of ops) {
     if (op instanceof TxnRequest) return true;
-    if (op instanceof PutRequest || op instanceof DeleteRangeRequest) writes++;
+    if (op instanceof PutRequest) puts++;
+    else if (op instanceof DeleteRangeRequest) deletes++;
   }
-  return writes > 1;
+  if (deletes > 0) return puts > 0;
+  if (puts <= 1) return false;
+  const hashes = new Int32Array(puts);
+  for (const op of ops) if (op instanceof PutRequest) hashes[--puts] = hashBytes(op.key);
+  return hashes.sort().some((hash, i) => i > 0 && hash === hashes[i - 1]);
 }
 
 class Footprint {
