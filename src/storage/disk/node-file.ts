@@ -7,7 +7,6 @@ import { promisify } from "node:util";
 import { DiskError, type DiskFile, errorCode } from "#base";
 
 const read = promisify(fs.read);
-const write = promisify(fs.write);
 const fdatasync = promisify(fs.fdatasync);
 const fsync = promisify(fs.fsync);
 const ftruncate = promisify(fs.ftruncate);
@@ -50,13 +49,17 @@ export class NodeFile implements DiskFile {
     return buffer;
   }
 
-  async write(position: number, bytes: Uint8Array): Promise<void> {
-    for (let written = 0; written < bytes.length; ) {
-      const writing = write(this.fd, bytes, written, bytes.length - written, position + written);
-      const { bytesWritten } = await settle("write", this.path, writing);
-      if (bytesWritten === 0) throw new DiskError("ENOSPC", "write", this.path);
-      written += bytesWritten;
-    }
+  /** Every write of a client waits for this, so it takes only one promise. */
+  write(position: number, bytes: Uint8Array): Promise<void> {
+    if (bytes.length === 0) return Promise.resolve();
+    return new Promise((resolve, reject) => {
+      fs.write(this.fd, bytes, 0, bytes.length, position, (error, count) => {
+        if (error !== null) reject(diskError(error, "write", this.path));
+        else if (count === 0) reject(new DiskError("ENOSPC", "write", this.path));
+        else if (count < bytes.length) resolve(this.write(position + count, bytes.subarray(count)));
+        else resolve();
+      });
+    });
   }
 
   writeSync(position: number, bytes: Uint8Array): void {
