@@ -117,12 +117,13 @@ export class Peers {
     return stranger;
   }
 
-  send(messages: readonly RaftMessage[]): void {
+  send(messages: readonly RaftMessage[], first?: MemberId): void {
     for (let i = 0; i < messages.length; i++) {
       const message = messages[i];
       if (isOutdated(message, messages[i + 1])) continue;
       (this.members.get(message.to) ?? this.strangers.get(message.to))?.send(message);
     }
+    if (first !== undefined) this.members.get(first)?.flush();
     for (const peer of this.members.values()) peer.flush();
   }
 

@@ -60,6 +60,11 @@ function takesPart({ state, wantsAnnouncements }: Progress): boolean {
   return wantsAnnouncements && state === ProgressState.Replicate;
 }
 
+/** Whether a follower knows the commit index without being told. If it lost the announcement, a heartbeat tells it. */
+export function hasCommittedEarly({ announced, log }: Raft, member: Progress): boolean {
+  return !member.isLearner && takesPart(member) && Math.min(announced, member.match) >= log.committed;
+}
+
 /** Handles an announcement on a follower. It gets no response. */
 export function onAnnouncement(raft: Raft, index: number): void {
   raft.announced = Math.max(raft.announced, index);

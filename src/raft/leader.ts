@@ -4,14 +4,14 @@
 
 import { MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { tickLeaderContact } from "./contact.js";
-import { announce } from "./early-commit.js";
+import { announce, hasCommittedEarly } from "./early-commit.js";
 import { describeMember } from "./messages.js";
 import { type Progress, ProgressState } from "./progress.js";
 import { handleProposal } from "./proposal.js";
 import type { Raft } from "./raft.js";
 import { closeReads, confirmReads, handleReadIndex, releaseReads } from "./read-index.js";
 import { onReceipt } from "./receipts.js";
-import { broadcastAppend, broadcastHeartbeat, maybeCommit, maybeSendAppend } from "./replication.js";
+import { broadcastHeartbeat, maybeCommit, maybeSendAppend } from "./replication.js";
 import { StepResult } from "./role.js";
 
 export function tickLeader(raft: Raft): void {
@@ -142,7 +142,7 @@ function onAppendAccepted(raft: Raft, m: RaftMessage, member: Progress): void {
   }
   if (maybeCommit(raft)) {
     releaseReads(raft);
-    broadcastAppend(raft);
+    broadcastCommit(raft);
   } else if (!isSelf && member.canBumpCommit(raft.log.committed)) {
     maybeSendAppend(raft, member, true);
   }
@@ -151,6 +151,11 @@ function onAppendAccepted(raft: Raft, m: RaftMessage, member: Progress): void {
   while (maybeSendAppend(raft, member, false)) {}
   // If the target of a leadership transfer has now caught up, tell it to campaign.
   if (member.id === raft.transferee && member.match === raft.log.lastIndex) sendTimeoutNow(raft, member);
+}
+
+function broadcastCommit(raft: Raft): void {
+  for (const member of raft.tracker.members)
+    if (member.id !== raft.id) maybeSendAppend(raft, member, !hasCommittedEarly(raft, member));
 }
 
 function onHeartbeatResponse(raft: Raft, m: RaftMessage, member: Progress): void {

@@ -17,11 +17,11 @@ import { type Environment, lowered } from "#config";
 import { type Entry, MESSAGE_TYPE_NAMES, MessageType, NO_MEMBER, type RaftMessage } from "#proto";
 import { type MemoryLogStorage, type RawNode, type Ready, STEP_RESULT_TEXTS, StepResult } from "#raft";
 import { type AppendListener, AppendQueue, type LogWriter, type SnapshotInstaller } from "./append-queue.js";
-import { CommitUpdates } from "./commit-updates.js";
 import type { Committer } from "./committer.js";
 import { DiskBacklog } from "./disk-backlog.js";
 import { ForwardedProposals } from "./forwarded-proposals.js";
 import { APPLY_TURN_MS, DISK_BACKLOG_BYTES_MAX, QUEUED_ENTRY_BYTES, RESPONSES_TOGETHER } from "./limits.js";
+import { Outbox } from "./outbox.js";
 import type { Links, ReplicaObserver } from "./ports.js";
 import type { Proposals } from "./proposals.js";
 import type { LinearizableReads } from "./reads.js";
@@ -54,7 +54,7 @@ export interface DriverHost {
 export class RaftDriver implements AppendListener {
   readonly appends: AppendQueue;
   readonly backlog: DiskBacklog;
-  readonly commitUpdates: CommitUpdates;
+  readonly outbox: Outbox;
   /** Ticks of a leader that came a whole tick too late, so that its heartbeats were late. */
   lateTicks = 0;
   /** The highest commit index that a leader has reported before it had sent the entries up to there. */
@@ -63,8 +63,6 @@ export class RaftDriver implements AppendListener {
   private readonly rejections: LimitedLog;
   private readonly forwarded = new ForwardedProposals();
   private readonly localId: bigint;
-  /** Messages to other members that leave at the next opportunity. */
-  private outbox: RaftMessage[] = [];
   private scheduled = false;
   private stopped = false;
   private hasTurned = false;
@@ -90,7 +88,7 @@ export class RaftDriver implements AppendListener {
     this.unappliedBytesMax = backlogMax / 4;
     this.localId = node.basicStatus().id;
     this.rejections = new LimitedLog(logger, clock);
-    this.commitUpdates = new CommitUpdates(host.links, clock);
+    this.outbox = new Outbox(host.links);
     this.appends = new AppendQueue(storage, wal, host.installer, this, clock);
     const heldLogBytes = (): number => host.snapshots?.heldBytes ?? 0;
     this.backlog = new DiskBacklog(this.appends, host.committer, node, backlogMax, logger, heldLogBytes);
@@ -99,7 +97,6 @@ export class RaftDriver implements AppendListener {
   stop(): void {
     this.stopped = true;
     this.appends.stop();
-    this.commitUpdates.stop();
   }
 
   /**
@@ -173,14 +170,6 @@ export class RaftDriver implements AppendListener {
     this.environment.failure.report(error);
   }
 
-  /** Sends the messages that wait for the end of the turn. */
-  flush(): void {
-    const { outbox } = this;
-    if (outbox.length === 0) return;
-    this.outbox = [];
-    this.commitUpdates.send(outbox);
-  }
-
   /**
    * A candidate cannot tell anyone of its term before that is durable, and ignores the old leader from then on.
    * So a member with a hung disk would stop serving if it took the offer of leadership.
@@ -201,8 +190,7 @@ export class RaftDriver implements AppendListener {
 
   private step(message: RaftMessage): void {
     const result = this.node.step(message);
-    if (message.type === MessageType.Prop) this.commitUpdates.onForwarded(message.from, this.node.last.index);
-    else this.commitUpdates.onReceived(message);
+    this.outbox.onReceived(message);
     if (result === StepResult.Ok) return;
     // A new member knows no members until it has their entries, or a snapshot that may take minutes to
     // arrive.
@@ -228,7 +216,7 @@ export class RaftDriver implements AppendListener {
       if (readAttempt > 0) node.readIndex(uint64Bytes(readAttempt));
       if (proposals.queued.length > 0) proposals.give(this.canPropose);
       while (node.hasReady() && !this.stopped) this.handle(node.ready());
-      if (!this.stopped) this.flush();
+      if (!this.stopped) this.outbox.flush();
       this.isSwamped = this.isBetweenSlices && !this.fitsFrom(host.committer.appliedIndex + 1);
       if (!this.hasTurned) {
         this.hasTurned = true;
@@ -244,15 +232,17 @@ export class RaftDriver implements AppendListener {
   };
 
   private handle(ready: Ready): void {
+    let toAppend: RaftMessage | undefined;
     let toApply: RaftMessage | undefined;
     for (const message of ready.messages) {
-      if (message.type === MessageType.StorageAppend) this.appends.add(message);
+      if (message.type === MessageType.StorageAppend) toAppend = message;
       else if (message.type === MessageType.StorageApply) toApply = message;
       else if (message.type === MessageType.Snap) this.host.sendSnapshot(message);
-      else this.outbox.push(message);
+      else this.outbox.add(message);
     }
-    // The other members work on these messages while this one applies.
-    this.flush();
+    // The other members work on these messages while this one writes and applies.
+    this.outbox.flush();
+    if (toAppend !== undefined) this.appends.add(toAppend);
     // The same member may lead again in a later term, with another log.
     if (ready.softState !== undefined || this.node.term !== this.term)
       this.host.reads.onLeaderChanged(this.node.commitIndex);
@@ -322,7 +312,7 @@ export class RaftDriver implements AppendListener {
   private deliver(responses: readonly RaftMessage[]): void {
     for (const response of responses) {
       if (response.to === this.localId) this.node.stepOwn(response);
-      else this.outbox.push(response);
+      else this.outbox.add(response);
     }
   }
 }

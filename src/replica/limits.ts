@@ -94,8 +94,6 @@ export const SLICE_MS = 10;
  * that bound first, and so makes the member reject its clients instead of letting them wait.
  */
 export const OVERFULL_BACKLOGS = 1.25;
-/** How long a leader may hold a commit update, in case the next append supersedes it (commit-updates.ts). */
-export const COMMIT_UPDATE_DELAY_MS = 5;
 /** Interval for timeouts, expired leases and progress notices. */
 export const TICK_MS = 100;
 /** Time between two commits of the backend, unless configured. */

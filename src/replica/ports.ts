@@ -54,7 +54,8 @@ export interface StateMachine {
  * `Replica.onSnapshotSent`.
  */
 export interface Links {
-  send(messages: readonly RaftMessage[]): void;
+  /** @param first a member whose messages should leave before the others' */
+  send(messages: readonly RaftMessage[], first?: MemberId): void;
   sendSnapshot(transfer: SnapshotTransfer): void;
   /** Whether messages to a member may arrive, as far as is known. */
   reaches(id: MemberId): boolean;

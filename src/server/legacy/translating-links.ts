@@ -14,9 +14,10 @@ import { mayBeWrappedV2, translateWrappedV2 } from "#state";
 export function translatingLinks(links: Links, members: Pick<Membership, "mayBeBefore35">): Links {
   return {
     // etcd 3.4 applies the wrapped request, and would panic on its translation.
-    send: (messages) =>
+    send: (messages, first) =>
       links.send(
         messages.some(mayNeedTranslation) && !members.mayBeBefore35 ? messages.map(translate) : messages,
+        first,
       ),
     sendSnapshot: (transfer) => links.sendSnapshot(transfer),
     reaches: (id) => links.reaches(id),
