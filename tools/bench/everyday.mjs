@@ -1,4 +1,4 @@
-// The benchmark's everyday section runs ordinary workloads on clusters as they are deployed: three members with
+// The benchmark's everyday section runs ordinary workloads on clusters as they are deployed: members with
 // mTLS and a distance between them, and more than one client. The Go program in everyday/ starts the clusters
 // and measures, and this file reports its results.
 
@@ -7,11 +7,11 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { buildGoProgram } from "./go-program.mjs";
-import { median } from "./report.mjs";
-import { EVERYDAY_TARGETS, NONE } from "./targets.mjs";
+import { median, percentile } from "./report.mjs";
+import { EVERYDAY_TARGETS, NO_WORSE, NONE } from "./targets.mjs";
 
-/** Each of three members has a client port, a peer port, and a relay in front of that. */
-const PORTS_PER_CLUSTER = 9;
+/** Each member has a client port, a peer port, and a relay in front of that. */
+const PORTS_PER_MEMBER = 3;
 
 /**
  * @typedef {{rate: number, cpuMs: number, failed: number}} Sample
@@ -23,35 +23,44 @@ export async function measureEveryday(pair, report, sizes, directory, ports) {
   if (!pair.other.owned) throw new Error("the everyday section starts all members itself: leave out --other");
   for (const endpoint of pair.both) await endpoint.stop("SIGKILL");
   const program = buildGoProgram(join(import.meta.dirname, "everyday"), join(directory, "everyday"));
-  const { earlier, rounds, roundTripsMs, spanMs, workloads } = sizes;
+  const { earlier, members, rbac, rounds, roundTripsMs, spanMs, steadyRates, warmUpMs, workloads } = sizes;
   const commands = pair.both.map(({ command }) => command);
   if (earlier !== undefined) commands.push([process.execPath, earlier]);
+  const isSteady = steadyRates.length > 0;
   const isWhole = workloads === "";
   for (const ms of roundTripsMs) {
     // A selection gets its own name, so that it does not replace the whole section in a document.
-    report.begin(`Everyday at ${ms} ms${isWhole ? "" : ", selected"}: ${rounds} × ${spanMs / 1000} s`);
+    const deployment = `${members} member${members === 1 ? "" : "s"}${rbac ? " with RBAC" : ""} at ${ms} ms`;
+    report.begin(
+      `${isSteady ? "Steady" : "Everyday"}, ${deployment}${isWhole ? "" : ", selected"}: ${rounds} × ${spanMs / 1000} s`,
+    );
     const args = [
       `-dir=${directory}`,
       `-rtt=${ms}ms`,
       `-rounds=${rounds}`,
       `-span=${spanMs}ms`,
       `-only=${workloads}`,
+      `-rbac=${rbac}`,
+      `-steady=${steadyRates}`,
+      `-warm-up=${warmUpMs}ms`,
     ];
-    for (const command of commands) args.push(await planOf(command, ports));
-    const targets = EVERYDAY_TARGETS[ms] ?? {};
+    for (const command of commands) args.push(await planOf(command, members, ports));
+    const targets = EVERYDAY_TARGETS[members]?.[ms] ?? {};
     const results = [];
     for await (const result of resultsOf(program, args)) {
-      addWorkload(report, result, targets.rows?.[result.name] ?? targets.each);
+      if (isSteady) addSteadyRate(report, result);
+      else addWorkload(report, result, targets.rows?.[result.name] ?? NO_WORSE);
       results.push(result);
     }
-    addSummary(report, results, isWhole ? targets.mean : undefined);
+    if (!isSteady) addSummary(report, results, isWhole ? targets.mean : undefined);
+    addFailures(report, results);
   }
 }
 
-/** @param {string[]} command @returns {Promise<string>} a `plan` of everyday/cluster.go */
-async function planOf(command, ports) {
+/** @param {string[]} command @param {number} members @returns {Promise<string>} a `plan` of everyday/cluster.go */
+async function planOf(command, members, ports) {
   const taken = new Set();
-  while (taken.size < PORTS_PER_CLUSTER) taken.add(await ports.take());
+  while (taken.size < members * PORTS_PER_MEMBER) taken.add(await ports.take());
   return JSON.stringify({ command, ports: [...taken], isProfiled: command.includes("--cpu-prof") });
 }
 
@@ -91,6 +100,39 @@ function addWorkload(report, result, target) {
   });
 }
 
+/**
+ * A single round has too few calls for a p99, so the percentiles are those of all rounds together.
+ * @param {{name: string, rounds: {latenciesMs: Record<string, number[]>, residentMiB: number}[][]}} result
+ */
+function addSteadyRate(report, result) {
+  const add = (name, unit, [ours, other, earlier], target) => {
+    const note = earlier === undefined ? "" : `the earlier release: ${earlier.toFixed(1)}`;
+    report.add({
+      name: `${result.name} calls/s: ${name}`,
+      unit,
+      better: "lower",
+      ours,
+      other,
+      target,
+      note,
+      isShown: true,
+    });
+  };
+  for (const kind of ["get", "put", "watch event"]) {
+    const sides = result.rounds[0].map((_, side) =>
+      result.rounds.flatMap((round) => round[side].latenciesMs[kind] ?? []).sort((a, b) => a - b),
+    );
+    for (const percent of [50, 99])
+      add(
+        `${kind}, p${percent}`,
+        "ms",
+        sides.map((sorted) => percentile(sorted, percent / 100)),
+        NO_WORSE,
+      );
+  }
+  add("memory of a member", "MiB", mediansOf(result, "residentMiB"));
+}
+
 /** @param {Result[]} results */
 function addSummary(report, results, target) {
   const rows = results.map((result) => {
@@ -103,6 +145,10 @@ function addSummary(report, results, target) {
   report.add({ ...shown, name, ours: mean("ours"), other: mean("other"), target });
   const [worst] = rows.toSorted((a, b) => a.ours / a.other - b.ours / b.other);
   report.add({ ...shown, ...worst, name: `worst: ${worst.name}` });
+}
+
+/** @param {Result[]} results */
+function addFailures(report, results) {
   const rounds = results.flatMap((result) => result.rounds);
   const [ours, other] = [0, 1].map((side) => rounds.reduce((sum, round) => sum + round[side].failed, 0));
   report.add({

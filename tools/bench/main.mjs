@@ -43,6 +43,9 @@ const USAGE = `usage: npm run bench -- [options]
                         clients includes queue
                         (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
   --round-trips LIST    between the members of the everyday section, in ms (default 2,30)
+  --members N           of each everyday cluster (default 3)
+  --rbac                enable authentication in those clusters
+  --steady LIST         instead of the everyday workloads, measure latencies at these calls per second, as in 50,500
   --workloads REGEXP    the everyday workloads whose names match (default: all)
   --span-ms N           how long each of their rounds is measured, after half as long a warm-up (default 2000)
   --scenarios LIST      of the bad-day section (default: all); "floods" stands for all floods
@@ -137,6 +140,9 @@ function options() {
       earlier: string,
       "round-trips": { type: "string", default: "2,30" },
       workloads: { type: "string", default: "" },
+      members: string,
+      rbac: { type: "boolean", default: false },
+      steady: string,
       "span-ms": string,
       scenarios: string,
       "flood-seconds": string,
@@ -175,6 +181,10 @@ function options() {
       ...(values.quick ? QUICK : FULL),
       rounds: count(values.rounds, values.quick ? 2 : 5),
       roundTripsMs: values["round-trips"].split(",").map((ms) => (ms === "0" ? 0 : count(ms))),
+      members: count(values.members, 3),
+      rbac: values.rbac,
+      steadyRates: values.steady?.split(",").map((rate) => count(rate)) ?? [],
+      warmUpMs: values.quick ? 1000 : 60_000,
       workloads: values.workloads,
       spanMs: count(values["span-ms"], values.quick ? 100 : 2000),
       keys,

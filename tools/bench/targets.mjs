@@ -59,17 +59,31 @@ export const LIST_TARGET = atLeast(1.2);
  * @type {Record<number, {mean?: Target, each?: Target, rows?: Record<string, Target>}>}
  */
 export const EVERYDAY_TARGETS = {
-  2: { mean: atLeast(1.6), each: NO_WORSE },
-  30: {
-    rows: {
-      "get, 1 in flight": atLeast(1.5),
-      "get, 16 in flight": atLeast(2.4),
-      "get, 200 in flight": atLeast(2.4),
-      "put, 1 in flight": atLeast(1.45),
-      "put, 16 in flight": atLeast(1.45),
-      "get and guarded update, 16 in flight": atLeast(1.7),
-      "lock, 10 contenders": atLeast(1.25),
+  3: {
+    2: { mean: atLeast(2) },
+    30: {
+      rows: {
+        "get, 1 in flight": atLeast(1.5),
+        "get, 16 in flight": atLeast(2.4),
+        "get, 200 in flight": atLeast(2.4),
+        "put, 1 in flight": atLeast(1.45),
+        "put, 16 in flight": atLeast(1.45),
+        "get and guarded update, 16 in flight": atLeast(1.7),
+        "lock, 10 contenders": atLeast(1.25),
+      },
     },
+  },
+  5: {
+    2: {
+      rows: {
+        "get, 1 in flight": atLeast(1.3),
+        "get, 16 in flight": atLeast(1.6),
+        "put, 1 in flight": atLeast(1.1),
+        "lock, 10 contenders": atLeast(1.1),
+        "lease: single renewals, 50 in flight": atLeast(1.5),
+      },
+    },
+    30: { rows: { "get, 1 in flight": atLeast(1.6), "get, 16 in flight": atLeast(2.4) } },
   },
 };
 

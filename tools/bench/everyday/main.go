@@ -13,6 +13,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +25,9 @@ var (
 	rounds    = flag.Int("rounds", 1, "how often the clusters take turns at each workload")
 	span      = flag.Duration("span", 2*time.Second, "how long a workload is measured, after half as long a warm-up")
 	only      = flag.String("only", "", "run the workloads that match")
+	rbac      = flag.Bool("rbac", false, "enable authentication, and leave out the workloads that a certificate's user may not run")
+	rates     = flag.String("steady", "", "instead of the workloads, measure latencies at these calls per second, such as 50,500")
+	warmUp    = flag.Duration("warm-up", time.Minute, "how long each steady rate runs before it is measured")
 
 	background          = context.Background()
 	successes, failures atomic.Int64
@@ -46,24 +50,39 @@ func main() {
 		var p plan
 		must(0, json.Unmarshal([]byte(flag.Arg(number)), &p))
 		clusters[number] = startCluster(number, p)
-		fill(clusters[number])
 	})
-	for _, w := range chosen {
-		samples := make([][]sample, *rounds)
-		for round := range samples {
-			for _, c := range clusters {
-				samples[round] = append(samples[round], measure(w, c))
-			}
-		}
-		must(0, json.NewEncoder(os.Stdout).Encode(map[string]any{"name": w.name, "rounds": samples}))
+	if *rates == "" {
+		compareWorkloads(chosen, clusters)
+	} else {
+		compareSteadily(clusters)
 	}
 	for _, c := range clusters {
 		c.stop()
 	}
 }
 
+func compareWorkloads(chosen []workload, clusters []*cluster) {
+	inParallel(len(clusters), func(number int) { fill(clusters[number]) })
+	for _, w := range chosen {
+		printRounds(w.name, clusters, func(c *cluster) any { return measure(w, c) })
+	}
+}
+
+func printRounds(name string, clusters []*cluster, takeSample func(*cluster) any) {
+	samples := make([][]any, *rounds)
+	for round := range samples {
+		for _, c := range clusters {
+			samples[round] = append(samples[round], takeSample(c))
+		}
+	}
+	must(0, json.NewEncoder(os.Stdout).Encode(map[string]any{"name": name, "rounds": samples}))
+}
+
 func matching(pattern *regexp.Regexp) []workload {
-	chosen := slices.DeleteFunc(slices.Clone(workloads), func(w workload) bool { return !pattern.MatchString(w.name) })
+	chosen := slices.DeleteFunc(slices.Clone(workloads), func(w workload) bool {
+		isDenied := *rbac && (strings.HasPrefix(w.name, "snapshot") || strings.HasPrefix(w.name, "JSON"))
+		return isDenied || !pattern.MatchString(w.name)
+	})
 	if len(chosen) == 0 {
 		for _, w := range workloads {
 			log.Print(w.name)
