@@ -42,6 +42,7 @@ export const STREAM_KINDS: readonly StreamKind[] = [APPENDS, MESSAGES];
  */
 export class LinkCodec {
   private readonly streams;
+  private readonly writer = new WireWriter();
 
   constructor(from: MemberId, to: MemberId) {
     this.streams = [APPENDS, MESSAGES].map((kind) => ({
@@ -53,9 +54,9 @@ export class LinkCodec {
   /** Encodes the message and decodes it again. The result shares no memory with the original. */
   carry(message: RaftMessage): RaftMessage {
     const { framer, reader } = this.streams[message.type === MessageType.App ? 0 : 1];
-    const w = new WireWriter(256);
-    framer.write(w, message);
-    reader.push(w.view());
+    this.writer.reset();
+    framer.write(this.writer, message);
+    reader.push(Buffer.from(this.writer.view()));
     const arrived = reader.next();
     if (arrived !== undefined) return arrived;
     throw new Error(`a message of type ${message.type} does not survive its own codec`);

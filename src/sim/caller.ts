@@ -233,9 +233,11 @@ const CHANGE_METHOD_NAMES: Readonly<Record<ReconfigureOp["action"], string>> = {
   remove: "/etcdserverpb.Cluster/MemberRemove",
 };
 
+const METHODS_BY_PATH = new Map(METHODS.map((row) => [pathOf(row), row]));
+
 function dispatch(services: Services, op: Op, call: SimUnaryCall, message: Uint8Array): void {
   const name = op.type === "reconfigure" ? CHANGE_METHOD_NAMES[op.action] : METHOD_NAMES[op.type];
-  const method = METHODS.find((row) => pathOf(row) === name);
+  const method = METHODS_BY_PATH.get(name ?? "");
   if (method?.kind !== "unary") throw new Error(`no method for ${op.type}`);
   method.handler(services)(call, message);
 }

@@ -6,6 +6,7 @@
 import type { Random } from "#base";
 
 const PAGE_BYTES = 4096;
+const SLAB_BYTES = 16 * PAGE_BYTES;
 export const SECTOR_BYTES = 512;
 const SECTORS_PER_PAGE = PAGE_BYTES / SECTOR_BYTES;
 const ALL_SECTORS = (1 << SECTORS_PER_PAGE) - 1;
@@ -50,7 +51,7 @@ export class MemoryFile {
       const page = this.pages.get(Math.floor(at / PAGE_BYTES)) ?? ZERO_PAGE;
       const from = at % PAGE_BYTES;
       const count = Math.min(PAGE_BYTES - from, end - at);
-      target.set(page.subarray(from, from + count), start + at - position);
+      target.set(count === PAGE_BYTES ? page : page.subarray(from, from + count), start + at - position);
       at += count;
     }
     return Math.max(0, end - position);
@@ -138,7 +139,8 @@ export class MemoryFile {
 
   private ownPage(number: number, existing: Uint8Array | undefined): Uint8Array {
     if (existing !== undefined && existing !== this.durable.get(number)) return existing;
-    const page = existing === undefined ? new Uint8Array(PAGE_BYTES) : existing.slice();
+    const page = newPage();
+    if (existing !== undefined) page.set(existing);
     this.pages.set(number, page);
     return page;
   }
@@ -214,6 +216,19 @@ export class MemoryFile {
       this.durable.set(number, cut);
     }
   }
+}
+
+let slab = new ArrayBuffer(0);
+let slabUsedBytes = 0;
+
+/** Returns a page of zeros. Allocating and freeing a buffer for each page costs more than writing it. */
+function newPage(): Uint8Array {
+  if (slabUsedBytes === slab.byteLength) {
+    slab = new ArrayBuffer(SLAB_BYTES);
+    slabUsedBytes = 0;
+  }
+  slabUsedBytes += PAGE_BYTES;
+  return new Uint8Array(slab, slabUsedBytes - PAGE_BYTES, PAGE_BYTES);
 }
 
 /** A new page: the sectors in `mask` from `upper`, the others from `lower`. */
