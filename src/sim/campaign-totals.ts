@@ -38,7 +38,7 @@ export class CampaignTotals {
   simulatedMs = 0;
   operations = 0;
   faults = 0;
-  readonly shortcuts = { reads: 0, commits: 0 };
+  readonly shortcuts = { reads: 0, commits: 0, witnessed: 0 };
   /** CPU time of the processes that ran the seeds. */
   cpuMs = 0;
   /** Elapsed time multiplied by the number of cores in use. */
@@ -99,6 +99,7 @@ export class CampaignTotals {
     this.operations += report.operations;
     this.faults += report.faults;
     this.shortcuts.reads += report.shortcuts.reads;
+    this.shortcuts.witnessed += report.shortcuts.witnessed;
     this.shortcuts.commits += report.shortcuts.commits;
     this.cpuMs += report.cpuMs;
     let isAll = true;
@@ -131,7 +132,7 @@ export class CampaignTotals {
       `per core: ${rate(coreMs)} seeds/h by the clock, ${rate(cpuMs)} seeds/h by CPU time; ` +
         `simulated : real ${ratio(coreMs)} by the clock, ${ratio(cpuMs)} by CPU time`,
       `seeds with ${met}; with all of it ${this.metAll}`,
-      `shortcuts: ${this.shortcuts.reads} immediate read indexes, ${this.shortcuts.commits} early commits`,
+      `shortcuts: ${this.shortcuts.reads} immediate read indexes (${this.shortcuts.witnessed} by witnesses), ${this.shortcuts.commits} early commits`,
     ].join("\n");
   }
 }

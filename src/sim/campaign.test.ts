@@ -17,7 +17,7 @@ function report(seed: number, changes: Partial<SeedReport> = {}): SeedReport {
     operations: 1000,
     faults: 20,
     faultKinds: 4,
-    shortcuts: { reads: 5, commits: 7 },
+    shortcuts: { reads: 5, commits: 7, witnessed: 2 },
     isChecked: true,
     cpuMs: 500,
     ...changes,
@@ -45,7 +45,7 @@ describe("totals", () => {
         "2 seeds (1-2), 0 failed; 0.04 simulated h, 2000 operations, 40 faults",
         "per core: 7200 seeds/h by the clock, 7200 seeds/h by CPU time; simulated : real 150.0:1 by the clock, 150.0:1 by CPU time",
         "seeds with >= 3 members 1, >= 60 simulated s 2, >= 500 client operations 2, >= 3 kinds of fault 2, all checkers 2; with all of it 1",
-        "shortcuts: 10 immediate read indexes, 14 early commits",
+        "shortcuts: 10 immediate read indexes (4 by witnesses), 14 early commits",
       ].join("\n"),
     );
   });

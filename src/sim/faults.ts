@@ -15,6 +15,7 @@ import type { LinkFaults, Network } from "./network.js";
 import type { Operator } from "./operator.js";
 import { around, type FaultKind, type Plan, pick } from "./plan.js";
 import type { Recorder } from "./recorder.js";
+import { StrandedLeader } from "./stranded-leader.js";
 import type { World } from "./world.js";
 
 const HOUR_MS = 3_600_000;
@@ -28,6 +29,7 @@ export class Faults {
   readonly injected: number[] = [];
   private readonly aimed: AimedFaults;
   private readonly diskLosses: DiskLosses;
+  private readonly stranded: StrandedLeader;
   /** Random numbers of the present fault. Each fault has its own, so leaving one out changes no other. */
   private random: SeededRandom;
   private readonly schedule: SeededRandom;
@@ -46,6 +48,7 @@ export class Faults {
   ) {
     this.aimed = new AimedFaults(world, plan, cluster, network);
     this.diskLosses = new DiskLosses(world, plan, cluster, network);
+    this.stranded = new StrandedLeader(world, plan, cluster, network, operator);
     this.schedule = world.fork("faults");
     this.random = this.schedule;
   }
@@ -137,6 +140,8 @@ export class Faults {
       case "lost disk":
       case "old disk":
         return this.diskLosses.begin(this.random, kind);
+      case "stranded leader":
+        return this.stranded.begin(this.random);
       case "voter crash":
         return this.aimed.crashVoters(this.random);
       default:

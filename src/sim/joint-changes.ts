@@ -53,6 +53,21 @@ export class JointChanges {
     return texts.length === 0 ? undefined : texts.join(", then ");
   }
 
+  /** Proposes that these members become the voters, and all others learners. A leader is never demoted. */
+  changeTo(ids: readonly MemberId[]): void {
+    const driver = this.leading;
+    if (driver === undefined || !ids.includes(driver.node.leader)) return;
+    const { voters } = driver.node.configuration;
+    const leaving = voters.ids().filter((id) => !ids.includes(id));
+    for (const id of leaving) this.demoted.add(id);
+    const steps = [
+      ...leaving.map((id) => new ConfChangeSingle(ConfChangeType.AddLearnerNode, id)),
+      ...ids.filter((id) => !voters.has(id)).map((id) => new ConfChangeSingle(ConfChangeType.AddNode, id)),
+    ];
+    const change = new ConfChangeV2(ConfChangeTransition.Auto, steps, NOTHING);
+    if (steps.length > 0) driver.report((node) => node.proposeConfChange(change));
+  }
+
   private get leading(): RaftDriver | undefined {
     return this.cluster.leader?.server?.replica.driver;
   }

@@ -27,6 +27,7 @@ export class Life {
   seenTerm = 0;
   seenCommit = 0;
   seenLast = 0;
+  seenImmediateReads = 0;
   ledTerm = 0;
   wasLeader = false;
   appliedIndex = 0;

@@ -73,6 +73,7 @@ export class Network {
   private readonly blocks = new Map<number, number>();
   /** Links whose sender does not notice that they are blocked. */
   private readonly halfOpen = new Set<number>();
+  private readonly distancesMs = new Map<number, number>();
   private readonly lastArrival = new Map<number, number>();
   /** Codecs of the streams between members, by link. A broken connection gets a new one. */
   private readonly codecs = new Map<number, LinkCodec>();
@@ -167,16 +168,33 @@ export class Network {
     return this.blocks.has(linkOf(from, to));
   }
 
-  /** Ends all faults. Delays and order stay as planned. */
+  /** Ends all faults and distances. The common delay and the order stay as planned. */
   heal(): void {
     this.lossAlways = 0;
     this.clientLossAlways = 0;
     this.blocks.clear();
     this.halfOpen.clear();
     this.slowHosts.clear();
+    this.distancesMs.clear();
     Object.assign(this.linkFaults, NO_FAULTS);
     this.snapshotCut = 0;
     this.lateSnapshots = 0;
+  }
+
+  setDistance(a: End, b: End, ms: number): void {
+    this.distancesMs.set(linkOf(a, b), ms).set(linkOf(b, a), ms);
+  }
+
+  /** The time that a message on this link takes in addition to `delay`. */
+  distanceMs(from: End, to: End): number {
+    return this.distancesMs.get(linkOf(from, to)) ?? 0;
+  }
+
+  /** Reports the shortest round trip to a member, as the real transport's probes do. */
+  probe({ life }: Host, to: Host): void {
+    if (life === undefined || this.activeSince(life, to.memberId) === undefined) return;
+    const ms = 2 * (this.plan.netDelayMs + this.distanceMs(life, to));
+    this.world.after(ms, EventKind.Message, () => life.server?.peerHost.onDistance?.(to.memberId, ms), life);
   }
 
   /** Draws the delay of a small message between members. */
@@ -246,7 +264,7 @@ export class Network {
   private deliver(life: Life, to: Host, link: number, message: RaftMessage, heldMs: number): void {
     const busy = Math.max(0, life.busyUntil - this.world.now);
     const slowness = (this.slowHosts.get(life.place)?.outMs ?? 0) + (this.slowHosts.get(to.place)?.inMs ?? 0);
-    let arrival = this.world.now + busy + this.delay() + slowness;
+    let arrival = this.world.now + busy + this.delay() + this.distanceMs(life, to) + slowness;
     if (heldMs > 0) arrival += heldMs;
     else if (!this.plan.netReorders) {
       arrival = Math.max(arrival, (this.lastArrival.get(link) ?? 0) + 0.001);

@@ -13,7 +13,7 @@ import type { Host } from "./host.js";
 import { JointChanges } from "./joint-changes.js";
 import type { Knowledge } from "./knowledge.js";
 import { around, type Plan, pick } from "./plan.js";
-import { KEY_PREFIX, KEYS_END } from "./workload.js";
+import { KEY_PREFIX, KEYS_END, Workload } from "./workload.js";
 import type { World } from "./world.js";
 
 /** Client number of the operator in the history. */
@@ -22,8 +22,9 @@ const CALL_TIMEOUT_MS = 15_000;
 const VOTERS_MAX = 5;
 
 export class Operator {
+  readonly joint: JointChanges;
   private readonly random;
-  private readonly joint: JointChanges;
+  private readonly workload: Workload;
   /** Machines whose removal was requested. */
   private readonly removing = new Set<Host>();
   private isChanging = false;
@@ -38,6 +39,7 @@ export class Operator {
     private readonly knowledge: Knowledge,
   ) {
     this.random = world.fork("operator");
+    this.workload = new Workload(OPERATOR, plan, this.random, knowledge);
     this.joint = new JointChanges(world, cluster);
   }
 
@@ -205,6 +207,14 @@ export class Operator {
   }
 
   // -- calls ------------------------------------------------------------------------------------------------
+
+  read(host: Host): Promise<OperationRecord> {
+    return this.askHost(host, { type: "range", ...ALL_KEYS });
+  }
+
+  write(host: Host): Promise<OperationRecord> {
+    return this.askHost(host, this.workload.put());
+  }
 
   private ask(op: Op): Promise<OperationRecord | undefined> {
     const host = this.anyone();

@@ -40,6 +40,7 @@ export const FAULT_KINDS = [
   "lost disk",
   "old disk",
   "one gray disk",
+  "stranded leader",
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
@@ -66,8 +67,8 @@ const NEEDS_PEERS: ReadonlySet<FaultKind> = new Set([
   "late snapshot",
 ]);
 
-/** Kinds that only a profile draws: their promise holds while no other member fails at the same time. */
-const ALONE: ReadonlySet<FaultKind> = new Set(["lost disk", "old disk", "one gray disk"]);
+/** Kinds that only a profile draws: they need a cluster in which little else fails at the same time. */
+const ALONE: ReadonlySet<FaultKind> = new Set(["lost disk", "old disk", "one gray disk", "stranded leader"]);
 
 export const INCIDENT_KINDS = [
   "stray volume",
@@ -135,6 +136,8 @@ export interface Plan {
   readonly diskSyncMs: number;
   readonly netDelayMs: number;
   readonly netJitterMs: number;
+  /** The most that the distance between two members adds to a message (distances.ts). */
+  readonly distanceMsMax: number;
   /** Loss per message, always. Faults add to it. */
   readonly netLoss: number;
   readonly netDuplicate: number;
@@ -238,6 +241,7 @@ export function drawPlan(seed: number, size = 1): Plan {
     faults: drawFaults(random, members),
     faultEveryMs: pick(random, [1000, 2500, 5000, 10_000]),
     minorityStaysDown: members > 1 && random.below(6) === 0,
+    distanceMsMax: pick(random, [0, 0, 5, 30]),
     turnsDeaf: false,
     latencyMaxMs: 0,
     skipFaults: [],

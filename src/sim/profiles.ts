@@ -144,7 +144,7 @@ const PROFILES: Readonly<Record<string, Profile>> = {
     ],
   }),
   /** One disk at a time is slow or hangs, and nothing else is wrong. No client may notice. */
-  gray: (random) => ({
+  gray: (random, drawn) => ({
     members: pick(random, [3, 3, 5]),
     // Far below the shortest stall, and below a heartbeat interval, so that waiting for either is noticed.
     latencyMaxMs: 150,
@@ -159,6 +159,7 @@ const PROFILES: Readonly<Record<string, Profile>> = {
     diskSyncMs: pick(random, [0.1, 0.5, 2]),
     netDelayMs: pick(random, [0.1, 0.5, 2]),
     netJitterMs: pick(random, [0.1, 1]),
+    distanceMsMax: Math.min(drawn.distanceMsMax, 4),
     netLoss: 0,
     netReorders: false,
     clientLoss: 0,
@@ -177,6 +178,18 @@ const PROFILES: Readonly<Record<string, Profile>> = {
     preVote: true,
     minorityStaysDown: false,
     turnsDeaf: true,
+  }),
+  /** Followers read beside a deposed leader, while the voters change between three and five. One more is a learner. */
+  stranded: (random, drawn) => ({
+    members: 6,
+    heartbeatIntervalMs: 100,
+    electionTimeoutMs: pick(random, [500, 1000]),
+    operations: Math.round(drawn.operations / 3),
+    weights: READS_AND_WRITES,
+    quotaBytes: 0,
+    minorityStaysDown: false,
+    faultEveryMs: 1000,
+    faults: ["stranded leader"],
   }),
 };
 

@@ -28,7 +28,7 @@ export function questionsOf(
   onSentTtls?: (term: number) => void,
 ): Questions {
   const pass = async (from: End, target: End): Promise<boolean> => {
-    await world.sleep(network.delay(), EventKind.Message, life);
+    await world.sleep(network.delay() + network.distanceMs(from, target), EventKind.Message, life);
     return !network.isBlocked(from, target) && !network.losesMessage();
   };
   const ask = async <T>(

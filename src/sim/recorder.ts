@@ -15,6 +15,7 @@ import { type DurableLog, problemOfCommit } from "./check/commit.js";
 import { emptyHistory, type History, type MemberEvent } from "./history.js";
 import type { Life } from "./life.js";
 import type { Plan } from "./plan.js";
+import type { Shortcuts } from "./run-result.js";
 import type { World } from "./world.js";
 
 /** Thrown to end a run at once. */
@@ -31,6 +32,7 @@ export class Recorder {
   readonly violations: Violation[] = [];
   /** The counters of every process that has run. */
   private readonly counters: RawNode["shortcuts"][] = [];
+  private witnessedReads = 0;
   private readonly comparesBodies: boolean;
   private readonly leaders = new Map<number, MemberId>();
   private readonly scratch = Buffer.alloc(16);
@@ -61,9 +63,9 @@ export class Recorder {
   }
 
   /** How often the members have saved a round trip. */
-  get shortcuts(): RawNode["shortcuts"] {
+  get shortcuts(): Shortcuts {
     const sum = (name: "reads" | "commits"): number => this.counters.reduce((all, one) => all + one[name], 0);
-    return { reads: sum("reads"), commits: sum("commits") };
+    return { reads: sum("reads"), commits: sum("commits"), witnessed: this.witnessedReads };
   }
 
   /** Records a violation. The run ends after this step. */
@@ -192,6 +194,9 @@ export class Recorder {
       this.memberEvent(life, "not leader", String(status.term));
     }
     if (life.configurations.length > 1) life.configurations = [node.configuration];
+    const { reads } = driver.node.shortcuts;
+    if (!node.isLeader) this.witnessedReads += reads - life.seenImmediateReads;
+    life.seenImmediateReads = reads;
     life.seenTerm = status.term;
     life.seenCommit = status.commit;
     life.seenLast = status.lastIndex;

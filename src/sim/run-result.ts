@@ -5,13 +5,16 @@ import type { Violation } from "./check/checker.js";
 import type { Plan } from "./plan.js";
 import type { TraceLine } from "./trace.js";
 
+/** How often members have saved a round trip. `witnessed` is the part of `reads` that followers confirmed. */
+export type Shortcuts = RawNode["shortcuts"] & { readonly witnessed: number };
+
 export interface RunStatistics {
   readonly simulatedMs: number;
   readonly events: number;
   readonly operations: number;
   readonly faults: number;
   readonly faultKinds: number;
-  readonly shortcuts: RawNode["shortcuts"];
+  readonly shortcuts: Shortcuts;
 }
 
 export interface RunResult {

@@ -1,8 +1,8 @@
 // The entry point of the worker processes, one per core, that run cluster simulations. Each receives random
 // seeds from its parent, simulates one after the other, and sends back a report for each.
 
-import type { RawNode } from "#raft";
 import { planOf, runPlan } from "./run.js";
+import type { Shortcuts } from "./run-result.js";
 
 /** A request to the worker. Its response is a SeedReport. */
 export interface SeedOrder {
@@ -20,7 +20,7 @@ export interface SeedReport {
   readonly operations: number;
   readonly faults: number;
   readonly faultKinds: number;
-  readonly shortcuts: RawNode["shortcuts"];
+  readonly shortcuts: Shortcuts;
   /** All checkers ran. They do not after a violation that ended the run. */
   readonly isChecked: boolean;
   /** CPU time of the process for this seed. */

@@ -40,6 +40,14 @@ describe("fixed seeds cause no violations", () => {
   );
 });
 
+test("followers confirm reads by witnesses, but no stale one beside a stranded leader", async () => {
+  const { plan, violations, statistics } = await runPlan(planOf(4, { size: 0.3 }));
+  expect(plan.profile).toBe("stranded");
+  expect(violations).toEqual([]);
+  expect(statistics.faults).toBeGreaterThan(0);
+  expect(statistics.shortcuts.witnessed).toBeGreaterThan(0);
+});
+
 // A disaster, and a run in which disks are lost or outdated while the list changes.
 test.each([3, 9])("members with --auto-join cause no violations: seed %i of their range", async (offset) => {
   await expectPromisesKept(FIRST_AUTO_JOIN_SEED + offset);

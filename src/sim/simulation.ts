@@ -7,6 +7,7 @@ import { Platform } from "./auto-join/platform.js";
 import { Caller } from "./caller.js";
 import type { Violation } from "./check/checker.js";
 import { SimCluster } from "./cluster.js";
+import { varyDistances } from "./distances.js";
 import { EventKind } from "./event-queue.js";
 import { Faults } from "./faults.js";
 import { FinalStates } from "./final-state.js";
@@ -112,6 +113,7 @@ export class Simulation {
     for (const client of this.clients) client.start();
     for (const watcher of this.watchers) watcher.start();
     this.operator.start();
+    varyDistances(this.world, this.plan, this.cluster, this.network);
     if (this.platform === undefined) this.faults.start();
     else this.platform.start(() => this.faults.start());
   }

@@ -9,9 +9,11 @@ import { RAFT_BUGS } from "./raft.js";
 import { RECOVERY_BUGS } from "./recovery.js";
 import { SERVER_BUGS } from "./server.js";
 import { STORAGE_BUGS } from "./storage.js";
+import { WITNESS_BUGS } from "./witnesses.js";
 
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...RAFT_BUGS,
+  ...WITNESS_BUGS,
   ...SERVER_BUGS,
   ...MVCC_BUGS,
   ...LEASE_BUGS,
