@@ -22,6 +22,8 @@ export interface CampaignOptions {
   readonly kind: TargetName;
   readonly parallel: number;
   readonly delayMs: number;
+  /** Undefined if the seed decides. */
+  readonly members: number | undefined;
 }
 
 export class Campaign {
@@ -82,6 +84,7 @@ export class Campaign {
       folder,
       this.canStall ? "yes" : "no",
       String(this.options.delayMs),
+      String(this.options.members ?? (seed % 3 === 0 ? 5 : 3)),
     ];
     const child = fork(this.worker, args, {
       serialization: "advanced", // a violation has ids, which are bigints

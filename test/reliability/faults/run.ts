@@ -1,7 +1,7 @@
 // One run: a cluster, 8 clients that read and write, 8 that watch, and faults one after another. Afterwards
 // the members are stopped and the history is checked with the simulation's checkers.
 //
-// The seed decides the size of the cluster, its settings, the operations and the faults. When something
+// The seed decides the cluster's settings, the operations and the faults. When something
 // happens depends on the machine, so a seed that failed need not fail again.
 
 import { writeFileSync } from "node:fs";
@@ -71,12 +71,13 @@ export async function runFaults(
   kind: TargetName,
   folder: string,
   canStall: boolean,
-  delayMs = 0,
+  delayMs: number,
+  members: number,
 ): Promise<RunReport> {
   const random = new SeededRandom(seed);
   const possible = FAULTS.filter(({ needsDisk }) => canStall || !needsDisk);
   const planned = Array.from({ length: FAULTS_OF_A_RUN }, () => pick(random, possible));
-  return run(planOf(seed, seed % 3 === 0 ? 5 : 3), kind, folder, random, planned, delayMs);
+  return run(planOf(seed, members), kind, folder, random, planned, delayMs);
 }
 
 /** Kills a single member so many times. @param folder as for `runFaults` */
