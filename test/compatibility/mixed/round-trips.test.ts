@@ -1,4 +1,4 @@
-// upgrade.test.ts runs the same check beside 0.6.0.
+// upgrade.test.ts runs the same checks beside 0.6.0 and 0.7.0.
 
 import { test } from "vitest";
 import { have } from "../../support/index.js";

@@ -76,11 +76,23 @@ async function writeAndRead(
 ): Promise<void> {
   const leases = () =>
     Promise.all(readers.map(async (reader) => (await reader.must(KV.method.range, { key })).kvs[0]?.lease));
+  const renewAll = (ID: bigint) => Promise.all(readers.map((reader) => renew(reader, ID)));
   for (let round = 0; round < rounds; round++) {
     const { ID } = await writer.must(Lease.method.leaseGrant, { TTL: 600n });
     await writer.must(KV.method.put, { key, lease: ID });
     expect(await leases()).toEqual(readers.map(() => ID));
+    expect(await renewAll(ID)).toEqual(readers.map(() => 600n));
     await writer.must(Lease.method.leaseRevoke, { ID });
     expect(await leases()).toEqual(readers.map(() => undefined));
+    expect(await renewAll(ID)).toEqual(readers.map(() => 0n));
   }
+}
+
+/** Returns the new TTL, which is 0 if the lease does not exist. */
+async function renew(client: TestClient, ID: bigint): Promise<bigint> {
+  const stream = client.bidi(Lease.method.leaseKeepAlive);
+  stream.send({ ID });
+  const { TTL } = await stream.message();
+  stream.halfClose();
+  return TTL;
 }

@@ -22,7 +22,7 @@ import {
 } from "../../support/index.js";
 import { runTool } from "../interop/tool.js";
 import { buildRelease } from "../releases/checkout.js";
-import { expectShortcutsBeside } from "./round-trips.js";
+import { expectShortcutsBeside, expectWitnessesBeside } from "./round-trips.js";
 
 const [V050, V060, V070] = ["97b6ed83", "12d1ac42", "07d5101a"];
 const { KV, Lease, Cluster, Maintenance } = rpcpb;
@@ -90,6 +90,9 @@ test.each([
 );
 
 test("round trips are saved beside 0.6.0 where that is safe", () => expectShortcutsBeside(serverOf(V060)));
+
+test("five voters read and renew leases beside 0.7.0, whichever release leads", () =>
+  expectWitnessesBeside(serverOf(V070)));
 
 test("the backups of 0.5.0 expire after an upgrade, except those of other data with the same cluster ID", async () => {
   const [location, elsewhere] = [1, 2].map(() => mkdtempSync(join(root, "backups-")));
