@@ -2,16 +2,18 @@
 // Runs one of etcd's own test suites against our etcd and etcdctl. The suites come unchanged from the Go module
 // go.etcd.io/etcd/tests/v3, whose version test/compatibility/reference-3.7/go.mod sets.
 //
-// usage: node test/compatibility/etcd-suites/run.mjs common|robustness [--short] [--run PATTERN] [--count N] [--bin DIRECTORY]
+// usage: node test/compatibility/etcd-suites/run.mjs common|robustness [--short] [--run PATTERN] [--count N]
+//          [--timeout SECONDS] [--bin DIRECTORY]
 //
 //   --short   runs the part that CI runs
 //   --run     runs the tests that match this pattern of `go test`, even if they are excluded
 //   --count   runs each test N times; robustness chooses its faults at random
+//   --timeout fails a run of robustness that takes longer, and continues with the next (default 420)
 //   --bin     tests the programs in this directory instead, such as those of the Go etcd
 //
 // It needs Go. The suites use fixed ports of localhost from 20000 on, so run only one at a time.
 
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { createWriteStream, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { createServer } from "node:http";
@@ -30,6 +32,10 @@ const FAILPOINT_PORTS = [12381, 22381, 32381];
 const CLIENT_URLS = [20000, 20005, 20010].map((port) => `http://localhost:${port}`);
 /** The lines in which the suites say why a test has failed. */
 const CAUSE = /^panic:|^\s+(?:Error(?: Trace)?|(?:main_test|traffic|execute)\.go:\d+):/;
+/** The line with which one run of robustness begins. */
+const RUN = /^=== RUN +(TestRobustness\w+\/(?:Issue\d+|\w+\/ClusterOfSize\d))$/;
+/** In this mode, Go reports each subtest as it ends, on a line that starts with the marker. */
+const [VERBOSE, MARKER] = ["-test.v=test2json", "\x16"];
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -37,12 +43,18 @@ const { values, positionals } = parseArgs({
     short: { type: "boolean", default: false },
     run: { type: "string" },
     count: { type: "string", default: "1" },
+    timeout: { type: "string", default: "420" },
     bin: { type: "string", default: join(ROOT, "bin") },
   },
 });
 const [name] = positionals;
 if (positionals.length !== 1 || !Object.hasOwn(SUITES, name)) {
   console.error(`etcd-suites: name one suite: ${Object.keys(SUITES).join(" or ")}`);
+  process.exit(2);
+}
+for (const option of ["count", "timeout"]) {
+  if (/^[1-9]\d{0,5}$/.test(values[option])) continue;
+  console.error(`etcd-suites: --${option} takes a number from 1 to 999999, not ${values[option]}`);
   process.exit(2);
 }
 
@@ -69,36 +81,77 @@ async function serveEmptyFailpointList(port) {
   await once(server.listen(port, "127.0.0.1").unref(), "listening");
 }
 
-function selection({ excluded, short }) {
-  if (values.run !== undefined) return [`-test.run=${values.run}`];
-  return [`-test.skip=${excluded}`, ...(values.short ? [`-test.run=${short}`] : [])];
+/** @param {string[]} begun the runs to leave out */
+function selection(begun) {
+  const { excluded, short } = SUITES[name];
+  const skipped = begun.map((test) => `^${test.replaceAll("/", () => "$/^")}$`);
+  if (values.run === undefined) skipped.push(excluded);
+  return [`-test.skip=${skipped.join("|")}`, `-test.run=${values.run ?? (values.short ? short : "")}`];
 }
 
-/** Runs the suite, saves its whole output, and returns its exit code and the names of its tests by result. */
-async function runSuite(program, cwd, logPath) {
-  const args = ["-test.v", `-test.timeout=${values.short ? "10m" : "12h"}`, `-test.count=${values.count}`];
-  args.push(`-bin-dir=${resolve(values.bin)}`, ...selection(SUITES[name]));
+/**
+ * Kills the members of the suite's process, and makes that print its goroutines and exit.
+ * @param {import("node:child_process").ChildProcess} child
+ */
+function abort(child) {
+  child.kill("SIGSTOP");
+  const { error } = spawnSync("pkill", ["-KILL", "-P", String(child.pid)]);
+  if (error !== undefined) console.error(`etcd-suites: members may still be running: ${error.message}`);
+  child.kill("SIGQUIT");
+  child.kill("SIGCONT");
+}
+
+/**
+ * Runs each test once, and adds to `log` and `results`. After a timeout, a new process runs the remaining tests.
+ * @param {string[]} begun the runs that earlier processes have begun
+ * @returns {Promise<boolean>} whether all have passed
+ */
+async function runSuite(begun) {
+  const args = [VERBOSE, `-test.timeout=${values.short ? "10m" : "12h"}`];
+  args.push(`-bin-dir=${resolve(values.bin)}`, ...selection(begun));
   const env = { ...process.env, RESULTS_DIR: cwd, E2E_TEST_MINIMAL: String(values.short) };
+  // The suite then prints every line that a member logs, after the member's name and process ID.
+  if (name === "robustness") env.EXPECT_DEBUG = "true";
   const child = spawn(program, args, { cwd, env, stdio: ["ignore", "pipe", "pipe"] });
-  const log = createWriteStream(logPath);
-  const results = { PASS: [], FAIL: [], SKIP: [] };
-  for (const input of [child.stdout, child.stderr]) {
-    createInterface(input).on("line", (line) => {
-      log.write(`${line}\n`);
-      if (CAUSE.test(line)) console.log(line);
-      const [, result, test] = /^ *--- (PASS|FAIL|SKIP): (\S+)/.exec(line) ?? [];
-      if (result === undefined) return;
-      results[result].push(test);
-      if (result !== "PASS" || !test.includes("/")) console.log(line);
-    });
-  }
+  const ended = [];
+  let timer;
+  /** @param {string} text */
+  const onLine = (text) => {
+    log.write(`${text.replaceAll(MARKER, "")}\n`);
+    if (child.killed) return;
+    // A killed member may leave half a line before the marker.
+    const line = text.slice(text.lastIndexOf(MARKER) + 1);
+    if (CAUSE.test(line)) console.log(line);
+    const run = RUN.exec(line)?.[1];
+    if (run !== undefined) {
+      begun.push(run);
+      clearTimeout(timer);
+      timer = setTimeout(() => {
+        onLine(`--- FAIL: ${run} (timed out after ${values.timeout} s)`);
+        abort(child);
+      }, 1000 * Number(values.timeout));
+    }
+    const [, result, test] = /^ *--- (PASS|FAIL|SKIP): (\S+)/.exec(line) ?? [];
+    if (result === undefined) return;
+    // A test that has subtests does not count by itself. They end before it.
+    if (!ended.some((other) => other.startsWith(`${test}/`)) && !isEmptyGroup(test, result))
+      results[result]++;
+    ended.push(test);
+    if (result !== "PASS" || !test.includes("/") || begun.includes(test)) console.log(line);
+  };
+  for (const input of [child.stdout, child.stderr]) createInterface(input).on("line", onLine);
   const [code] = await once(child, "close");
-  await once(log.end(), "finish");
-  return { code, results };
+  clearTimeout(timer);
+  if (child.killed) await runSuite(begun);
+  return code === 0;
 }
 
-/** A test that has subtests does not count by itself: it also passes if none of them was selected. */
-const leaves = (tests, all) => tests.filter((test) => !all.some((other) => other.startsWith(`${test}/`)));
+/**
+ * The two top-level tests of robustness also pass if all their runs are left out.
+ * @param {string} test
+ * @param {string} result
+ */
+const isEmptyGroup = (test, result) => result === "PASS" && /^TestRobustness\w+$/.test(test);
 
 const work = mkdtempSync(join(tmpdir(), `etcd-${name}-`));
 const [program, cwd, logPath] = [`${name}.test`, name, "log"].map((file) => join(work, file));
@@ -110,15 +163,18 @@ symlinkSync(join(go("list", "-m", "-f", "{{.Dir}}", MODULE), "fixtures"), join(w
 if (name === "robustness") await Promise.all(FAILPOINT_PORTS.map(serveEmptyFailpointList));
 
 const stopCounting = name === "robustness" ? countShortcuts(() => CLIENT_URLS) : undefined;
-const { code, results } = await runSuite(program, cwd, logPath);
+const log = createWriteStream(logPath);
+const results = { PASS: 0, FAIL: 0, SKIP: 0 };
+let hasFailed = false;
+for (let round = 0; round < Number(values.count); round++) if (!(await runSuite([]))) hasFailed = true;
+await once(log.end(), "finish");
 if (stopCounting !== undefined) console.log(describeShortcuts(stopCounting()));
-const all = Object.values(results).flat();
-const [passed, failed, skipped] = Object.values(results).map((tests) => leaves(tests, all).length);
+const { PASS: passed, FAIL: failed, SKIP: skipped } = results;
 console.log(`${name} of ${go("list", "-m", MODULE)}: ${passed} passed, ${failed} failed, ${skipped} skipped`);
-if (code === 0 && passed > 0) rmSync(work, { recursive: true });
+if (!hasFailed && passed > 0) rmSync(work, { recursive: true });
 else {
   console.error(
-    `etcd-suites: ${code === 0 ? "no test ran" : "the suite failed"}. Its output is in ${logPath}`,
+    `etcd-suites: ${hasFailed ? "the suite failed" : "no test ran"}. Its output is in ${logPath}`,
   );
   process.exitCode = 1;
 }
