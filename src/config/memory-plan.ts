@@ -7,7 +7,7 @@
 // of connections follow it. The other shares keep their size until a restart.
 //
 // The shares bound what piles up under load. They do not bound a single write, which is applied as a whole, nor
-// keys, leases, watchers, observers of elections, idle connections or files on a tmpfs.
+// keys or files on a tmpfs. fairness/ledger.ts bounds leases, watchers and connections.
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -44,7 +44,7 @@ export interface MemoryPlan {
    */
   readonly writeCopyBytes: number;
   /**
-   * The connections that each client port accepts even if little memory is free. It does not allow for their
+   * The connections that each client port accepts even if no memory is free. It does not allow for their
    * buffers. An idle connection to the JSON gateway takes about 75 KB.
    */
   readonly connections: number;

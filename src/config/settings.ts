@@ -74,7 +74,7 @@ const MEMBER = {
   /** The maximum number of open HTTP/2 streams per client connection. 0 selects the default. */
   maxConcurrentStreams: ["max-concurrent-streams", "uint32", 0xffffffff, "Maximum number of open calls per client connection. Values above 131072, and 0, mean 131072."],
   /** Permanent rate limits, each like `user=backup;requests=100;bytes=2MB`. */
-  clientLimits: ["client-limits", "list", [], "Rate limits on this member, each like `user=NAME;requests=100;bytes=2MB` or `address=IP;...`, per second. `*` matches each user or address.", { isNew: true }],
+  clientLimits: ["client-limits", "list", [], "Limits on this member, each like `user=NAME;requests=100;bytes=2MB` (per second) or `address=IP;connections=50;watchers=1000;leases=100`. `*` matches each user or address.", { isNew: true }],
   /** Clients that ping more often than this are disconnected. */
   grpcKeepaliveMinTimeMs: ["grpc-keepalive-min-time", "duration", 5 * SECOND, "Minimum interval between a client's keepalive pings."],
   /** The interval between the server's keepalive pings to a client. 0 disables them. */

@@ -27,7 +27,7 @@ import { checkNames, EMBED_OPTIONS, type EmbedOptions, type StartOptions } from 
 import { createHttp, type Poller } from "./http.js";
 import { type Member, memberOf } from "./legacy/member.js";
 import { bindWithOptionalPeerPort } from "./legacy/peer-port.js";
-import { Listeners } from "./listeners.js";
+import { connectionsMax, Listeners } from "./listeners.js";
 import { MemoryGuard, type MemoryLimit } from "./memory-guard.js";
 import { OpenClients } from "./open-clients.js";
 import { Recipes } from "./recipes.js";
@@ -63,6 +63,7 @@ export class Etcd {
     this.peers = parts.peers;
     this.certificates = parts.certificates;
     this.rpc = createRpcServer(config, this.server, logger);
+    this.server.services.holdings.ledger.connectionsMax = connectionsMax();
     this.recipes = new Recipes(this.rpc, () => this.server.replica.isLearner);
     this.backups = Backups.of(config, parts.server, NODE_CLOCK, logger);
     this.spans = config.tracing.enabled ? new SpanExporter(config.tracing, logger) : undefined;
@@ -237,6 +238,8 @@ export class Etcd {
       watch,
       connections,
       listeners,
+      clients: this.server.services.clients,
+      ledger: this.server.services.holdings.ledger,
       requestBytesMax: this.rpc.options.maxReceiveBytes,
     };
     this.memoryGuard = new MemoryGuard(limit, member, BACKGROUND_CLOCK, this.logger);

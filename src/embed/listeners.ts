@@ -184,7 +184,7 @@ const WITHOUT_REUSE: ReadonlySet<string> = new Set(["darwin", "win32"]);
  * Limits client connections so that they cannot use up the file descriptors. A member that cannot open a WAL
  * segment or its database has to stop.
  */
-function connectionsMax(): number {
+export function connectionsMax(): number {
   const files = openFilesMax();
   return files - Math.min(FILES_RESERVED, Math.floor(files / 2));
 }

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { SILENT } from "#base";
 import { Client, op } from "#client";
 import { planMemory, RUNTIME_BYTES } from "#config";
+import { Ledger } from "#fairness";
 import { RpcServer } from "#rpc";
 import { ManualClock } from "#testing";
 import { Etcd } from "./etcd.js";
@@ -53,14 +54,17 @@ function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, reques
   const connections = { counters, memory, shed };
   const listeners = { most: 0, limitConnections: (count: number): number => (listeners.most = count) };
   const watch = { releaseUnread: () => (heap.unread = 0) };
+  const leases = { size: 0 };
+  const ledger = new Ledger(leases);
+  const clients = { excessBytes: () => 0 };
   const guard = new MemoryGuard(
     limit,
-    { store, watch, connections, listeners, requestBytesMax: requestMib * MIB },
+    { store, watch, connections, listeners, ledger, clients, requestBytesMax: requestMib * MIB },
     clock,
     logger,
   );
   guard.start();
-  return { heap, store, warnings, clock, plan, guard, counters, limit, memory, listeners };
+  return { heap, store, warnings, clock, plan, guard, counters, limit, memory, listeners, ledger, leases };
 }
 
 test("collects garbage only above the plan, and closes no connection if that is enough", () => {
@@ -103,6 +107,23 @@ test("drops the events that watchers have not read before it closes a connection
   clock.advance(1000);
   expect([heap.unread, heap.closed]).toEqual([0, 0]);
 });
+
+test.each([256, Number.POSITIVE_INFINITY])(
+  "at %d MiB, leaks are stopped only while live data fills the heap",
+  (mib) => {
+    const { heap, clock, ledger, leases } = guarded(mib, 100);
+    const outcomes = [
+      [40, 35],
+      [72, 0],
+      [40, 0],
+    ].map(([liveMib, garbageMib]) => {
+      [heap.fixed, heap.garbage, leases.size] = [liveMib * MIB, garbageMib * MIB, liveMib * 1500];
+      clock.advance(1000);
+      return ledger.shortage !== undefined;
+    });
+    expect(outcomes).toEqual([false, true, false]);
+  },
+);
 
 test("follows a limit that is set, lowered and lifted", () => {
   const { heap, clock, guard, limit, memory } = guarded(Number.POSITIVE_INFINITY);

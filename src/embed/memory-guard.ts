@@ -4,12 +4,14 @@
 // So the guard samples one figure, the fill: the part of the limit that the kernel cannot reclaim, or the part of
 // V8's heap limit that is in use. When that is high, it drops the events that watchers can read again from history,
 // and collects garbage. If it is still high afterwards, it closes the connections that hold the most.
-// Their clients reconnect, and their watches resume where they were.
+// Their clients reconnect, and their watches resume where they were. Somewhat earlier, it tells the ledger
+// (fairness/ledger.ts) to stop the clients that leak connections, watchers or leases.
 
 import type { Socket } from "node:net";
 import { type Clock, LimitedLog, type Logger, type Timer } from "#base";
 import { type MemoryPlan, memoryNeeded, planMemory, RUNTIME_BYTES } from "#config";
-import type { ConnectionGroup } from "#rpc";
+import { HELD_BYTES, type Ledger } from "#fairness";
+import { BUDGETS, type ConnectionGroup } from "#rpc";
 
 const MIB = 1024 * 1024;
 /** How fast a member can allocate. */
@@ -21,6 +23,12 @@ const RESPONSE_COPIES = 4;
 const FREE_FILL = 0.6;
 /** A burst arrives while the log, the commits and the caches have yet to grow, so this much is not lent to it. */
 const BURST_RESERVE_BYTES = 48 * MIB;
+/** Leaks are stopped above this fill, because they last, and serving the other clients takes the rest. */
+const LEAK_FILL = 0.66;
+/** Connections, watchers and leases are not what fills the memory while they take less than this part of it. */
+const LEAK_SHARE_MIN = 0.1;
+/** If watchers and leases take this part of the heap and buffers, it is not garbage that fills them. */
+const LEAK_SHARE_PROVEN = 0.5;
 /** Memory is short above this fill. The rest of the limit is for the program's code and for the page cache. */
 const SHORT_FILL = 0.78;
 /**
@@ -58,6 +66,8 @@ export interface GuardedMember {
   readonly connections: Pick<ConnectionGroup, "counters" | "memory" | "shed">;
   readonly watch: { releaseUnread(): void };
   readonly listeners: { limitConnections(count: number): void };
+  readonly ledger: Ledger;
+  readonly clients: { excessBytes(connection: object): number };
   readonly requestBytesMax: number;
 }
 
@@ -72,7 +82,7 @@ export class MemoryGuard {
   /** The need that the last warning named. The next warning comes when the need has grown by a quarter. */
   private warnedBytes = 0;
   /** The time of the last collection, and the lowest use since. Another one is useless until that has grown. */
-  private collected = { atMs: Number.NEGATIVE_INFINITY, usedBytes: 0, fill: 0 };
+  private collected = { atMs: Number.NEGATIVE_INFINITY, usedBytes: 0, fill: 0, ledgerBytes: 0 };
   private readonly log: LimitedLog;
 
   constructor(
@@ -137,6 +147,7 @@ export class MemoryGuard {
   private sample(): void {
     if (this.limit.bytes !== this.limitBytes) this.resize(this.limit.bytes);
     const roomBytes = Number.isFinite(this.limitBytes) ? this.check() : 0;
+    this.checkLeaks();
     this.lendFreeMemory();
     const intervalMs = Math.max(roomBytes, STEP * this.limitBytes) / ALLOCATED_BYTES_PER_MS;
     this.timer = this.clock.setTimer(Math.min(intervalMs, SAMPLE_MS_MAX), () => this.sample());
@@ -150,7 +161,37 @@ export class MemoryGuard {
     memory.resize(plan.requestBytes, Math.max(plan.waitingRequestBytes, waitingBytes));
     // Senders wait before any connection is closed.
     memory.isShort = Number.isFinite(limitBytes) && this.sampledFill > SHORT_FILL - STEP;
-    this.member.listeners.limitConnections(freeBytes > 0 ? Number.POSITIVE_INFINITY : plan.connections);
+    // A port cannot tell clients apart, so its limit covers the ledger's connections only as a last resort.
+    const known = this.sampledFill > SHORT_FILL + STEP ? 0 : this.member.ledger.total.connections;
+    this.member.listeners.limitConnections(
+      freeBytes > 0 ? Number.POSITIVE_INFINITY : plan.connections + known,
+    );
+  }
+
+  private checkLeaks(): void {
+    const { collected, limit, limitBytes } = this;
+    const { ledger } = this.member;
+    const fill = Number.isFinite(limitBytes) ? this.sampledFill : (limit.heapFill?.() ?? 0);
+    collected.ledgerBytes = Math.min(collected.ledgerBytes, ledger.bytes);
+    if (fill < FREE_FILL) ledger.shortage = undefined;
+    if (fill < LEAK_FILL + STEP || ledger.shortage !== undefined) return;
+    // Garbage is no reason to reject a client. But a collection pauses a full heap for up to a second.
+    if (this.lastingBytes > LEAK_SHARE_PROVEN * this.usedBytes) this.limitLeaks(this.fill);
+    else if (ledger.bytes - collected.ledgerBytes > STEP * this.usedBytes) this.collect();
+  }
+
+  private limitLeaks(fill: number): void {
+    const { ledger } = this.member;
+    const fullBytes = this.heldBytes / fill;
+    // The ledger only estimates, so it gets half of what is left.
+    const bytesMax = ledger.bytes + ((SHORT_FILL - fill) * fullBytes) / 2;
+    ledger.shortage = fill > LEAK_FILL ? { bytesMax, sparedBytes: LEAK_SHARE_MIN * fullBytes } : undefined;
+  }
+
+  /** The part of the heap that watchers and leases take, and that no collection frees. */
+  private get lastingBytes(): number {
+    const { bytes, total } = this.member.ledger;
+    return bytes - total.connections * HELD_BYTES.connections;
   }
 
   /** Returns by how much the use may grow before the next check. */
@@ -162,10 +203,13 @@ export class MemoryGuard {
     collected.fill = Math.min(collected.fill, fill);
     collected.usedBytes = Math.min(collected.usedBytes, usedBytes);
     const roomBytes = Math.min(
-      Math.max(plan.collectAtBytes, collected.usedBytes + 2 * STEP * limitBytes) - usedBytes,
+      Math.max(plan.collectAtBytes + this.lastingBytes, collected.usedBytes + 2 * STEP * limitBytes) -
+        usedBytes,
       (Math.max(SHORT_FILL, collected.fill) + STEP - fill) * limitBytes,
     );
     if (roomBytes > 0) return roomBytes;
+    // Other connections must not be closed for memory that is about to be free.
+    if (this.member.ledger.releases > 0 && fill < SHORT_FILL + 3 * STEP) return 0;
     if (fill > SHORT_FILL) this.member.watch.releaseUnread();
     this.collect();
     if (this.collected.fill > SHORT_FILL) this.shed();
@@ -174,7 +218,9 @@ export class MemoryGuard {
 
   private collect(): void {
     this.limit.collect();
-    this.collected = { atMs: this.clock.now(), usedBytes: this.usedBytes, fill: this.fill };
+    const { fill, usedBytes } = this;
+    this.collected = { atMs: this.clock.now(), usedBytes, fill, ledgerBytes: this.member.ledger.bytes };
+    this.limitLeaks(fill);
   }
 
   private shed(): void {
@@ -185,7 +231,12 @@ export class MemoryGuard {
     const closed = this.member.connections.shed(
       (collected.fill - SHORT_FILL + STEP) * fullBytes,
       STEP * fullBytes,
-      ({ heldBytes, remoteSocket }) => heldBytes + (queuedFor?.(remoteSocket) ?? 0),
+      (connection) => {
+        const excess = this.member.clients.excessBytes(connection);
+        const bytes = connection.heldBytes + (queuedFor?.(connection.remoteSocket) ?? 0) + excess;
+        // Leaked connections are each too small to be closed, but they add up.
+        return excess > 0 ? Math.max(bytes, BUDGETS.streamQueueHighBytes) : bytes;
+      },
     );
     // What they held is garbage now.
     if (closed > 0) collected.fill = 0;

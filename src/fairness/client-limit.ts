@@ -1,4 +1,4 @@
-// Defines, parses and validates the rate limit of one client, as set by `etcdctl throttle` and by the flag
+// Defines, parses and validates the limit of one client, as set by `etcdctl throttle` and by the flag
 // --client-limits. A limit applies to a user or to an address.
 
 import { parseBytes, quoteText, ValueError } from "#base";
@@ -15,6 +15,13 @@ export interface ClientLimit {
   readonly bytesPerSecond: number;
 }
 
+const HELD_KINDS = ["connections", "watchers", "leases"] as const;
+export type HeldKind = (typeof HELD_KINDS)[number];
+/** How many of each kind a client may hold on one member. */
+export type Caps = Readonly<Partial<Record<HeldKind, number>>>;
+
+const FIELD = /^\s*(user|address|requests|bytes|connections|watchers|leases)\s*=\s*(.*?)\s*$/s;
+
 /** The address of clients inside the process and behind a Unix socket. */
 export const LOCAL = "local";
 
@@ -23,6 +30,29 @@ const NAME_CHARS_MAX = 256;
 /** Names the client of a limit, as in `user=alice`. Two limits with the same target replace each other. */
 export function targetOf({ user, address }: Pick<ClientLimit, "user" | "address">): string {
   return user === "" ? `address=${address}` : `user=${user}`;
+}
+
+/**
+ * Names the client as which a session is limited, if it is. In order of precedence, its limit is that for its
+ * user, for its address, for every user, or for every address.
+ * @param limits by target
+ */
+export function limitedClient(
+  limits: ReadonlyMap<string, object>,
+  user: string,
+  address: string,
+): string | undefined {
+  if (limits.size === 0) return undefined;
+  const byUser = user === "" ? [] : [targetOf({ user, address: "" })];
+  const clients = [...byUser, targetOf({ user: "", address })];
+  // An application that embeds the member is not limited by a wildcard for addresses.
+  const byWildcard = address === LOCAL ? byUser : clients;
+  return clients.find((one) => limits.has(one)) ?? byWildcard.find((one) => limitOf(limits, one));
+}
+
+/** @param client as `targetOf` names it */
+export function limitOf<Limit>(limits: ReadonlyMap<string, Limit>, client: string): Limit | undefined {
+  return limits.get(client) ?? limits.get(client.replace(/=.*/s, `=${ANY_CLIENT}`));
 }
 
 /** The host of `host:port`, without the brackets and the zone of IPv6. */
@@ -70,12 +100,14 @@ export function limitFault(limit: ClientLimit, needsRate: boolean): string | und
 }
 
 /** Reads one item of --client-limits, as in `user=backup;requests=100;bytes=2MB`. @throws ValueError */
-export function parseLimit(text: string): ClientLimit {
+export function parseLimit(text: string): ClientLimit & { readonly caps: Caps | undefined } {
   const fields = new Map<string, string>();
   for (const part of text.split(";").filter((one) => one.trim() !== "")) {
-    const [, name, value] = /^\s*(user|address|requests|bytes)\s*=\s*(.*?)\s*$/s.exec(part) ?? [];
+    const [, name, value] = FIELD.exec(part) ?? [];
     if (name === undefined)
-      throw new ValueError(`expected user=, address=, requests= or bytes=, not ${quoteText(part)}`);
+      throw new ValueError(
+        `expected user=, address=, requests=, bytes=, connections=, watchers= or leases=, not ${quoteText(part)}`,
+      );
     if (fields.has(name)) throw new ValueError(`${name}= is given twice; separate limits with commas`);
     // The shell leaves the quotes in 'user="batch";requests=5'.
     fields.set(name, value.replace(/^(?:"(.*)"|'(.*)'|“(.*)”|‘(.*)’)$/s, "$1$2$3$4"));
@@ -86,7 +118,15 @@ export function parseLimit(text: string): ClientLimit {
     requestsPerSecond: Number(fields.get("requests") ?? 0),
     bytesPerSecond: parseBytes(fields.get("bytes") ?? "0"),
   };
-  const fault = limitFault(limit, true);
+  let caps: Caps | undefined;
+  for (const kind of HELD_KINDS) {
+    if (!fields.has(kind)) continue;
+    const count = Number(fields.get(kind));
+    if (!Number.isSafeInteger(count) || count < 1)
+      throw new ValueError(`${kind}= must be a whole number above 0; leave it out for no limit`);
+    caps = { ...caps, [kind]: count };
+  }
+  const fault = limitFault(limit, caps === undefined);
   if (fault !== undefined) throw new ValueError(fault);
-  return { ...limit, address: normalAddress(limit.address) ?? "" };
+  return { ...limit, caps, address: normalAddress(limit.address) ?? "" };
 }

@@ -6,9 +6,13 @@ export type { Work } from "./backlog.js";
 export {
   ANY_CLIENT,
   addressOf,
+  type Caps,
   type ClientLimit,
+  type HeldKind,
   LOCAL,
+  limitedClient,
   limitFault,
+  limitOf,
   normalAddress,
   parseLimit,
   targetOf,
@@ -18,10 +22,12 @@ export { Gate } from "./gate.js";
 export { Intake, Upload, type UploadOwner } from "./intake.js";
 export { prefixLength } from "./key-prefix.js";
 export { Lane, type Task } from "./lane.js";
+export { Ledger, type Scarcity, Share } from "./ledger.js";
 export {
   CHARGE_MAX,
   COST_PER_CPU_MS,
   costOf,
+  HELD_BYTES,
   LONG_WORK_MS,
   QUANTUM,
   REQUEST_COST,
@@ -34,6 +40,7 @@ export { OverloadLog } from "./overload-log.js";
 export { Pacer } from "./pacer.js";
 export { PipelineGate } from "./pipeline-gate.js";
 export { RateLimiter } from "./rate-limiter.js";
+export { type SeatedConnection, Seating } from "./seating.js";
 export { SlotGate } from "./slot-gate.js";
 export { ClientUsage, type Rates, UsageRow, UsageTable, weightOf } from "./usage.js";
 export { AdaptiveWindow } from "./window.js";

@@ -116,3 +116,17 @@ assert(2 * QUANTUM <= WINDOW_MIN && WINDOW_MIN < WINDOW_MAX, "a window holds sev
 export function costOf(bytes: number): number {
   return REQUEST_COST + bytes;
 }
+
+/** The approximate memory of what a client holds. A connection takes more with TLS, and less without. */
+export const HELD_BYTES = { connections: 32 * 1024, watchers: 768, leases: 512 } as const;
+/** A client may always hold this much. */
+export const LIGHT_CLIENT_BYTES = 1024 * 1024;
+/** A connection of a heavy client may add watchers and leases while this many like it would still fit. */
+export const LIGHT_SHARE_RATIO = 32;
+/** File descriptors are short when this many are left, or a quarter of them if that is less. */
+export const DESCRIPTORS_RESERVED = 1024;
+/** The connections that a client may have beyond its limit, and how often a new one may replace the oldest. */
+export const GUESTS_MAX = 32;
+export const GUEST_INTERVAL_MS = 100;
+/** After this long without input, a connection without streams is idle, and one with streams may be half-open. */
+export const SILENT_MS = 5000;

@@ -20,6 +20,10 @@ test.each([
   [`user='"batch"';requests=1`, { user: '"batch"' }],
   ["user=o'brien;requests=1", { user: "o'brien" }],
   ["user=*;requests=1", { user: "*", address: "" }],
+  [
+    `user=*; leases = "10";watchers=1e3;connections=5`,
+    { caps: { leases: 10, watchers: 1000, connections: 5 } },
+  ],
 ])("reads %j", (text, limit) => {
   expect(parseLimit(text)).toMatchObject(limit);
 });
@@ -40,6 +44,9 @@ test.each([
   ["address=10.0.0.1:2379;requests=1", "without a port"],
   ["address=10.0.0.300;requests=1", "not an IP address"],
   ["address=db.example.com;requests=1", "not an IP address"],
+  ["user=a;leases=0", "leave it out for no limit"],
+  ["user=a;watchers=1.5", "whole number"],
+  ["user=a;connections=", "whole number"],
 ])("rejects %j", (text, reason) => {
   expect(() => parseLimit(text)).toThrow(reason);
 });

@@ -24,7 +24,7 @@ export class Lease {
   /** Primary only: when the next checkpoint is due. */
   checkpointMs = FOREVER;
   /** Counts the leases of the client that asked this member for the lease. Not replicated, and not stored. */
-  grantee: { leases: number } | undefined = undefined;
+  grantee: { countLeases(change: number): void } | undefined = undefined;
   keySet: Set<string> | undefined = undefined;
 
   constructor(

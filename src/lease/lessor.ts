@@ -118,7 +118,7 @@ export class Lessor {
    */
   restore(keys?: LeaseKeys): void {
     this.demote();
-    for (const { grantee } of this.leases.values()) if (grantee !== undefined) grantee.leases--;
+    for (const { grantee } of this.leases.values()) grantee?.countLeases(-1);
     this.leases.clear();
     this.backend.scan("lease", (_key, value) => {
       const lease = decodeLease(value, this.options.ttlMin);
@@ -153,7 +153,7 @@ export class Lessor {
     const lease = this.leases.get(id);
     if (lease === undefined) return undefined;
     this.leases.delete(id);
-    if (lease.grantee !== undefined) lease.grantee.leases--;
+    lease.grantee?.countLeases(-1);
     this.expiry.forget(lease);
     this.backend.delete("lease", leaseKey(id));
     this.revokedTotal++;

@@ -146,3 +146,10 @@ export function prefixQuotaExceeded(prefix: string, used: string, limit: string)
   const cause = `etcdserver: prefix quota exceeded: ${prefix} uses ${used} of ${limit}, including history, and has no room for this write`;
   return row("PrefixQuotaExceeded", ResourceExhausted, `${cause}. Delete keys and wait for a compaction, or raise the limit with "etcdctl quota set"`);
 }
+
+/** The error for a client that may not add a connection, a watcher or a lease. */
+export function tooMuchHeld(client: string, held: Readonly<Record<string, number>>, cause: string): RpcError {
+  const counts = Object.entries(held).map(([kind, count]) => `${kind}=${count}`);
+  const fault = `etcdserver: client ${client} holds too much (${counts.join(", ")}): ${cause}`;
+  return row("TooMuchHeld", ResourceExhausted, `${fault}. Release what it does not use, or raise the limit`);
+}

@@ -165,6 +165,8 @@ export const BUDGETS = {
    */
   lingerMs: 1_000,
   lingerBytes: 4 * MIB,
+  /** How long a connection of a client at its cap may take to show that it is not half-open. */
+  probeMs: 5_000,
   /** The interval of the sweep, which checks all of these timeouts. */
   sweepMs: 1_000,
   /**

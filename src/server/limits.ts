@@ -148,3 +148,11 @@ export const FREE_BYTES_MIN = 1024 * 1024;
 
 assert(RANGE_SLICE_BYTES <= WHOLE_REPLY_BYTES, "an answer that is sent in pieces took more than one slice");
 assert(RANGE_SLICE_KEYS >= 1, "a range must make progress");
+
+/** The approximate memory of a watch stream, without its watchers. */
+export const WATCH_STREAM_BYTES = 3 * 1024;
+/** The requests of a watch stream that may wait at its client's cap, and how often they are tried again. */
+export const WATCH_DELAY_COST_MAX = 16 * 1024 * 1024;
+export const WATCH_DELAY_POLL_MS = 50;
+/** The watchers of a closed stream that are removed in one event-loop iteration. */
+export const WATCHERS_REMOVED_PER_TURN = 1000;

@@ -2,7 +2,7 @@
 // metrics, and follows calls for its audit log. The rpc module knows only connections and calls, not clients.
 
 import type { Socket } from "node:net";
-import type { Account } from "#fairness";
+import type { Account, SeatedConnection } from "#fairness";
 
 /** Receives the costs of one call. Its methods must not throw. */
 export interface CallMeter {
@@ -49,4 +49,6 @@ export interface ConnectionSlot {
    * handler sets it.
    */
   account: Account;
+  /** The connection, while it is open and has a file descriptor. */
+  readonly seat?: SeatedConnection | undefined;
 }

@@ -3,7 +3,7 @@
 // graceful stop.
 
 import type { Server as HttpServer } from "node:http";
-import type { Socket } from "node:net";
+import { Socket } from "node:net";
 import type { Panic } from "#base";
 import { type Account, addressOf, ConnectionMemory, Intake, targetOf } from "#fairness";
 import { BUDGETS, DEFAULTS } from "../budgets.js";
@@ -121,6 +121,7 @@ export class ServerConnection extends Http2Connection {
       true,
     );
     this.introduce(Setting.MaxConcurrentStreams, server.options.maxConcurrentStreams);
+    this.receivedMs = this.group.clock.now();
     this.intake.holdIfTight();
     this.touch();
   }
@@ -337,6 +338,24 @@ export class ServerConnection extends Http2Connection {
   override cut(reason: CutReason, detail: string): void {
     this.relay?.onCut();
     super.cut(reason, detail);
+  }
+
+  get seat(): this | undefined {
+    return !this.stopped && this.remoteSocket instanceof Socket ? this : undefined;
+  }
+
+  get silentMs(): number {
+    return this.group.clock.now() - this.receivedMs;
+  }
+
+  probe(): void {
+    if (!this.stopped) this.keepalive.ping(this, sweeps(BUDGETS.probeMs));
+  }
+
+  dismiss(reason: string): void {
+    this.relay?.onCut();
+    this.shutdown(ErrorCode.NoError, reason);
+    this.destroy(reason);
   }
 
   get hasMuchUnread(): boolean {

@@ -20,6 +20,8 @@ export class RpcServer {
   readonly group: ConnectionGroup;
   /** The methods by path. */
   readonly methods = new Map<string, Method>();
+  /** Decides on each new connection from the network. A rejected one is closed before anything is sent. */
+  admits: (connection: ServerConnection) => boolean = () => true;
   private readonly connections = new Set<ServerConnection>();
   private draining = false;
   private stopping: (() => void)[] = [];
@@ -75,6 +77,7 @@ export class RpcServer {
   accept(socket: Socket, first?: Buffer, http?: HttpServer): ServerConnection {
     const connection = new ServerConnection(socket, this, http);
     this.connections.add(connection);
+    if (connection.seat !== undefined && !this.admits(connection)) connection.destroy("too many connections");
     if (this.draining) connection.startDrain();
     if (first !== undefined) connection.onData(first);
     return connection;

@@ -30,8 +30,9 @@ export class TransportCounters {
 
 /** The part of a connection that the group and the metrics use. */
 export interface GroupedConnection {
-  /** Only the connections of a server have one. */
+  /** Only the connections of a server have these two. */
   readonly account?: Account;
+  readonly attachment?: object | undefined;
   readonly sender: Sender;
   readonly remoteSocket: Socket;
   readonly unread: boolean;
@@ -135,8 +136,11 @@ export class ConnectionGroup {
     let closed = 0;
     const freeable = heavy.reduce((sum, { held }) => sum + held, 0) - sparedBytes;
     for (let freed = 0; freed < Math.min(bytes, freeable); closed++) {
-      freed += heavy[closed].held;
-      heavy[closed].connection.cut("queued-bytes", "the server is short of memory");
+      const { connection, held, clientHeld } = heavy[closed];
+      freed += held;
+      const fields = { client: connection.account?.client, "held-bytes": clientHeld };
+      this.cutLog.warn("disconnecting the client that holds the most memory", () => fields);
+      connection.cut("queued-bytes", "the server is short of memory");
     }
     return closed;
   }

@@ -13,6 +13,7 @@ export class Keepalive {
   private readonly timeoutSweeps: number;
   /** The second in which the outstanding PING was sent, or -1. */
   private pingedAt = -1;
+  private dueAt = 0;
 
   /**
    * Keepalive is disabled if `intervalMs` or `timeoutMs` is 0.
@@ -36,13 +37,19 @@ export class Keepalive {
   sweep(connection: Http2Connection, second: number, receivedAt: number): void {
     if (this.pingedAt >= 0) {
       if (receivedAt > this.pingedAt) this.pingedAt = -1;
-      else if (second - this.pingedAt >= this.timeoutSweeps)
-        connection.cut("keepalive-timeout", "a keepalive PING was not answered");
+      else if (second >= this.dueAt) connection.cut("keepalive-timeout", "a keepalive PING was not answered");
       return;
     }
     if (second - receivedAt < this.intervalSweeps) return;
     if (!this.withoutStream && connection.openStreams === 0) return;
-    this.pingedAt = second;
+    this.ping(connection, this.timeoutSweeps);
+  }
+
+  /** Sends a PING unless one is outstanding, even if keepalive is disabled. */
+  ping(connection: Http2Connection, timeoutSweeps: number): void {
+    if (this.pingedAt >= 0) return;
+    this.pingedAt = connection.group.second;
+    this.dueAt = this.pingedAt + timeoutSweeps;
     writePing(connection.out, false, PAYLOAD, 0);
     connection.touch();
   }

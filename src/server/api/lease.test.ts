@@ -34,6 +34,7 @@ function member(isLeader: boolean) {
     } as unknown as Arguments[2],
     {} as Arguments[3],
     clock,
+    {} as Arguments[5],
   );
   return { ask, clock, leases, propose, reads, service };
 }

@@ -3,10 +3,11 @@
 
 import { type Clock, runInSlices } from "#base";
 import { costOf } from "#fairness";
-import { type Lessor, TTL_SECONDS_MAX } from "#lease";
+import { type Lease, type Lessor, TTL_SECONDS_MAX } from "#lease";
 import { LEASE_GRANT_COST } from "#mvcc";
 import type { BatchTtls, LeaseTimeToLive } from "#peer";
 import {
+  type EntryOutcome,
   ErrLeaseNotFound,
   ErrLeaseTTLTooLarge,
   ErrNotLeader,
@@ -15,11 +16,14 @@ import {
   NO_LEASE,
   Operation,
   type Outcome,
+  type RpcError,
   rpcpb,
 } from "#proto";
 import type { CallObserver } from "#rpc";
 import { auditOf } from "../audit/audited-call.js";
+import type { Holdings } from "../clients/holdings.js";
 import { LeaseGate } from "../clients/lease-gate.js";
+import { Grantee, sessionOf } from "../clients/session.js";
 import { LEASE_KEY_COST, LISTED_LEASE_KEYS_MAX } from "../limits.js";
 import { confirmed } from "../own-requests.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
@@ -54,6 +58,7 @@ export class LeaseService {
     private readonly tasks: Pick<BackgroundTasks, "leader" | "noSpace" | "revokeLeases">,
     private readonly leaderGuard: LeaderGuard,
     private readonly clock: Clock,
+    private readonly holdings: Holdings,
   ) {
     const { replica } = responder;
     this.listings = new LeaseGate(LISTED_LEASE_KEYS_MAX * LEASE_KEY_COST, clock);
@@ -62,13 +67,17 @@ export class LeaseService {
 
   grant(call: UnaryCall, message: Uint8Array): void {
     const request = decodeMessage(rpcpb.LeaseGrantRequestSchema, message);
-    const rejection = this.tasks.noSpace.rejection(LEASE_GRANT_COST);
+    const session = sessionOf(call)!;
+    const rejection =
+      this.tasks.noSpace.rejection(LEASE_GRANT_COST) ?? this.holdings.rejection(session.share, "leases");
     if (rejection !== undefined) return failWith(call, rejection);
     // This is also checked here, because a log entry only preserves TTLs in the valid range.
     if (request.TTL > TTL_SECONDS_MAX) return failWith(call, ErrLeaseTTLTooLarge);
     if (request.ID === NO_LEASE) request.ID = this.newId();
     auditOf(call)?.onCreating("lease", request.ID);
-    this.responder.propose(call, Operation.LeaseGrant, request);
+    session.grantee ??= new Grantee(this.holdings.ledger, session.share, session.usage);
+    const reply = new GrantReply(call, this.responder, session.grantee, () => this.leases.lookup(request.ID));
+    this.responder.propose(call, Operation.LeaseGrant, request, reply);
   }
 
   /** As in etcd, a new lease gets a request ID, unless a client has already chosen that ID for a lease. */
@@ -200,5 +209,30 @@ export class LeaseService {
   /** Fails every keep-alive stream, because the server is stopping. */
   endAll(): void {
     for (const stream of [...this.streams]) stream.end(ErrStopped);
+  }
+}
+
+/** Counts a lease from its request on, so that concurrent grants cannot exceed a cap. */
+class GrantReply extends WriteReply {
+  constructor(
+    call: UnaryCall,
+    responder: Responder,
+    private readonly grantee: Grantee,
+    private readonly granted: () => Lease | undefined,
+  ) {
+    super(call, responder);
+    grantee.countLeases(1);
+  }
+
+  override onApplied(outcome: EntryOutcome): void {
+    const lease = outcome.error === undefined ? this.granted() : undefined;
+    if (lease === undefined) this.grantee.countLeases(-1);
+    else lease.grantee = this.grantee;
+    super.onApplied(outcome);
+  }
+
+  override onFailed(error: RpcError): void {
+    this.grantee.countLeases(-1);
+    super.onFailed(error);
   }
 }

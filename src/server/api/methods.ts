@@ -176,6 +176,7 @@ function reflectLater() {
 
 /** Registers every method of the table with `server`. */
 export function registerMethods(server: RpcServer, services: Services): void {
+  server.admits = (connection) => services.clients.accept(connection);
   for (const { service, name, kind, isUrgent, handler } of METHODS) {
     // Logins can wait for minutes, and must not take the slots of a connection that a proxy's users share.
     const isLogin = name === "Authenticate";

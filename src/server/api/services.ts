@@ -8,6 +8,7 @@ import type { Audited } from "../audit/audit-log.js";
 import { Auditor } from "../audit/auditor.js";
 import type { PasswordHasher } from "../auth/password-hash.js";
 import { Clients } from "../clients/clients.js";
+import { Holdings } from "../clients/holdings.js";
 import { Scheduler } from "../clients/scheduler.js";
 import { Throttling } from "../clients/throttling.js";
 import { Quotas } from "../quotas/quotas.js";
@@ -30,6 +31,7 @@ import { WatchService } from "./watch.js";
 export class Services {
   readonly admission: Admission;
   readonly clients: Clients;
+  readonly holdings: Holdings;
   readonly scheduler: Scheduler;
   readonly throttling: Throttling;
   readonly clientsService: ClientsService;
@@ -53,7 +55,7 @@ export class Services {
   ) {
     const { auditLog, clock, config, logger } = environment;
     const { alarms, auth, leases, members, store } = state;
-    const scheduler = new Scheduler(replica, leases, environment);
+    const scheduler = new Scheduler(replica, environment);
     const { clientCertAuth } = config.clientTls;
     const authorizer = new Authorizer(
       auth,
@@ -66,7 +68,8 @@ export class Services {
     const responder = new Responder(store, authorizer, replica, scheduler);
     const leaderGuard = new LeaderGuard(replica, clock, config.electionTimeoutMs);
     this.scheduler = scheduler;
-    this.clients = new Clients(authorizer, clock);
+    this.holdings = new Holdings(leases, environment);
+    this.clients = new Clients(authorizer, this.holdings, clock);
     this.throttling = new Throttling(state.throttles, environment);
     const auditor = auditLog && new Auditor(auditLog, authorizer, config);
     this.admission = new Admission(
@@ -82,8 +85,8 @@ export class Services {
     this.health = new HealthService(logger);
     this.quotas = store.prefixUsage && new Quotas(store);
     this.kv = new KvService(store, leases, members, responder, tasks, this.quotas, environment);
-    this.lease = new LeaseService(leases, responder, tasks, leaderGuard, clock);
-    this.watch = new WatchService(state.watch, authorizer, leaderGuard, clock);
+    this.lease = new LeaseService(leases, responder, tasks, leaderGuard, clock, this.holdings);
+    this.watch = new WatchService(state.watch, authorizer, leaderGuard, clock, this.holdings);
     this.cluster = new ClusterService(members, responder, tasks, environment);
     this.auth = new AuthService(state, responder, passwords, environment);
     this.maintenance = new MaintenanceService(state, responder, tasks, this.health, environment);

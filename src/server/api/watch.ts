@@ -8,7 +8,7 @@
 
 import { ANONYMOUS, type Identity } from "#auth";
 import { type Clock, exponentialBounds, Histogram, WireWriter } from "#base";
-import { type Account, FairQueue, Lane, QUANTUM, type Task } from "#fairness";
+import { type Account, FairQueue, Lane, QUANTUM, Share, type Task } from "#fairness";
 import {
   CATCH_UP_RECORDS,
   SCRATCH_BYTES_MAX,
@@ -27,7 +27,9 @@ import {
 } from "#proto";
 import type { CallObserver } from "#rpc";
 import { auditOf } from "../audit/audited-call.js";
-import { accountOf } from "../clients/session.js";
+import type { Holdings } from "../clients/holdings.js";
+import { accountOf, sessionOf } from "../clients/session.js";
+import { WatcherAdmission } from "../clients/watcher-admission.js";
 import {
   REPLAY_BYTES_PER_COST,
   WATCH_BYTES_PER_COST,
@@ -36,6 +38,7 @@ import {
   WATCH_RESPONSE_BYTES_MAX,
   WATCH_STREAM_COST,
   WATCH_TURN_COST,
+  WATCHERS_REMOVED_PER_TURN,
 } from "../limits.js";
 import { type Authorizer, authorizedEach } from "./authorizer.js";
 import { type Caller, failWith, type SharingCall, type Unauthorized } from "./call.js";
@@ -72,7 +75,8 @@ export class WatchService {
     private readonly hub: WatchHub,
     readonly authorizer: Authorizer,
     private readonly leaderGuard: LeaderGuard,
-    private readonly clock: Clock,
+    readonly clock: Clock,
+    readonly holdings: Holdings,
   ) {
     this.history = new Lane(clock, CATCH_UP_RECORDS);
     hub.beforeDelivery = () => this.checkAgain();
@@ -161,8 +165,10 @@ class WatchSession implements CallObserver, Task {
   readonly stream: WatchStream;
   /** Whether the session is in the service's queue. */
   isReady = false;
+  isClosed = false;
   /** The user who created the watchers. */
   private identity: Identity = ANONYMOUS;
+  private readonly admission: WatcherAdmission;
 
   constructor(
     readonly call: SharingCall,
@@ -173,6 +179,8 @@ class WatchSession implements CallObserver, Task {
     this.stream = new WatchStream(hub, () => service.onReady(this), nowMs);
     this.stream.onCatchingUp = () => service.history.add(this);
     this.account = accountOf(call);
+    const share = sessionOf(call)?.share ?? new Share(this.account.client, {});
+    this.admission = new WatcherAdmission(service.holdings, share, this, service.clock);
   }
 
   get backlogBytes(): number {
@@ -197,11 +205,13 @@ class WatchSession implements CallObserver, Task {
 
   onMessage(message: Uint8Array): void {
     // The session may have ended while the message waited for admission.
-    if (this.stream.closed) return;
+    if (this.isClosed) return;
     const request = decodeWatchRequest(message);
+    if (this.admission.delays(message, request instanceof CreateRequest)) return;
     if (request instanceof CreateRequest) this.create(request);
     else if (request === "progress") this.stream.requestProgress();
     else if (request !== undefined) this.stream.cancel(request);
+    this.admission.recount();
     // The client keeps sending requests without reading the responses.
     if (this.stream.queued > WATCH_CONTROL_QUEUE_MAX) return this.end(ErrUnreadWatchResponses);
     // The client is waiting for this response, so send it in this event-loop iteration instead of the next.
@@ -231,8 +241,10 @@ class WatchSession implements CallObserver, Task {
   pump(costMax: number, nowMs: number): number {
     const { call, stream } = this;
     const bytesPerCost = stream.isReplaying ? REPLAY_BYTES_PER_COST : WATCH_BYTES_PER_COST;
+    // The hub cancels watchers too, and each time queues a response.
+    this.admission.recount();
     let cost = 0;
-    while (cost < costMax && stream.blockedSinceMs === undefined && !stream.closed) {
+    while (cost < costMax && stream.blockedSinceMs === undefined && !this.isClosed) {
       if (stream.wholeBytes > WATCH_RESPONSE_BYTES_MAX) {
         this.end(messageTooLarge(stream.wholeBytes, WATCH_RESPONSE_BYTES_MAX));
         break;
@@ -249,7 +261,10 @@ class WatchSession implements CallObserver, Task {
 
   private create(spec: WatchSpec): void {
     const key = spec.key.length === 0 ? SMALLEST_KEY : spec.key;
-    const rejection = spec.startRevision < 0 ? undefined : this.rejection(key, spec.rangeEnd);
+    const rejection =
+      spec.startRevision < 0
+        ? undefined
+        : (this.rejection(key, spec.rangeEnd) ?? this.admission.ask(key.length + spec.rangeEnd.length));
     if (spec.startRevision >= 0) auditOf(this.call)?.onWatch(this.call, spec, rejection, spec.startRevision);
     if (rejection !== undefined) {
       this.stream.refuse(reasonOf(rejection));
@@ -282,7 +297,24 @@ class WatchSession implements CallObserver, Task {
   }
 
   private close(): void {
-    this.stream.close();
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.admission.recount();
     this.service.forget(this);
+    this.service.holdings.ledger.releases++;
+    this.release();
+  }
+
+  /** Removing a hundred thousand watchers at once would pause the member for long enough to cause an election. */
+  private release(): void {
+    const { service, stream } = this;
+    let left = WATCHERS_REMOVED_PER_TURN;
+    for (const watcher of stream.watchers.values()) {
+      if (left-- === 0) return void service.clock.setNext(() => this.release());
+      this.hub.removeWatcher(watcher);
+      stream.watchers.delete(watcher.id);
+    }
+    stream.close();
+    service.holdings.ledger.releases--;
   }
 }

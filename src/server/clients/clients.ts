@@ -4,13 +4,26 @@
 // is charged to the same client from then on.
 
 import { type Clock, EMPTY_BYTES } from "#base";
-import { addressOf, OWN_ACCOUNT, prefixLength, UsageTable } from "#fairness";
+import {
+  addressOf,
+  HELD_BYTES,
+  OWN_ACCOUNT,
+  prefixLength,
+  type SeatedConnection,
+  type Seating,
+  type Share,
+  UsageTable,
+} from "#fairness";
+import { type RpcError, StatusCode } from "#proto";
 import type { Attachment, ConnectionSlot } from "#rpc";
 import type { Authorizer } from "../api/authorizer.js";
 import type { Caller } from "../api/call.js";
 import { metadataOf } from "../api/client-metadata.js";
+import type { Holdings } from "./holdings.js";
 import { type MeteredMethod, Session } from "./session.js";
 import { subjectOf } from "./subject.js";
+
+type Peer = Pick<Caller, "commonName" | "origin" | "remote">;
 
 /** The sessions of one connection, by user. */
 class Sessions implements Attachment {
@@ -20,7 +33,15 @@ class Sessions implements Attachment {
   lastToken: string | undefined = undefined;
   lastEpoch = 0;
 
+  /** @param own the share of the connection's certificate or address */
+  constructor(
+    readonly own: Share,
+    private readonly connection: SeatedConnection | undefined,
+    private readonly seating: Seating,
+  ) {}
+
   onClosed(): void {
+    if (this.connection !== undefined) this.seating.leave(this.connection);
     for (const session of this.byUser.values()) session.usage.connections--;
   }
 }
@@ -32,6 +53,7 @@ export class Clients {
 
   constructor(
     private readonly authorizer: Pick<Authorizer, "epoch" | "identify">,
+    private readonly holdings: Holdings,
     private readonly clock: Clock,
   ) {
     this.usage = new UsageTable(clock.now());
@@ -49,17 +71,56 @@ export class Clients {
     return session;
   }
 
+  /** Counts a new connection. Returns false if it must be closed. */
+  accept(connection: Peer & ConnectionSlot & SeatedConnection): boolean {
+    const { own } = this.sessionsOf(connection, connection);
+    return this.holdings.seating.accept(connection, own, this.clock.now());
+  }
+
+  /** Counts the call's connection for its client. Returns an error if that has too many. */
+  seat(call: Caller, session: Session, method: MeteredMethod): RpcError | undefined {
+    const { holdings } = this;
+    const sessions = this.sessionsOf(call.connectionSlot ?? this.noConnection, call);
+    const { own } = sessions;
+    const connection = call.connectionSlot?.seat;
+    const users = [...sessions.byUser.values()].filter(({ share }) => share.client !== own.client);
+    const owner = users.length === 1 ? users[0].share : own;
+    // A proxy's connection counts for none of its users, so that it is not closed because of one of them.
+    if (connection !== undefined && users.length > 1) holdings.seating.place(connection, own);
+    const scarcity = connection && holdings.seating.claim(connection, owner);
+    session.isSeated = scarcity === undefined;
+    const error = scarcity && holdings.report(owner, "connections", scarcity);
+    // With this code, a client retries its watch stream until a half-open connection has been closed.
+    return error && method.kind === "bidi" ? { ...error, code: StatusCode.Unavailable } : error;
+  }
+
+  /** Returns the memory that closing a connection takes from the clients that hold too much. */
+  excessBytes({ attachment }: { readonly attachment?: object | undefined }): number {
+    if (!(attachment instanceof Sessions)) return 0;
+    const shares = [attachment.own, ...Array.from(attachment.byUser.values(), ({ share }) => share)];
+    const heavy = shares.filter((share) => this.holdings.ledger.isHeavy(share));
+    return heavy.reduce((sum, { bytes, leases }) => sum + bytes - leases * HELD_BYTES.leases, 0);
+  }
+
+  private sessionsOf(slot: ConnectionSlot, peer: Peer): Sessions {
+    const { holdings } = this;
+    slot.attachment ??= new Sessions(
+      holdings.newShare(nameOf(peer), hostOf(peer)),
+      slot.seat,
+      holdings.seating,
+    );
+    return slot.attachment as Sessions;
+  }
+
   private sessionOf(call: Caller): Session {
     const slot = call.connectionSlot ?? this.noConnection;
-    slot.attachment ??= new Sessions();
-    const sessions = slot.attachment as Sessions;
+    const sessions = this.sessionsOf(slot, call);
     const { epoch } = this.authorizer;
     const { token } = metadataOf(call);
     if (sessions.last !== undefined && sessions.lastToken === token && sessions.lastEpoch === epoch)
       return sessions.last;
-    const user = this.authorizer.identify(call)?.user || (call.commonName ?? call.origin?.commonName ?? "");
-    const session =
-      sessions.byUser.get(user) ?? this.open(user, addressOf(call.origin?.remote ?? call.remote));
+    const user = this.authorizer.identify(call)?.user || nameOf(call);
+    const session = sessions.byUser.get(user) ?? this.open(user, hostOf(call));
     sessions.byUser.set(user, session);
     slot.account = session;
     sessions.last = session;
@@ -71,6 +132,14 @@ export class Clients {
   private open(user: string, address: string): Session {
     const usage = this.usage.client(user, address);
     usage.connections++;
-    return new Session(user, address, usage, this.usage, this.clock);
+    return new Session(user, address, this.holdings.newShare(user, address), usage, this.usage, this.clock);
   }
+}
+
+function nameOf({ commonName, origin }: Peer): string {
+  return commonName ?? origin?.commonName ?? "";
+}
+
+function hostOf({ origin, remote }: Peer): string {
+  return addressOf(origin?.remote ?? remote);
 }

@@ -3,12 +3,10 @@
 // so a read never waits for a backlog of writes, not even on the same connection. This is on the hot path: it
 // allocates one `Write` per put and one `Read` per get.
 
-import { fromBinary } from "@bufbuild/protobuf";
 import type { Identity } from "#auth";
 import { BytePages, type Clock, copyBytes, copyInto, EMPTY_BYTES, isAlone } from "#base";
 import type { Environment } from "#config";
 import { type Account, costOf, type PipelineGate, type Work } from "#fairness";
-import type { Lessor } from "#lease";
 import {
   type EntryOutcome,
   ErrAuthOldRevision,
@@ -18,13 +16,12 @@ import {
   type LogOperation,
   Operation,
   type RpcError,
-  rpcpb,
 } from "#proto";
 import { createGate, ReadWaiter, type Replica, Waiter } from "#replica";
 import { failWith, resume, type Unauthorized } from "../api/call.js";
 import { bindToCall } from "../api/client-metadata.js";
 import { type AuditedCall, auditOf } from "../audit/audited-call.js";
-import { accountOf, sessionOf } from "./session.js";
+import { accountOf } from "./session.js";
 
 type Call = Unauthorized<unknown>;
 
@@ -57,7 +54,6 @@ export class Scheduler {
       Replica,
       "hasLeader" | "isStopped" | "propose" | "read" | "readableNow" | "writeGate"
     >,
-    private readonly leases: Pick<Lessor, "lookup">,
     environment: Pick<Environment, "bounds" | "clock" | "config">,
   ) {
     this.writes = replica.writeGate.gate;
@@ -110,15 +106,6 @@ export class Scheduler {
     // The replica knows which requests wait for a leader, and for how long.
     this.writes.open();
     this.reads.open();
-  }
-
-  /** Records which client a new lease belongs to. */
-  onGranted(call: Call, { body }: EntryOutcome): void {
-    const lease = this.leases.lookup(fromBinary(rpcpb.LeaseGrantResponseSchema, body.view()).ID);
-    const usage = sessionOf(call)?.usage;
-    if (lease === undefined || usage === undefined) return;
-    lease.grantee = usage;
-    usage.leases++;
   }
 
   /** Returns the error for a call that is dropped from the backlog of a resource, and logs an overload. */
@@ -216,8 +203,6 @@ class Write extends Waiter implements Work {
   onApplied(outcome: EntryOutcome): void {
     if (outcome.error === ErrAuthOldRevision) return this.retry();
     const { call, scheduler } = this;
-    if (this.operation === Operation.LeaseGrant && outcome.error === undefined)
-      scheduler.onGranted(call, outcome);
     this.audit?.onExecuted(outcome.error, outcome.beganMs);
     this.waiter.onApplied(outcome);
     const nowMs = scheduler.clock.now();

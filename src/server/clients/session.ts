@@ -6,8 +6,10 @@ import { latin1Text } from "#base";
 import {
   type Account,
   type ClientUsage,
+  type Ledger,
   OWN_ACCOUNT,
   type RateLimiter,
+  type Share,
   targetOf,
   type UsageRow,
   type UsageTable,
@@ -41,12 +43,16 @@ export class Session implements Account {
   limitsVersion = 0;
   /** Whether it has read `PROBE_KEY`, which is how every `etcdctl endpoint health` begins. */
   checksHealth = false;
+  /** Whether its connection is within the client's limit. */
+  isSeated = false;
+  grantee: Grantee | undefined = undefined;
   private readonly meters: Meter[] = [];
   private nextReplaced = 0;
 
   constructor(
     readonly user: string,
     readonly address: string,
+    readonly share: Share,
     readonly usage: ClientUsage,
     readonly table: UsageTable,
     readonly clock: { now(): number },
@@ -64,6 +70,20 @@ export class Session implements Account {
     meters[this.nextReplaced] = meter;
     this.nextReplaced = (this.nextReplaced + 1) % METERS_KEPT;
     return meter;
+  }
+}
+
+/** Counts the leases of a session. They outlive it, and must not keep all of it in memory. */
+export class Grantee {
+  constructor(
+    private readonly ledger: Ledger,
+    private readonly share: Share,
+    private readonly usage: ClientUsage,
+  ) {}
+
+  countLeases(change: number): void {
+    this.usage.leases += change;
+    this.ledger.add(this.share, "leases", change);
   }
 }
 

@@ -1,11 +1,18 @@
 // Applies the rate limits of `etcdctl throttle` and of --client-limits to calls. Only one limit applies to a
-// session. In order of precedence, it is the limit for its user, for its address, for every user, or for
-// every address. A throttle replaces the permanent limit for the same client until it expires. This is on the
+// session. A throttle replaces the permanent rates for the same client until it expires. This is on the
 // hot path: without limits, a call costs one comparison.
 
 import type { Clock, Logger, Timer } from "#base";
 import type { Environment } from "#config";
-import { ANY_CLIENT, type ClientLimit, LOCAL, parseLimit, RateLimiter, targetOf, type Work } from "#fairness";
+import {
+  type ClientLimit,
+  limitedClient,
+  limitOf,
+  parseLimit,
+  RateLimiter,
+  targetOf,
+  type Work,
+} from "#fairness";
 import type { Throttles } from "#state";
 import { LIMITER_IDLE_MS } from "../limits.js";
 import type { Session } from "./session.js";
@@ -43,7 +50,9 @@ export class Throttling {
   ) {
     this.clock = clock;
     this.logger = logger;
-    this.permanent = (config.clientLimits ?? []).map((text) => ({ ...parseLimit(text), expiresMs: 0n }));
+    this.permanent = (config.clientLimits ?? [])
+      .map((text) => ({ ...parseLimit(text), expiresMs: 0n }))
+      .filter((limit) => limit.requestsPerSecond + limit.bytesPerSecond > 0);
     this.refresh();
   }
 
@@ -90,22 +99,11 @@ export class Throttling {
   }
 
   private limiterOf({ user, address }: Session): RateLimiter | undefined {
-    if (this.inForce.size === 0) return undefined;
-    const byUser = user === "" ? [] : [targetOf({ user, address: "" })];
-    const clients = [...byUser, targetOf({ user: "", address })];
-    // An application that embeds the member is not limited by a wildcard for addresses.
-    const byWildcard = address === LOCAL ? byUser : clients;
-    const client =
-      clients.find((one) => this.inForce.has(one)) ?? byWildcard.find((one) => this.limitOf(one));
+    const client = limitedClient(this.inForce, user, address);
     if (client === undefined) return undefined;
-    const limiter = this.limiters.get(client) ?? new RateLimiter(this.limitOf(client)!);
+    const limiter = this.limiters.get(client) ?? new RateLimiter(limitOf(this.inForce, client)!);
     this.limiters.set(client, limiter);
     return limiter;
-  }
-
-  /** @param client as `targetOf` names it */
-  private limitOf(client: string): LimitInForce | undefined {
-    return this.inForce.get(client) ?? this.inForce.get(client.replace(/=.*/s, `=${ANY_CLIENT}`));
   }
 
   private refresh(): void {
@@ -123,7 +121,7 @@ export class Throttling {
     this.version++;
     if (!this.isStopped) this.logChanges(before);
     for (const [client, limiter] of this.limiters) {
-      const limit = this.limitOf(client) ?? NO_LIMIT;
+      const limit = limitOf(this.inForce, client) ?? NO_LIMIT;
       if (limit === limiter.limit) continue;
       limiter.change(limit);
       this.schedule(limiter);

@@ -1,0 +1,163 @@
+// Tests the limits on what a client holds, through real connections.
+
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { fromBinary } from "@bufbuild/protobuf";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { utf8 } from "#base";
+import { messageBytes, rpcpb } from "#proto";
+import { type CallOptions, type ClientConnection, dial } from "#rpc";
+import type { Server } from "#server";
+import { Etcd } from "./etcd.js";
+
+const MIB = 1024 * 1024;
+const SOON = { timeout: 30_000 };
+const key = utf8("key");
+const CREATE = messageBytes(rpcpb.WatchRequestSchema, {
+  requestUnion: { case: "createRequest", value: { key } },
+});
+
+/** Starts a member that believes `memory.fill` of its heap to be in use. */
+async function start(...clientLimits: string[]) {
+  const memory = { fill: 0 };
+  const memoryLimit = {
+    bytes: 256 * MIB,
+    used: () => 0,
+    anonymous: () => 20 * MIB,
+    heapFill: () => memory.fill,
+    collect: () => {},
+  };
+  const settings = {
+    listenClientUrls: ["http://127.0.0.1:0"],
+    listenPeerUrls: [],
+    bcryptCost: 4,
+    clientLimits,
+  };
+  const etcd = await Etcd.start(settings, { memory: true, memoryLimit });
+  onTestFinished(() => etcd.stop());
+  const open = async (port = etcd.clientPort()): Promise<ClientConnection> => {
+    const connection = await dial({ address: { host: "127.0.0.1", port } });
+    onTestFinished(() => connection.destroy("the test is over"));
+    return connection;
+  };
+  const { server } = etcd as unknown as { server: Server };
+  return {
+    etcd,
+    server,
+    memory,
+    open,
+    ledger: server.services.holdings.ledger,
+    warn: vi.spyOn(etcd.logger, "warn"),
+  };
+}
+
+/** Enables authentication, and returns the call options of the users root, a and b. */
+async function logIn(connection: ClientConnection): Promise<CallOptions[]> {
+  const call = (method: string, request: Uint8Array) =>
+    connection.unary(`/etcdserverpb.Auth/${method}`, request);
+  const users = ["root", "a", "b"].map((name) => ({ name, password: name }));
+  for (const user of users) {
+    await call("UserAdd", messageBytes(rpcpb.AuthUserAddRequestSchema, user));
+    await call(
+      "UserGrantRole",
+      messageBytes(rpcpb.AuthUserGrantRoleRequestSchema, { user: user.name, role: "root" }),
+    );
+  }
+  await call("AuthEnable", new Uint8Array());
+  const logins = users.map((user) =>
+    call("Authenticate", messageBytes(rpcpb.AuthenticateRequestSchema, user)),
+  );
+  return (await Promise.all(logins)).map((response) => ({
+    metadata: [["token", fromBinary(rpcpb.AuthenticateResponseSchema, response).token]],
+  }));
+}
+
+function get(connection: ClientConnection, user?: CallOptions): Promise<Uint8Array> {
+  return connection.unary("/etcdserverpb.KV/Range", messageBytes(rpcpb.RangeRequestSchema, { key }), user);
+}
+
+/** Creates watchers on a new stream, and returns the reasons of those that are rejected. */
+async function watch(connection: ClientConnection, count: number, user?: CallOptions): Promise<string[]> {
+  const reasons: string[] = [];
+  const onMessage = (message: Uint8Array): void =>
+    void reasons.push(fromBinary(rpcpb.WatchResponseSchema, message).cancelReason);
+  const call = await connection.stream("/etcdserverpb.Watch/Watch", { onMessage, onEnd: () => {} }, user);
+  for (let i = 0; i < count; i++) call.send(CREATE);
+  await expect.poll(() => reasons.length, SOON).toBe(count);
+  return reasons.filter((reason) => reason !== "");
+}
+
+test("concurrent grants stop at the cap, and failed or revoked leases do not count", async () => {
+  const { etcd } = await start("address=local;leases=3");
+  const { lease } = etcd.client();
+  const { id } = await lease.grant(600);
+  await expect(lease.grant(600, { id })).rejects.toThrow("already exists");
+  const grants = await Promise.allSettled(Array.from({ length: 20 }, () => lease.grant(600)));
+  expect(grants.filter(({ status }) => status === "fulfilled")).toHaveLength(2);
+  await expect(lease.grant(600)).rejects.toThrow("--client-limits allows leases=3");
+  await lease.revoke(id);
+  await lease.grant(600);
+});
+
+test("the watchers of a user's connections add up, and the users of one connection count apart", async () => {
+  const { open, warn } = await start("user=*;watchers=5");
+  const [first, second] = [await open(), await open()];
+  const [, a, b] = await logIn(first);
+  expect(await watch(first, 3, a)).toEqual([]);
+  expect(await watch(second, 3, a)).toEqual([expect.stringMatching(/ResourceExhausted.*user=a.*watchers=5/)]);
+  expect(await watch(second, 5, b)).toEqual([]);
+  expect(warn).toHaveBeenCalledWith(
+    expect.any(String),
+    expect.objectContaining({ client: "user=a", watchers: 5 }),
+  );
+  await get(first, a);
+});
+
+test("a client at its cap gets all its watchers back beside its half-open connection", async () => {
+  const { etcd, open, ledger } = await start("address=*;watchers=50");
+  const upstream = connect(etcd.clientPort(), "127.0.0.1");
+  const relay = createServer((socket: Socket) => socket.pipe(upstream).pipe(socket)).listen(0, "127.0.0.1");
+  onTestFinished(() => void relay.close(() => upstream.destroy()));
+  await once(relay, "listening");
+  await watch(await open((relay.address() as AddressInfo).port), 50);
+  upstream.unpipe();
+  expect(await watch(await open(), 50)).toEqual([]);
+  expect(ledger.total).toMatchObject({ connections: 1, watchers: 50 });
+}, 60_000);
+
+test("a connection beyond the cap gets an error until another closes, and a proxy's counts for no user", async () => {
+  const { open, ledger } = await start("user=*;connections=1");
+  const [proxy, first, second] = [await open(), await open(), await open()];
+  const [, a, b] = await logIn(proxy);
+  await get(first, a);
+  await expect(get(second, a)).rejects.toThrow("allows connections=1");
+  for (const user of [b, a]) await get(proxy, user);
+  await get(await open(), b);
+  first.close();
+  await expect.poll(() => ledger.total.connections, SOON).toBe(3);
+  await get(second, a);
+});
+
+test("the connections of the JSON gateway count too", async () => {
+  const { etcd, open } = await start("address=*;connections=1");
+  await watch(await open(), 1);
+  const url = `http://127.0.0.1:${etcd.clientPort()}/v3/kv/range`;
+  const response = await fetch(url, { method: "POST", body: '{"key":"aw=="}' });
+  expect([response.status, await response.text()]).toEqual([429, expect.stringContaining("connections=1")]);
+});
+
+test("without users, a shortage first stops and then closes only the connection that leaks", async () => {
+  const { server, memory, open, ledger, warn } = await start();
+  const [leaker, neighbor] = [await open(), await open()];
+  expect(await watch(leaker, 6000)).toEqual([]);
+  memory.fill = 0.72;
+  await expect.poll(() => ledger.shortage, SOON).toBeDefined();
+  expect(await watch(leaker, 1)).toEqual([expect.stringContaining("short of memory")]);
+  expect(await watch(neighbor, 3)).toEqual([]);
+  memory.fill = 0.9;
+  await expect.poll(() => ledger.total.watchers, SOON).toBe(3);
+  const named = expect.objectContaining({ client: "address=127.0.0.1" });
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining("disconnecting"), named);
+  await get(neighbor);
+  await expect.poll(() => [ledger.releases, server.state.watch.streams.size], SOON).toEqual([0, 1]);
+});
