@@ -164,6 +164,14 @@ export const SUITES = {
     command: "node test/reliability/honest/run.mjs",
     short: "--short --members 1 --seed 1",
   },
+  tenants: {
+    shows:
+      "Five of 500 tenants leak data, history, leases, watchers and connections at 512 MiB, and the others are still served.",
+    needs: "Go, OpenSSL, root, a memory cgroup",
+    takes: "3 minutes; 90 seconds with --short",
+    command: "node test/reliability/tenants/run.mjs",
+    short: "--targets etcd-ts",
+  },
   deployments: {
     shows:
       "What works on the Go etcd works here, for every pair of client, proxy, security, cluster size, load and network event.",
