@@ -61,7 +61,8 @@ try {
 
 /** @param {string} target @returns {Promise<string[]>} the faults */
 async function run(target) {
-  const reference = () => execFileSync(join(ROOT, "scripts/reference-etcd-3.7"), { encoding: "utf8" }).trim();
+  const reference = () =>
+    execFileSync(join(ROOT, "scripts/reference-etcd-3.7"), { encoding: "utf8", stdio: "pipe" }).trim();
   const server = join(target === "etcd" ? reference() : join(ROOT, "bin"), "etcd");
   const places = await newPlaces(["m1", "m2", "m3"], { ca: cert, cert, key });
   const cgroups = places.map(({ name }) => new MemoryCgroup(512 * MIB, name));
