@@ -21,6 +21,7 @@ const WATCHERS = 3;
 /** Gets per second, each with a tenth as many updates. The reference cannot serve the higher rate. */
 const LOW_RATE = 1000;
 const HIGH_RATE = 3000;
+const RATE_STEP = 2000;
 const STEADY_SECONDS = 10;
 /** At this p99 the calls pile up, so the rate is no longer served or no longer offered. */
 const P99_MS_MAX = 500;
@@ -53,6 +54,21 @@ export async function measureKubernetes(pair, report, sizes, directory, ports) {
   await bench.on(triple, async (servers) => {
     report.begin(`Kubernetes on three members: ${pods} pods`);
     addLists(bench, await bench.inRounds(servers, LISTS));
+  });
+}
+
+/**
+ * Finds the highest rate that one member serves.
+ * @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report
+ * @returns {Promise<void>}
+ */
+export async function measureKubernetesRate(pair, report, sizes, directory, ports) {
+  for (const endpoint of pair.both) endpoint.freeze();
+  const bench = new Bench(report, sizes, directory, ports);
+  await bench.on([{ command: pair.ours.command, members: 1, pods: sizes.pods }], async ([server]) => {
+    await bench.warmUp([server]);
+    report.begin(`Kubernetes at rising rates: ${sizes.pods} pods`);
+    await server.thawed(() => raiseRate(bench, server));
   });
 }
 
@@ -191,12 +207,11 @@ async function twoSizes(bench, servers) {
   for (const [name, rounds] of Object.entries(lists))
     bench.row(`${name}: CPU time`, "s/GB", rounds, perGigabyte, NO_WORSE);
   bench.row(`${rateName(HIGH_RATE)}: CPU`, "% of a core", high, corePercentOf, NO_WORSE);
-  await large.thawed(() => raiseRate(bench, large));
 }
 
 /** Raises the rate until the p99 reaches its limit, and shows whether the member or the API server is busy. */
 async function raiseRate(bench, server) {
-  for (let gets = HIGH_RATE, p99 = 0; p99 < P99_MS_MAX; gets += LOW_RATE) {
+  for (let gets = HIGH_RATE, p99 = 0; p99 < P99_MS_MAX; gets += RATE_STEP) {
     const results = [];
     for (let i = 0; i < Math.min(bench.rounds, 3); i++) results.push(await server.run(bench.steady(gets)));
     p99 = median(results.map(p99Of));

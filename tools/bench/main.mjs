@@ -20,7 +20,7 @@ import { calmDisk } from "./disk.mjs";
 import { Endpoint, Pair, Ports } from "./endpoints.mjs";
 import { measureEveryday } from "./everyday.mjs";
 import { FLOODS } from "./floods.mjs";
-import { measureKubernetes } from "./kubernetes.mjs";
+import { measureKubernetes, measureKubernetesRate } from "./kubernetes.mjs";
 import { measureLarge } from "./large.mjs";
 import { measureLists } from "./lists.mjs";
 import { measureLoad } from "./load.mjs";
@@ -39,7 +39,8 @@ import { measureWatch } from "./watch.mjs";
 const USAGE = `usage: npm run bench -- [options]
 
   --only LIST           sections to run, of everyday,load,lists,scale,restarts,watch,streams,clients,queue,cluster,
-                        catch-up,long-requests,cold,archive,standby,values,kubernetes,restore,undo,large,bad-day;
+                        catch-up,long-requests,cold,archive,standby,values,kubernetes,kubernetes-rate,
+                        restore,undo,large,bad-day;
                         clients includes queue
                         (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
   --round-trips LIST    between the members of the everyday section, in ms (default 2,30)
@@ -114,6 +115,7 @@ const SECTIONS = {
   standby: measureStandby,
   values: measureValues,
   kubernetes: measureKubernetes,
+  "kubernetes-rate": measureKubernetesRate,
   restore: measureRestore,
   undo: measureUndo,
   large: measureLarge,
