@@ -18,6 +18,8 @@ export interface PrefixRule {
 
 export class PrefixCounter {
   bytes = 0;
+  /** The bytes of the writes that this member has admitted, and that have not ended yet. */
+  inFlight = 0;
   /** The writes that this member has rejected since it began to count the prefix. */
   rejected = 0;
   next: PrefixCounter | undefined = undefined;
@@ -34,7 +36,7 @@ export class PrefixTable {
   readonly stars: number;
   /** Shared by the prefixes that appear after PREFIXES_MAX others. */
   readonly others: PrefixCounter;
-  /** The counters above zero, without `others`. */
+  /** The counters that are in use, without `others`. */
   readonly counters = new Set<PrefixCounter>();
   private readonly buckets = new Array<PrefixCounter | undefined>(1 << BUCKET_BITS).fill(undefined);
   /** The length of the part that all prefixes have in common. */
@@ -76,12 +78,13 @@ export class PrefixTable {
     return new PrefixCounter(latin1Text(bytes.subarray(start, start + length)), this, bucket);
   }
 
-  add(counter: PrefixCounter, bytes: number): void {
-    const wasEmpty = counter.bytes === 0;
+  add(counter: PrefixCounter, bytes: number, inFlight = 0): void {
+    const wasEmpty = counter.bytes + counter.inFlight === 0;
     counter.bytes += bytes;
+    counter.inFlight += inFlight;
     if (counter === this.others) return;
     if (wasEmpty) this.link(counter);
-    else if (counter.bytes === 0) this.unlink(counter);
+    else if (counter.bytes + counter.inFlight === 0) this.unlink(counter);
   }
 
   private link(counter: PrefixCounter): void {

@@ -30,9 +30,10 @@ export class PrefixUsage {
     }
   }
 
-  /** Returns the counters that a put of this key would raise. */
-  countersOf(key: Uint8Array): PrefixCounter[] {
-    return this.found.slice(0, this.find(key, 0, key.length));
+  /** Returns the counters that a put of the key `bytes[start, end)` would raise. */
+  countersOf(bytes: Uint8Array, start = 0, end = bytes.length): PrefixCounter[] {
+    const count = this.find(bytes, start, end);
+    return count === 1 ? [this.found[0]] : this.found.slice(0, count);
   }
 
   /** Returns the counters above zero. */
@@ -47,7 +48,7 @@ export class PrefixUsage {
       ({ counters, others, rule }): SavedTable => [
         latin1Text(rule.pattern),
         others.bytes,
-        Array.from(counters, ({ prefix, bytes }) => [prefix, bytes]),
+        [...counters].filter(({ bytes }) => bytes > 0).map(({ prefix, bytes }) => [prefix, bytes]),
       ],
     );
     return utf8(JSON.stringify(saved));

@@ -63,6 +63,8 @@ export interface PutShape {
 
 /** The shape of an encoded put, which can be read without creating views of its key and value. */
 export class PutHead implements PutShape {
+  /** The position after the key in the decoded bytes. */
+  keyEnd = 0;
   keyLength = 0;
   valueLength = 0;
   lease: LeaseId = NO_LEASE;
@@ -239,12 +241,14 @@ export function decodePutRequest(
 /** Decodes the shape of a put, overwriting all fields of `into`. */
 export function decodePutHead(buf: Uint8Array, start: number, end: number, into: PutHead): PutHead {
   const r = flat.reset(buf, start, end);
-  into.keyLength = into.valueLength = 0;
+  into.keyEnd = into.keyLength = into.valueLength = 0;
   into.lease = NO_LEASE;
   into.ignoreValue = into.ignoreLease = false;
   for (let tag = r.tag(); tag > 0; tag = r.tag()) {
-    if (tag === 0x0a) into.keyLength = r.skipBytes();
-    else if (tag === 0x12) into.valueLength = r.skipBytes();
+    if (tag === 0x0a) {
+      into.keyLength = r.skipBytes();
+      into.keyEnd = r.pos;
+    } else if (tag === 0x12) into.valueLength = r.skipBytes();
     else if (tag === 0x18) into.lease = r.bigInt64();
     else if (tag === 0x28) into.ignoreValue = r.bool();
     else if (tag === 0x30) into.ignoreLease = r.bool();

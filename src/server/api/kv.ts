@@ -166,17 +166,21 @@ export class KvService {
     return reply;
   }
 
-  /** Without quotas, a put never has to wait, so it needs no plan and is not even decoded. */
+  /** Unless it is near a quota, a put never has to wait, so it needs no plan and is not even decoded. */
   readonly put = (call: Unauthorized<UnaryCall>, message: Uint8Array): void => {
-    if (this.quotas !== undefined)
-      return this.advance(new AskedWrite(this.checks, call, message, decodePutRequest(message)));
     const head = decodePutHead(message, 0, message.length, putHead);
     const rejection = this.tasks.noSpace.rejection(putCost(head), checkPut(head));
     if (rejection !== undefined) return failWith(call, rejection);
     const body = canonicalPut(message);
     let cost = head.ignoreValue ? this.store.estimate(decodePutRequest(message, 0, message.length)).bytes : 0;
     if (head.lease !== NO_LEASE && this.checksLeases(call)) cost += costOfLeases(this.leases, [head.lease]);
-    this.responder.authorizer.propose(call, Operation.Put, body, new WriteReply(call, this.responder), cost);
+    const reply = new WriteReply(call, this.responder);
+    if (this.quotas !== undefined) {
+      reply.release = this.quotas.holdIfAmple(message, head);
+      if (reply.release === undefined)
+        return this.advance(new AskedWrite(this.checks, call, message, decodePutRequest(message)));
+    }
+    this.responder.authorizer.propose(call, Operation.Put, body, reply, cost);
   };
 
   deleteRange(call: Unauthorized<UnaryCall>, message: Uint8Array): void {

@@ -4,10 +4,11 @@
 // A write is also charged while it is in flight, or one burst could swallow the reserve. What other members have in
 // flight is unknown here, and can exceed a limit.
 
-import { latin1Bytes, quoteBytes, utf8Text, ValueError } from "#base";
+import { latin1Bytes, latin1Text, quoteBytes, utf8Text, ValueError } from "#base";
 import { parseQuotaSize } from "#config";
 import { type PrefixCounter, putCost, type Store } from "#mvcc";
 import {
+  type PutHead,
   PutRequest,
   prefixQuotaExceeded,
   QUOTA_KEY_PREFIX,
@@ -21,6 +22,9 @@ import { reserveFactor } from "./reserve.js";
 /** A longer value of a quota key is no size, and is not worth decoding. */
 const SIZE_TEXT_BYTES_MAX = 64;
 
+/** Puts that have not been authorized yet may occupy this share of the room that a prefix has left. */
+const UNCHECKED_SHARE = 1 / 8;
+
 /** What a write adds to one prefix at most. */
 export interface Charge {
   readonly counter: PrefixCounter;
@@ -32,13 +36,12 @@ export interface QuotaUse {
   readonly prefix: Uint8Array;
   readonly usedBytes: number;
   readonly limitBytes: number;
+  /** The limit of the flag. */
+  readonly defaultLimitBytes: number;
   readonly rejected: number;
 }
 
 export class Quotas {
-  /** The bytes in flight by prefix. A snapshot replaces the counters, and a new prefix has none yet. */
-  private readonly inFlight = new Map<string, number>();
-
   /** @param store must count prefixes */
   constructor(private readonly store: Store) {}
 
@@ -55,7 +58,7 @@ export class Quotas {
   /** Returns the counter of a prefix that has no room for its charge, even in its reserve. */
   exceeded(charges: readonly Charge[]): PrefixCounter | undefined {
     for (const { counter, bytes, puts } of charges) {
-      const after = this.useOf(counter) + bytes;
+      const after = counter.bytes + counter.inFlight + bytes;
       if (after <= counter.table.rule.limitBytes) continue;
       const limit = this.limitOf(counter);
       if (after > limit && puts.some((put) => after > limit * this.reserveOf(put, limit))) return counter;
@@ -68,7 +71,7 @@ export class Quotas {
     counter.rejected++;
     return prefixQuotaExceeded(
       quoteBytes(latin1Bytes(counter.prefix)),
-      size(this.useOf(counter)),
+      size(counter.bytes + counter.inFlight),
       size(this.limitOf(counter)),
     );
   }
@@ -76,38 +79,62 @@ export class Quotas {
   /** Charges a write until the returned function is called. That does not retain the request. */
   hold(charges: readonly Charge[]): () => void {
     for (const { counter, bytes, puts } of charges) {
-      this.addInFlight(counter, bytes);
+      counter.table.add(counter, 0, bytes);
       puts.length = 0;
     }
     return () => {
-      for (const { counter, bytes } of charges) this.addInFlight(counter, -bytes);
+      for (const { counter, bytes } of charges) counter.table.add(counter, 0, -bytes);
     };
   }
 
-  /** Returns the prefixes that hold data, the fullest first. */
-  list(): QuotaUse[] {
-    const uses = this.store.prefixUsage!.all().map((counter) => ({
+  /** The hot path: like `hold`, for a put that is far from every limit. Returns undefined for any other. */
+  holdIfAmple(message: Uint8Array, head: PutHead): (() => void) | undefined {
+    if (head.ignoreValue) return undefined;
+    const cost = putCost(head);
+    const counters = this.store.prefixUsage!.countersOf(message, head.keyEnd - head.keyLength, head.keyEnd);
+    for (const { bytes, inFlight, table } of counters)
+      if (inFlight + cost > UNCHECKED_SHARE * (table.rule.limitBytes - bytes)) return undefined;
+    for (const counter of counters) counter.table.add(counter, 0, cost);
+    return () => {
+      for (const counter of counters) counter.table.add(counter, 0, -cost);
+    };
+  }
+
+  /** Returns the fullest of the visible prefixes that hold data. */
+  fullest(count: number, isVisible = (_prefix: Uint8Array): boolean => true): QuotaUse[] {
+    const shareMax = ({ bytes, table }: PrefixCounter): number => bytes / table.rule.limitBytes;
+    const uses: QuotaUse[] = [];
+    let settled = 0;
+    // Only a raised limit can change this order, so the limits of the remaining prefixes need not be read.
+    for (const counter of this.store.prefixUsage!.all().sort((a, b) => shareMax(b) - shareMax(a))) {
+      if (!isVisible(latin1Bytes(counter.prefix))) continue;
+      const use = this.describe(counter);
+      uses.push(use);
+      if (use.limitBytes === use.defaultLimitBytes && ++settled >= count) break;
+    }
+    return uses.sort((a, b) => b.usedBytes / b.limitBytes - a.usedBytes / a.limitBytes).slice(0, count);
+  }
+
+  /** Returns the quota of exactly this prefix, even if it holds no data. */
+  find(prefix: Uint8Array): QuotaUse | undefined {
+    const [usage, name] = [this.store.prefixUsage!, latin1Text(prefix)];
+    const counter = [...usage.countersOf(prefix), ...usage.all()].find((one) => one.prefix === name);
+    return counter && this.describe(counter);
+  }
+
+  private describe(counter: PrefixCounter): QuotaUse {
+    return {
       prefix: latin1Bytes(counter.prefix),
       usedBytes: counter.bytes,
       limitBytes: this.limitOf(counter),
+      defaultLimitBytes: counter.table.rule.limitBytes,
       rejected: counter.rejected,
-    }));
-    return uses.sort((a, b) => b.usedBytes / b.limitBytes - a.usedBytes / a.limitBytes);
+    };
   }
 
   private chargesOfBranch(ops: readonly RequestOp[]): Charge[] {
     const charges = ops.flatMap((op) => this.chargesOf(op));
     return merged(charges, (a, b) => a + b);
-  }
-
-  private addInFlight({ prefix }: PrefixCounter, bytes: number): void {
-    const sum = (this.inFlight.get(prefix) ?? 0) + bytes;
-    if (sum === 0) this.inFlight.delete(prefix);
-    else this.inFlight.set(prefix, sum);
-  }
-
-  private useOf({ bytes, prefix }: PrefixCounter): number {
-    return bytes + (this.inFlight.get(prefix) ?? 0);
   }
 
   /** A quota key can only raise the limit of the flag, so a write below that limit need not read it. */
