@@ -13,6 +13,7 @@ const LONG = [
   "test/e2e/trial",
   "test/ecosystem/applications",
   "test/ecosystem/languages",
+  "test/ecosystem/sharing",
   "test/security/attack",
 ];
 

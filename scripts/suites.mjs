@@ -94,6 +94,13 @@ export const SUITES = {
     command: "node test/ecosystem/kubernetes/run.mjs",
     short: "--short",
   },
+  sharing: {
+    shows:
+      "With --prefix-quotas, a runaway Kubernetes cluster or custom resource stops nothing else, and gets out without an operator.",
+    needs: "scripts/kubernetes",
+    takes: "3 minutes",
+    command: `${VITEST} --project sharing --disableConsoleIntercept=true`,
+  },
   helm: {
     shows:
       "The chart installs, upgrades, resizes, rolls back, replaces lost volumes, recovers from lost quorum and adopts Bitnami's, and loses no write.",

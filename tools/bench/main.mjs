@@ -27,6 +27,7 @@ import { measureLoad } from "./load.mjs";
 import { measureLongRequests } from "./long-requests.mjs";
 import { Members } from "./members.mjs";
 import { measureQueue } from "./queue.mjs";
+import { measureQuotas } from "./quotas.mjs";
 import { measureRestore, measureUndo } from "./recovery.mjs";
 import { Report } from "./report.mjs";
 import { measureRestarts } from "./restarts.mjs";
@@ -39,7 +40,7 @@ import { measureWatch } from "./watch.mjs";
 const USAGE = `usage: npm run bench -- [options]
 
   --only LIST           sections to run, of everyday,load,lists,scale,restarts,watch,streams,clients,queue,cluster,
-                        catch-up,long-requests,cold,archive,standby,values,kubernetes,kubernetes-rate,
+                        catch-up,long-requests,cold,archive,quotas,standby,values,kubernetes,kubernetes-rate,
                         restore,undo,large,bad-day;
                         clients includes queue
                         (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
@@ -112,6 +113,7 @@ const SECTIONS = {
   "long-requests": measureLongRequests,
   cold: measureCold,
   archive: measureArchive,
+  quotas: measureQuotas,
   standby: measureStandby,
   values: measureValues,
   kubernetes: measureKubernetes,
