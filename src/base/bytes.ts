@@ -131,3 +131,17 @@ export function printable(bytes: Uint8Array): string {
   }
   return text;
 }
+
+/** A single zero byte. As an end, it makes a range unbounded. As a key, it is the first possible key. */
+export const OPEN_END: Uint8Array = Uint8Array.of(0);
+
+/** Returns the exclusive end of the range of all keys that start with `prefix`. */
+export function prefixEnd(prefix: Uint8Array): Uint8Array {
+  for (let i = prefix.length - 1; i >= 0; i--) {
+    if (prefix[i] === 0xff) continue;
+    const end = copyBytes(prefix.subarray(0, i + 1));
+    end[i]++;
+    return end;
+  }
+  return OPEN_END;
+}

@@ -4,7 +4,7 @@
 // that is not 0xff and dropping the bytes after it. An end of a single zero byte means all keys from `key`
 // on. If the key is a single zero byte too, the range covers the whole keyspace.
 
-import { copyBytes, EMPTY_BYTES } from "#base";
+import { EMPTY_BYTES, OPEN_END, prefixEnd } from "#base";
 import {
   DeleteRangeRequest,
   type LeaseId,
@@ -18,8 +18,7 @@ import { type BytesLike, bytesOf, choice, leaseIdOf, numberOption } from "./chec
 import { CALL_OPTIONS, type CallOptions } from "./config.js";
 import { checkOptions, type OptionNames } from "./options.js";
 
-/** A single zero byte. As an end, it makes a range unbounded. As a key, it is the first possible key. */
-export const OPEN_END: Uint8Array = Uint8Array.of(0);
+export { OPEN_END, prefixEnd };
 
 /** Options that turn a key into a range. Set at most one of them. */
 export interface RangeOptions {
@@ -121,17 +120,6 @@ const SORT_TARGETS = {
 } as const;
 
 const SORT_ORDERS = { none: SortOrder.None, ascend: SortOrder.Ascend, descend: SortOrder.Descend } as const;
-
-/** Returns the exclusive end of the range of all keys that start with `prefix`. */
-export function prefixEnd(prefix: Uint8Array): Uint8Array {
-  for (let i = prefix.length - 1; i >= 0; i--) {
-    if (prefix[i] === 0xff) continue;
-    const end = copyBytes(prefix.subarray(0, i + 1));
-    end[i]++;
-    return end;
-  }
-  return OPEN_END;
-}
 
 /**
  * Returns the first key and the end of the range that the arguments select. An empty end means a single key.

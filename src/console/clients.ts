@@ -6,9 +6,10 @@ import { size } from "#text";
 import { ApiError, call, session } from "./api.js";
 import { cluster } from "./cluster.js";
 import { type Child, fill, h, plural, table, timeText } from "./dom.js";
-import { historyLink } from "./names.js";
+import { addressOfSizes, historyLink, printableKey, shownName } from "./names.js";
 
 const CLIENTS_SHOWN = 50;
+const QUOTAS_SHOWN = 50;
 const ACTIVITIES_SHOWN = 5;
 const REFRESH_MS = 2000;
 /** The report of a member is dropped when it is this old. */
@@ -45,21 +46,34 @@ interface Limit extends Named {
   readonly expires_ms?: string;
 }
 
+interface Quota {
+  readonly prefix: string;
+  readonly used_bytes: number;
+  readonly limit_bytes: number;
+  readonly rejected?: number;
+}
+
 interface Report {
   readonly header: { readonly member_id: string };
   readonly clients?: readonly Client[];
   readonly count?: number;
   readonly limits?: readonly Limit[];
+  readonly quotas?: readonly Quota[];
 }
 
 // biome-ignore format: one line
 const HEAD = ["User", "Address", "Connections", "Watchers", "Leases", "Method", "Key prefix", "Requests/s", "Received/s", "Sent/s", "CPU"];
+const QUOTA_HEAD = ["Prefix", "Used, with history", "Limit", "Share", "Rejected writes"];
 
 export async function clientsView(root: HTMLElement, signal: AbortSignal): Promise<undefined> {
   const reports = new Map<string, { readonly report: Report; readonly atMs: number }>();
   const names = await memberNames(signal);
   const draw = async (): Promise<void> => {
-    const report = await call<Report>("clients/top", { limit: CLIENTS_SHOWN }, signal);
+    const report = await call<Report>(
+      "clients/top",
+      { limit: CLIENTS_SHOWN, quota_limit: QUOTAS_SHOWN },
+      signal,
+    );
     const id = report.header.member_id;
     reports.set(names.get(id) ?? BigInt(id).toString(16), { report, atMs: Date.now() });
     const fresh = [...reports].filter(([, { atMs }]) => Date.now() - atMs < STALE_MS);
@@ -84,14 +98,24 @@ async function memberNames(signal: AbortSignal): Promise<Map<string, string | un
   return new Map(members.map(({ ID, name }) => [ID, name]));
 }
 
-function sectionOf(member: string, { clients = [], count = 0, limits = [] }: Report): Child[] {
+function sectionOf(member: string, { clients = [], count = 0, limits = [], quotas = [] }: Report): Child[] {
   const shown = count > clients.length ? `, of which these are the ${clients.length} heaviest` : "";
   return [
     h("h2", {}, `Member ${member}`),
     h("p", { class: "quiet" }, plural(count, "client") + shown),
     h("div", { class: "scroll" }, table("", HEAD, h("tbody", {}, ...clients.flatMap(rowsOf)))),
     ...limits.map((limit) => h("p", {}, limitText(limit))),
+    quotas.length > 0 && h("h3", {}, "The fullest prefix quotas"),
+    quotas.length > 0 &&
+      h("div", { class: "scroll" }, table("", QUOTA_HEAD, h("tbody", {}, ...quotas.map(quotaRow)))),
   ];
+}
+
+function quotaRow({ prefix, used_bytes, limit_bytes, rejected = 0 }: Quota): HTMLElement {
+  const link = h("a", { href: addressOfSizes(atob(prefix)) }, shownName(printableKey(atob(prefix))));
+  const share = `${Math.floor((100 * used_bytes) / limit_bytes)} %`;
+  const figures = [size(used_bytes), size(limit_bytes), share, rejected.toLocaleString("en")];
+  return h("tr", {}, h("td", { class: "key" }, link), ...figures.map(numberCell));
 }
 
 /** The client's totals, then a row for each of its heaviest activities. */

@@ -143,6 +143,8 @@ const WRONG_CA = `label_replace(${MISMATCHES} > 1 or (${MISMATCHES} unless on (j
   "server_id", "$1", "Remote", "(.*)")`;
 const INSTANCES_WITH_WRONG_CA = `(${IDS} and on (job, server_id) ${WRONG_CA})`;
 const WATCHERS = `etcd_debugging_mvcc_watcher_total${ETCD}`;
+const PATTERNS = `etcd_server_prefix_quota_pattern_bytes${ETCD}`;
+const STRICTEST_PATTERNS = `min by (job, pattern) (${PATTERNS})`;
 const QUOTA_SHARE = `100 * etcd_mvcc_db_total_size_in_bytes${ETCD} / (etcd_server_quota_backend_bytes${ETCD} > 0)`;
 /** The average of a histogram's observations over the last five minutes, in seconds. */
 const averageOf = (histogram: string): string =>
@@ -325,6 +327,29 @@ export const ALERTS: readonly Alert[] = [
     "10m",
     `count by (job) (count_values by (job) ("quota", etcd_server_quota_backend_bytes${ETCD} > 0)) > 1`,
     { quotas: list(`\`count_values("quota", etcd_server_quota_backend_bytes${ETCD})\``, "quota") },
+  ),
+  alert(
+    "EtcdPrefixFull",
+    "",
+    "1m",
+    `max by (job, prefix) (100 * etcd_server_prefix_quota_used_bytes${ETCD} / etcd_server_prefix_quota_limit_bytes${ETCD}) >= 80`,
+    { prefix: "{{ $labels.prefix }}", share: PERCENT },
+  ),
+  alert(
+    "EtcdPrefixQuotasUnenforced",
+    "instance",
+    "30m",
+    `(count by (job, instance) (${PATTERNS} == on (job, pattern) group_left () ${STRICTEST_PATTERNS})
+    or on (job, instance) 0 * etcd_server_has_leader${ETCD})
+    < on (job) group_left () count by (job) (${STRICTEST_PATTERNS})`,
+    {},
+  ),
+  alert(
+    "EtcdPrefixQuotasUncompacted",
+    "",
+    "30m",
+    `max by (job) (etcd_server_prefix_quota_lacks_compaction${ETCD}) == 1`,
+    {},
   ),
   alert(
     "EtcdMemberLags",

@@ -55,6 +55,8 @@ const SECTION = {
   certificates: "docs/security.md#expiring-and-expired-certificates",
   clocks: "docs/troubleshooting.md#clock-skew",
   compaction: "docs/tuning.md#compaction-and-defragmentation",
+  fullPrefix: "docs/sharing.md#when-a-prefix-is-full",
+  prefixQuotas: "docs/sharing.md#limits-of-quotas",
   retention: "docs/backups.md#retention",
   continuousBackup: "docs/backups.md#continuous-backup",
   corruption: "docs/troubleshooting.md#data-corruption",
@@ -337,6 +339,25 @@ export const CAUSES = {
     cause: `the members have different space quotas: ${quotas}`,
     risk: "the whole cluster rejects writes as soon as the smallest quota is exceeded",
     remedy: "start every member with the same --quota-backend-bytes",
+  })),
+  EtcdPrefixFull: cause<"prefix" | "share">("quotas", "warning", SECTION.fullPrefix, ({ prefix, share }) => ({
+    cause: `the prefix "${prefix}" uses ${share} of its quota`,
+    risk: "at its quota, writes to the prefix fail with 'prefix quota exceeded'",
+    remedy:
+      "stop what fills it, delete keys and wait for a compaction, or raise its limit with etcdctl quota set",
+    command: "etcdctl quota list",
+  })),
+  EtcdPrefixQuotasUnenforced: cause("quotas", "warning", SECTION.prefixQuotas, () => ({
+    cause: "it does not enforce all prefix quotas of the other members",
+    risk: "writes through it can exceed those quotas, and fill the database",
+    remedy: "run etcd-ts 0.8.0 or later with the same --prefix-quotas on every member",
+  })),
+  EtcdPrefixQuotasUncompacted: cause("quotas", "warning", SECTION.fullPrefix, () => ({
+    cause:
+      "prefixes have quotas, but not every member compacts automatically, and no client has compacted lately",
+    risk: "history fills every prefix, and deleting keys frees none of it",
+    remedy:
+      "restart the members with --auto-compaction-retention=5m, unless a new Kubernetes API server is about to compact",
   })),
   EtcdMemberLags: cause<"behind">("lag", "warning", SECTION.slowMembers, ({ behind }) => ({
     cause: `the member is ${behind} Raft log entries behind`,

@@ -109,6 +109,10 @@ const NAMES: ReadonlySet<string> = new Set([
   "etcd_server_is_leader",
   "etcd_server_is_learner",
   "etcd_server_known_learners",
+  "etcd_server_prefix_quota_lacks_compaction",
+  "etcd_server_prefix_quota_limit_bytes",
+  "etcd_server_prefix_quota_pattern_bytes",
+  "etcd_server_prefix_quota_used_bytes",
   "etcd_server_proposals_applied_total",
   "etcd_server_proposals_committed_total",
   "etcd_server_proposals_pending",
@@ -152,7 +156,10 @@ export function metricsIn(text: string): Metrics {
   const found: Record<string, Sample[]> = {};
   for (const [, name, pairs = "", value] of text.matchAll(/^([a-z_]+)(?:\{(.*)\})? (\S+)$/gm)) {
     if (!NAMES.has(name) || !Number.isFinite(Number(value))) continue;
-    const labels = [...pairs.matchAll(/(\w+)="([^"]*)"/g)].map(([, label, text]) => [label, text]);
+    const labels = [...pairs.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g)].map(([, label, text]) => [
+      label,
+      text.replace(/\\(["\\])/g, "$1"),
+    ]);
     found[name] ??= [];
     found[name].push({ labels: Object.fromEntries(labels), value: Number(value) });
   }

@@ -179,6 +179,31 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     all({ etcd_debugging_mvcc_current_revision: 2e6 }),
     /1999900 revisions[\s\S]*compaction 2000000/,
   ],
+  [
+    "EtcdPrefixFull",
+    "",
+    all({
+      'etcd_server_prefix_quota_used_bytes{prefix="/a/"}': 85,
+      'etcd_server_prefix_quota_limit_bytes{prefix="/a/"}': 100,
+    }),
+    /"\/a\/" uses 85 %/,
+  ],
+  [
+    "EtcdPrefixQuotasUnenforced",
+    "m3",
+    cluster(
+      ...[5, 5, 9].map((bytes, i) =>
+        member(i + 1, { 'etcd_server_prefix_quota_pattern_bytes{pattern="/a/"}': bytes }),
+      ),
+    ),
+    /same --prefix-quotas/,
+  ],
+  [
+    "EtcdPrefixQuotasUncompacted",
+    "",
+    third({ etcd_server_prefix_quota_lacks_compaction: 1 }),
+    /retention=5m/,
+  ],
   ["EtcdQuotasDiffer", "", third({ etcd_server_quota_backend_bytes: 2 ** 33 }), /2\.1 GB, 8\.6 GB/],
   ["EtcdMemberLags", "m3", third({ etcd_server_proposals_applied_total: 2000 }), /7000 Raft log entries/],
   ["EtcdSlowLog", "m3", third(average("etcd_disk_wal_fsync_duration_seconds", 0.2)), /200 ms/],

@@ -13,6 +13,7 @@ import { CERTIFICATE_RULES } from "./rules/certificates.js";
 import { LEAK_RULES } from "./rules/leaks.js";
 import { MAINTENANCE_RULES } from "./rules/maintenance.js";
 import { PERFORMANCE_RULES } from "./rules/performance.js";
+import { PREFIX_QUOTA_RULES } from "./rules/prefix-quotas.js";
 import type { Rules } from "./rules/rule.js";
 import { SPLIT_RULES } from "./rules/split.js";
 import { STORAGE_RULES } from "./rules/storage.js";
@@ -32,6 +33,7 @@ export const RULES: Required<Pick<Rules, RuleName>> = {
   ...SPLIT_RULES,
   ...AVAILABILITY_RULES,
   ...STORAGE_RULES,
+  ...PREFIX_QUOTA_RULES,
   ...CERTIFICATE_RULES,
   ...MAINTENANCE_RULES,
   ...AUDIT_RULES,

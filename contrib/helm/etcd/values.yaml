@@ -100,6 +100,10 @@ backup:
   # What a restore adds to the backup's revision. A backup from before an earlier restore needs that restore's amount too.
   bumpRevision: 1000000000
 
+# Limits the space of key prefixes, as in ["/*/=400MB"] (docs/sharing.md). Only compaction frees it, so also set
+# env.ETCD_AUTO_COMPACTION_RETENTION, unless a client compacts.
+prefixQuotas: []
+
 # Writes the audit log to stdout. The other log lines go to stderr.
 auditLog: false
 

@@ -131,7 +131,8 @@ export class ConfigFile {
     if (flag.isFileList === true) return this.texts(entry);
     const { key, value, line } = entry;
     // A list of plain strings may be written either way.
-    if (flag.type === "list" && flag.parse === undefined && Array.isArray(value)) return this.texts(entry);
+    if (flag.type === "list" && flag.parse === undefined && typeof value === "object")
+      return this.texts(entry);
     if (typeof value !== "string") {
       const remedy = Array.isArray(value) ? "write it as one comma-separated string" : "put it in quotes";
       throw this.mismatch(entry, "a string", remedy);

@@ -25,6 +25,8 @@ const TAKE_BYTES: ReadonlySet<string> = new Set([
   "undo",
   "lock",
   "elect",
+  "quota set",
+  "quota reset",
   "role grant-permission",
   "role revoke-permission",
 ]);

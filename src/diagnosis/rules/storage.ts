@@ -8,8 +8,8 @@ import { percent } from "../texts.js";
 import { perMember, type Rules } from "./rule.js";
 
 /** Fractions of the space quota. */
-const QUOTA_WARNING = 0.8;
-const QUOTA_CRITICAL = 0.95;
+export const QUOTA_WARNING = 0.8;
+export const QUOTA_CRITICAL = 0.95;
 /** A disk counts as hung once a write has been pending for this long. */
 const WAL_PENDING_SECONDS_MAX = 2;
 const COMMIT_PENDING_SECONDS_MAX = 5;

@@ -3,7 +3,7 @@
 // while authentication is enabled, only root sees all clients. Any other user sees only itself.
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { type Clock, concatBytes, EMPTY_BYTES, utf8 } from "#base";
+import { type Clock, concatBytes, EMPTY_BYTES, prefixEnd, utf8 } from "#base";
 import type { Environment } from "#config";
 import { ANY_CLIENT, type ClientUsage, limitFault, normalAddress, type Rates, weightOf } from "#fairness";
 import { clientspb, encodeHeaderExtension, messageBytes, Operation, rpcpb, StatusCode } from "#proto";
@@ -11,6 +11,7 @@ import type { Clients } from "../clients/clients.js";
 import { sessionOf } from "../clients/session.js";
 import type { Throttling } from "../clients/throttling.js";
 import { THROTTLE_MS_MAX, TOP_CLIENTS_MAX } from "../limits.js";
+import type { Quotas, QuotaUse } from "../quotas/quotas.js";
 import { decodeMessage, type UnaryCall } from "./call.js";
 import { type Responder, WriteReply } from "./responder.js";
 import type { WatchService } from "./watch.js";
@@ -30,6 +31,7 @@ export class ClientsService {
     private readonly clients: Clients,
     private readonly throttling: Throttling,
     private readonly watch: Pick<WatchService, "streams">,
+    private readonly quotas: Quotas | undefined,
     private readonly responder: Responder,
     { clock }: Pick<Environment, "clock">,
   ) {
@@ -37,19 +39,37 @@ export class ClientsService {
   }
 
   top(call: UnaryCall, message: Uint8Array): void {
-    const { limit } = decodeMessage(clientspb.TopRequestSchema, message);
+    const request = decodeMessage(clientspb.TopRequestSchema, message);
     const { authorizer } = this.responder;
     const seesAll = authorizer.rejection(call, "root") === undefined;
     const user = authorizer.identify(call)?.user;
     const address = sessionOf(call)?.address;
     const ranked = this.ranked().filter(({ client }) => seesAll || client.user === user);
-    const shown = ranked.slice(0, Math.min(limit || TOP_CLIENTS_DEFAULT, TOP_CLIENTS_MAX));
+    const shown = ranked.slice(0, Math.min(request.limit || TOP_CLIENTS_DEFAULT, TOP_CLIENTS_MAX));
     const limits = this.throttling.limits.filter(
       (one) =>
         seesAll || [user, ANY_CLIENT].includes(one.user) || [address, ANY_CLIENT].includes(one.address),
     );
-    const fields = { clients: shown.map((one) => this.describe(one)), count: ranked.length, limits };
+    const fields = {
+      clients: shown.map((one) => this.describe(one)),
+      count: ranked.length,
+      limits,
+      enforcesQuotas: this.quotas !== undefined,
+      quotas: this.quotasFor(call, request),
+    };
     this.responder.respond(call, messageBytes(clientspb.TopResponseSchema, fields));
+  }
+
+  /** A user sees the use of the prefixes that it may read in full. */
+  private quotasFor(call: UnaryCall, { quotaLimit, quotaPrefix }: clientspb.TopRequest): QuotaUse[] {
+    const { authorizer } = this.responder;
+    const identity = authorizer.identify(call);
+    if (this.quotas === undefined || identity === undefined || quotaLimit === 0) return [];
+    const mayRead = (prefix: Uint8Array): boolean =>
+      authorizer.rangeRejection(identity, prefix, prefixEnd(prefix)) === undefined;
+    if (quotaPrefix.length === 0) return this.quotas.fullest(quotaLimit, mayRead);
+    const found = this.quotas.find(quotaPrefix);
+    return found !== undefined && mayRead(quotaPrefix) ? [found] : [];
   }
 
   /** Proposes the limit in an entry that Go members apply too: see state/throttles.ts. */

@@ -95,6 +95,7 @@ export class Services {
       this.clients,
       this.throttling,
       this.watch,
+      this.quotas,
       responder,
       environment,
     );

@@ -16,6 +16,7 @@ import type { Compact } from "../tasks/compact.js";
 import { CallTimes, labelsOf } from "./call-times.js";
 import { clientMetrics } from "./clients.js";
 import type { MaintenanceStatistics } from "./maintenance-statistics.js";
+import { quotaMetrics } from "./quotas.js";
 import type { HistogramSample, MetricRows, Metrics, Sample } from "./registry.js";
 
 type Peers = { statistics(): ReadonlyMap<MemberId, PeerStatistics> };
@@ -43,6 +44,7 @@ export function registerMetrics(
     rpcMetrics(rpc, times, config.metrics === "extensive"),
     requestMetrics(services, times),
     clientMetrics(services),
+    quotaMetrics(server, config),
     ABSENT,
   ];
   for (const rows of all) metrics.add(rows);

@@ -35,7 +35,7 @@ const USAGE: Pick<Case, "ours" | "reference"> = {
 /** The help lists commands that etcd does not have. */
 const withoutOwnCommands: Rewrite = (text) =>
   text.replace(
-    /^ {2}(backup|benchmark|certificates|console|diff|doctor|du|export|history|import|throttle|top|trial|undo)\b.*\n/gm,
+    /^ {2}(backup|benchmark|certificates|console|diff|doctor|du|export|history|import|quota|throttle|top|trial|undo)\b.*\n/gm,
     "",
   );
 /** 3.5 repeats an unknown command's error behind the hint. */

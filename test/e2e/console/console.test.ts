@@ -26,7 +26,11 @@ describe.runIf(have("chromium"))("without users", () => {
     client.must(KV.put, { key: bytes(key), value: typeof value === "string" ? bytes(value) : value, lease });
 
   beforeAll(async () => {
-    member = newMember("process", ["--enable-console"]);
+    member = newMember("process", [
+      "--enable-console",
+      `--prefix-quotas=/app/${MARKUP}=1kB`,
+      "--auto-compaction-retention=1h",
+    ]);
     await member.start();
     client = new TestClient(member.endpoint);
     await put("/app/config.json", '{"size":1}');
@@ -59,6 +63,7 @@ describe.runIf(have("chromium"))("without users", () => {
     await put("/queue/mail/2", "");
     await page.getByRole("row", { name: /127\.0\.0\.1/ }).waitFor();
     await page.getByRole("row", { name: /Put \/queue\/mail\// }).waitFor();
+    await page.getByRole("row", { name: MARKUP }).getByRole("cell", { name: "1.0 kB" }).waitFor();
     expect(complaints).toEqual([]);
   });
 

@@ -137,6 +137,20 @@ const FAULTS: Readonly<Partial<Record<CauseName, readonly [Series, Series, Serie
   EtcdQuotaNearlyUsed: [{}, {}, FULL],
   EtcdFreeSpace: [{}, {}, { etcd_mvcc_db_total_size_in_use_in_bytes: 1e8 }],
   EtcdNeverCompacted: [{ etcd_debugging_mvcc_current_revision: 2e6 }, {}, {}],
+  EtcdPrefixFull: [
+    {},
+    {},
+    {
+      'etcd_server_prefix_quota_used_bytes{prefix="/a/"}': 85,
+      'etcd_server_prefix_quota_limit_bytes{prefix="/a/"}': 100,
+    },
+  ],
+  EtcdPrefixQuotasUnenforced: [
+    { 'etcd_server_prefix_quota_pattern_bytes{pattern="/a/"}': 5 },
+    { 'etcd_server_prefix_quota_pattern_bytes{pattern="/a/"}': 5 },
+    { 'etcd_server_prefix_quota_pattern_bytes{pattern="/a/"}': 9 },
+  ],
+  EtcdPrefixQuotasUncompacted: [{}, {}, { etcd_server_prefix_quota_lacks_compaction: 1 }],
   EtcdQuotasDiffer: [{}, {}, { etcd_server_quota_backend_bytes: 4e9 }],
   EtcdMemberLags: [{}, {}, { etcd_server_proposals_applied_total: "2000+1" }],
   EtcdWritesStuck: [{ etcd_server_writes_stuck: 1, etcd_server_is_leader: 1 }, {}, {}],

@@ -26,6 +26,7 @@ const PAGES = [
   "recovery",
   "s3",
   "overload",
+  "sharing",
   "cluster-operations",
   "monitoring",
   "troubleshooting",
@@ -435,6 +436,43 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     await run(at(2), next("Database space exceeded"));
     expect(await run(at(2), put, "etcdctl alarm list")).toBe("OK\n");
   }, 600_000);
+
+  test("a tenant is added, moved out and removed", async () => {
+    const alone = next("A three-member cluster").replace(/,m2=\S+/, "");
+    await start([1], alone + flagsIn(next("Protecting Kubernetes from a runaway resource")));
+    expect(await run(FIRST, "etcdctl put /registry/pods/neighbor x", "etcdctl quota list")).toMatch(
+      /pods.*500 MB/,
+    );
+    await start([1], `${alone} --bcrypt-cost 4 ${flagsIn(next("Adding a tenant"))}`);
+    const admin = `${FIRST} ETCDCTL_USER=root:pw ETCDCTL_DIAL_TIMEOUT=60s PASSWORD=pw`;
+    await run(
+      FIRST,
+      "etcdctl put /z/neighbor x",
+      "etcdctl user add neighbor:pw",
+      "etcdctl user add root:pw",
+      "etcdctl auth enable",
+    );
+    await run(admin, next("Adding a tenant"), "ETCDCTL_USER=shop:pw etcdctl put /shop/1 goods");
+    expect(await run(admin, next("When a prefix is full"))).toMatch(/400 MB.*may now use 1.0 GB/s);
+
+    const [save, restore, ...member] = next("Moving a tenant out").split("\n");
+    await run(admin, save, restore);
+    await start([9], member.join("\n"));
+    await run(admin, next("Moving a tenant out"));
+    expect(
+      ["shared.db", "shop.db"].map((name) => readFileSync(join(root, name)).includes("neighbor")),
+    ).toEqual([true, false]);
+    await run("etcdutl snapshot restore shop.db --data-dir shop");
+    await start([9], member.join("\n").replace("moving", "shop"));
+    const moved = "ETCDCTL_ENDPOINTS=127.0.0.1:12379 ETCDCTL_USER=shop:pw etcdctl get /shop/1 -w fields";
+    expect(await run(admin, moved)).toMatch(/"ModRevision" : 4\n.*goods/s);
+    const left = await run(
+      admin,
+      next("Removing a tenant"),
+      "etcdctl get --prefix --count-only -w fields ''",
+    );
+    expect(left).toContain('"Count" : 2\n');
+  });
 
   test("every block of commands was run", () => {
     expect(BLOCKS.filter((block) => !taken.has(block))).toEqual([]);

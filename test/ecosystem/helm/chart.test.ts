@@ -60,6 +60,7 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     ["backup.claimName=a,backup.restore=000001-new-1@now", "restore"],
     ["backup.recipients={AGE-SECRET-KEY-1}", "recipients"],
     ["survivor=db-etcd-3", "from db-etcd-0 to db-etcd-2"],
+    ["prefixQuotas={/a/*=1MB}", "prefixQuotas"],
     ["survivor=1", "survivor"],
     ["survivor=db-etcd-1,updateStrategy=OnDelete", "survivor needs"],
     ["survivor=db-etcd-1,replicas=1,retiringPods=2", "survivor needs retiringPods=0"],
@@ -70,6 +71,13 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     await expect(helm("template", values)).rejects.toMatchObject({
       stderr: expect.stringContaining(message),
     });
+  });
+
+  test("prefix quotas reach the members as text", async () => {
+    const objects = await render('prefixQuotas={/*/=0.5 GiB,/$(A)"\\,/=1M}');
+    expect(objects["StatefulSet/db-etcd"].spec.template.spec.containers[0].args).toEqual(
+      expect.arrayContaining(['--prefix-quotas="/*/=0.5 GiB","/$$(A)"",/=1M"']),
+    );
   });
 
   test("members get the public keys, and only the restore step gets the private key", async () => {

@@ -410,6 +410,40 @@ groups:
           risk: the whole cluster rejects writes as soon as the smallest quota is exceeded
           remedy: start every member with the same --quota-backend-bytes
           guide: docs/tuning.md#space-quota
+      - alert: EtcdPrefixFull
+        expr: max by (job, prefix) (100 * etcd_server_prefix_quota_used_bytes{job="etcd"} / etcd_server_prefix_quota_limit_bytes{job="etcd"}) >= 80
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: the prefix "{{ $labels.prefix }}" uses {{ $value | printf "%.0f" }} % of its quota
+          risk: at its quota, writes to the prefix fail with 'prefix quota exceeded'
+          remedy: stop what fills it, delete keys and wait for a compaction, or raise its limit with etcdctl quota set
+          command: etcdctl quota list
+          guide: docs/sharing.md#when-a-prefix-is-full
+      - alert: EtcdPrefixQuotasUnenforced
+        expr: |-
+          (count by (job, instance) (etcd_server_prefix_quota_pattern_bytes{job="etcd"} == on (job, pattern) group_left () min by (job, pattern) (etcd_server_prefix_quota_pattern_bytes{job="etcd"}))
+          or on (job, instance) 0 * etcd_server_has_leader{job="etcd"})
+          < on (job) group_left () count by (job) (min by (job, pattern) (etcd_server_prefix_quota_pattern_bytes{job="etcd"}))
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}it does not enforce all prefix quotas of the other members"
+          risk: writes through it can exceed those quotas, and fill the database
+          remedy: run etcd-ts 0.8.0 or later with the same --prefix-quotas on every member
+          guide: docs/sharing.md#limits-of-quotas
+      - alert: EtcdPrefixQuotasUncompacted
+        expr: max by (job) (etcd_server_prefix_quota_lacks_compaction{job="etcd"}) == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: prefixes have quotas, but not every member compacts automatically, and no client has compacted lately
+          risk: history fills every prefix, and deleting keys frees none of it
+          remedy: restart the members with --auto-compaction-retention=5m, unless a new Kubernetes API server is about to compact
+          guide: docs/sharing.md#when-a-prefix-is-full
       - alert: EtcdMemberLags
         expr: |-
           max by (job) (etcd_server_proposals_committed_total{job="etcd"}) - on (job) group_right () etcd_server_proposals_applied_total{job="etcd"} > 5000

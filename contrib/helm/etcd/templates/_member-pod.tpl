@@ -116,6 +116,12 @@ spec:
         {{- end }}
         {{- end }}
         {{- end }}
+        {{- with .Values.prefixQuotas }}
+        {{- /* The flag's list is CSV, and Kubernetes would expand $(NAME). */}}
+        {{- $items := list }}
+        {{- range . }}{{ $items = replace `"` `""` . | printf `"%s"` | append $items }}{{ end }}
+        - {{ join "," $items | replace "$" "$$" | print "--prefix-quotas=" | quote }}
+        {{- end }}
         {{- if .Values.auditLog }}
         - --audit-log=stdout
         {{- end }}

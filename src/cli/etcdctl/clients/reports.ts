@@ -2,6 +2,7 @@
 // and `etcdctl throttle`. Each member knows only its own clients, so all of them are queried. A member that
 // fails, or lacks the feature, is reported as such instead of failing the command.
 
+import type { MessageInitShape } from "@bufbuild/protobuf";
 import { utf8Text } from "#base";
 import { type Client, EtcdError } from "#client";
 import { withoutScheme } from "#diagnosis";
@@ -41,6 +42,11 @@ export interface Report {
   readonly limits: readonly ReportedLimit[];
 }
 
+/** A member's response, or why there is none. */
+export type MemberResponse =
+  | { readonly member: string; readonly response: clientspb.TopResponse; readonly failure?: undefined }
+  | { readonly member: string; readonly response?: undefined; readonly failure: string };
+
 export const UNSUPPORTED = "it is a Go etcd or an older etcd-ts, which neither reports nor throttles clients";
 
 interface Listed {
@@ -76,16 +82,24 @@ export class MemberReports {
 
   /** One report per member, by name. @throws ExitError if no member reports */
   async fetch(limit: number): Promise<Report[]> {
+    return (await this.ask({ limit })).map(({ member, response, failure }) =>
+      response === undefined
+        ? { member, failure, count: 0, clients: [], limits: [] }
+        : reportOf(member, response),
+    );
+  }
+
+  /** Like `fetch`, with the responses as they are. */
+  async ask(request: MessageInitShape<typeof clientspb.TopRequestSchema>): Promise<MemberResponse[]> {
     const { client, context, members } = this;
     const responses = new Map<bigint | undefined, clientspb.TopResponse>();
     const failures = new Map<string, string>();
     const fetchOne = async (endpoint: string): Promise<void> => {
       try {
-        const response = await client.call(
-          clientspb.Clients.method.top,
-          { limit },
-          { ...context.timeout, endpoint },
-        );
+        const response = await client.call(clientspb.Clients.method.top, request, {
+          ...context.timeout,
+          endpoint,
+        });
         responses.set(response.header?.memberId, response);
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
@@ -98,13 +112,16 @@ export class MemberReports {
     await Promise.all(client.endpoints.map(fetchOne));
     if (responses.size === 0)
       throw new ExitError(ExitCode.Error, [...failures].map(([at, why]) => `${at}: ${why}`).join("; "));
-    const reports = members.map(({ id, name, endpoint = "" }): Report => {
+    const reports = members.map(({ id, name, endpoint = "" }): MemberResponse => {
       const member = name || id.toString(16);
       const response = responses.get(id);
-      if (response !== undefined) return reportOf(member, response);
+      if (response !== undefined) return { member, response };
       const failure = failures.get(withoutScheme(endpoint)) ?? "it has no client URL of its own";
-      return { member, failure, count: 0, clients: [], limits: [] };
+      return { member, failure };
     });
+    // The gRPC proxy lists only itself, but passes the call on to a member.
+    if (reports.every(({ response }) => response === undefined))
+      return [...responses].map(([id = 0n, response]) => ({ member: id.toString(16), response }));
     return reports.sort((a, b) => a.member.localeCompare(b.member));
   }
 }

@@ -41,6 +41,7 @@ const COMMANDS: Readonly<Record<string, readonly Row[]>> = {
     ["trial", "Checks etcd-ts against the writes of a running etcd, without joining its cluster", async () => (await import("./trial.js")).TRIAL],
     ["top", "Shows the live load of every member, or the busiest clients", async () => (await import("./top.js")).TOP],
     ["throttle", "Limits the request rate of a user or an address on all members", async () => (await import("./throttle.js")).THROTTLE],
+    ["quota", "Shows the space that key prefixes use, and raises their limits", async () => (await import("./quota.js")).QUOTA],
     ["console", "Serves a web console for the cluster on localhost", async () => (await import("./console.js")).CONSOLE],
     ["backup", "Lists and downloads the members' automatic backups", async () => (await import("./backup.js")).BACKUP],
     ["certificates", "Creates and renews TLS certificates and their CAs", async () => (await import("./certificates.js")).CERTIFICATES],

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file etcdtspb/clients.proto.
  */
 export const file_etcdtspb_clients: GenFile = /*@__PURE__*/
-  fileDesc("ChZldGNkdHNwYi9jbGllbnRzLnByb3RvEghldGNkdHNwYiIbCgpUb3BSZXF1ZXN0Eg0KBWxpbWl0GAEgASgNIlUKBVJhdGVzEhAKCHJlcXVlc3RzGAEgASgBEhYKDnJlY2VpdmVkX2J5dGVzGAIgASgBEhIKCnNlbnRfYnl0ZXMYAyABKAESDgoGY3B1X21zGAQgASgBIk4KCEFjdGl2aXR5Eg4KBm1ldGhvZBgBIAEoCRISCgprZXlfcHJlZml4GAIgASgMEh4KBXJhdGVzGAMgASgLMg8uZXRjZHRzcGIuUmF0ZXMipgEKBkNsaWVudBIMCgR1c2VyGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSEwoLY29ubmVjdGlvbnMYAyABKA0SEAoId2F0Y2hlcnMYBCABKA0SDgoGbGVhc2VzGAUgASgNEh4KBXJhdGVzGAYgASgLMg8uZXRjZHRzcGIuUmF0ZXMSJgoKYWN0aXZpdGllcxgHIAMoCzISLmV0Y2R0c3BiLkFjdGl2aXR5InEKBUxpbWl0EgwKBHVzZXIYASABKAkSDwoHYWRkcmVzcxgCIAEoCRIbChNyZXF1ZXN0c19wZXJfc2Vjb25kGAMgASgBEhgKEGJ5dGVzX3Blcl9zZWNvbmQYBCABKAESEgoKZXhwaXJlc19tcxgFIAEoAyKOAQoLVG9wUmVzcG9uc2USLAoGaGVhZGVyGAEgASgLMhwuZXRjZHNlcnZlcnBiLlJlc3BvbnNlSGVhZGVyEiEKB2NsaWVudHMYAiADKAsyEC5ldGNkdHNwYi5DbGllbnQSDQoFY291bnQYAyABKA0SHwoGbGltaXRzGAQgAygLMg8uZXRjZHRzcGIuTGltaXQiRgoPVGhyb3R0bGVSZXF1ZXN0Eh4KBWxpbWl0GAEgASgLMg8uZXRjZHRzcGIuTGltaXQSEwoLZHVyYXRpb25fbXMYAiABKAMiQAoQVGhyb3R0bGVSZXNwb25zZRIsCgZoZWFkZXIYASABKAsyHC5ldGNkc2VydmVycGIuUmVzcG9uc2VIZWFkZXIiPwoNVGhyb3R0bGVFbnRyeRIeCgVsaW1pdBgBIAEoCzIPLmV0Y2R0c3BiLkxpbWl0Eg4KBm5vd19tcxgCIAEoAyIsCglUaHJvdHRsZXMSHwoGbGltaXRzGAEgAygLMg8uZXRjZHRzcGIuTGltaXQygAEKB0NsaWVudHMSMgoDVG9wEhQuZXRjZHRzcGIuVG9wUmVxdWVzdBoVLmV0Y2R0c3BiLlRvcFJlc3BvbnNlEkEKCFRocm90dGxlEhkuZXRjZHRzcGIuVGhyb3R0bGVSZXF1ZXN0GhouZXRjZHRzcGIuVGhyb3R0bGVSZXNwb25zZWIGcHJvdG8z", [file_etcdserverpb_rpc]);
+  fileDesc("ChZldGNkdHNwYi9jbGllbnRzLnByb3RvEghldGNkdHNwYiJGCgpUb3BSZXF1ZXN0Eg0KBWxpbWl0GAEgASgNEhMKC3F1b3RhX2xpbWl0GAIgASgNEhQKDHF1b3RhX3ByZWZpeBgDIAEoDCJVCgVSYXRlcxIQCghyZXF1ZXN0cxgBIAEoARIWCg5yZWNlaXZlZF9ieXRlcxgCIAEoARISCgpzZW50X2J5dGVzGAMgASgBEg4KBmNwdV9tcxgEIAEoASJOCghBY3Rpdml0eRIOCgZtZXRob2QYASABKAkSEgoKa2V5X3ByZWZpeBgCIAEoDBIeCgVyYXRlcxgDIAEoCzIPLmV0Y2R0c3BiLlJhdGVzIqYBCgZDbGllbnQSDAoEdXNlchgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEhMKC2Nvbm5lY3Rpb25zGAMgASgNEhAKCHdhdGNoZXJzGAQgASgNEg4KBmxlYXNlcxgFIAEoDRIeCgVyYXRlcxgGIAEoCzIPLmV0Y2R0c3BiLlJhdGVzEiYKCmFjdGl2aXRpZXMYByADKAsyEi5ldGNkdHNwYi5BY3Rpdml0eSJxCgVMaW1pdBIMCgR1c2VyGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSGwoTcmVxdWVzdHNfcGVyX3NlY29uZBgDIAEoARIYChBieXRlc19wZXJfc2Vjb25kGAQgASgBEhIKCmV4cGlyZXNfbXMYBSABKAMizgEKC1RvcFJlc3BvbnNlEiwKBmhlYWRlchgBIAEoCzIcLmV0Y2RzZXJ2ZXJwYi5SZXNwb25zZUhlYWRlchIhCgdjbGllbnRzGAIgAygLMhAuZXRjZHRzcGIuQ2xpZW50Eg0KBWNvdW50GAMgASgNEh8KBmxpbWl0cxgEIAMoCzIPLmV0Y2R0c3BiLkxpbWl0EhcKD2VuZm9yY2VzX3F1b3RhcxgFIAEoCBIlCgZxdW90YXMYBiADKAsyFS5ldGNkdHNwYi5QcmVmaXhRdW90YSJ1CgtQcmVmaXhRdW90YRIOCgZwcmVmaXgYASABKAwSEgoKdXNlZF9ieXRlcxgCIAEoARITCgtsaW1pdF9ieXRlcxgDIAEoARIbChNkZWZhdWx0X2xpbWl0X2J5dGVzGAQgASgBEhAKCHJlamVjdGVkGAUgASgBIkYKD1Rocm90dGxlUmVxdWVzdBIeCgVsaW1pdBgBIAEoCzIPLmV0Y2R0c3BiLkxpbWl0EhMKC2R1cmF0aW9uX21zGAIgASgDIkAKEFRocm90dGxlUmVzcG9uc2USLAoGaGVhZGVyGAEgASgLMhwuZXRjZHNlcnZlcnBiLlJlc3BvbnNlSGVhZGVyIj8KDVRocm90dGxlRW50cnkSHgoFbGltaXQYASABKAsyDy5ldGNkdHNwYi5MaW1pdBIOCgZub3dfbXMYAiABKAMiLAoJVGhyb3R0bGVzEh8KBmxpbWl0cxgBIAMoCzIPLmV0Y2R0c3BiLkxpbWl0MoABCgdDbGllbnRzEjIKA1RvcBIULmV0Y2R0c3BiLlRvcFJlcXVlc3QaFS5ldGNkdHNwYi5Ub3BSZXNwb25zZRJBCghUaHJvdHRsZRIZLmV0Y2R0c3BiLlRocm90dGxlUmVxdWVzdBoaLmV0Y2R0c3BiLlRocm90dGxlUmVzcG9uc2ViBnByb3RvMw", [file_etcdserverpb_rpc]);
 
 /**
  * @generated from message etcdtspb.TopRequest
@@ -24,6 +24,20 @@ export type TopRequest = Message<"etcdtspb.TopRequest"> & {
    * @generated from field: uint32 limit = 1;
    */
   limit: number;
+
+  /**
+   * The most prefixes of --prefix-quotas to report.
+   *
+   * @generated from field: uint32 quota_limit = 2;
+   */
+  quotaLimit: number;
+
+  /**
+   * Reports only this prefix instead, even if it holds no data.
+   *
+   * @generated from field: bytes quota_prefix = 3;
+   */
+  quotaPrefix: Uint8Array;
 };
 
 /**
@@ -224,6 +238,20 @@ export type TopResponse = Message<"etcdtspb.TopResponse"> & {
    * @generated from field: repeated etcdtspb.Limit limits = 4;
    */
   limits: Limit[];
+
+  /**
+   * Whether this member has --prefix-quotas.
+   *
+   * @generated from field: bool enforces_quotas = 5;
+   */
+  enforcesQuotas: boolean;
+
+  /**
+   * The prefixes that the caller may read, the fullest first.
+   *
+   * @generated from field: repeated etcdtspb.PrefixQuota quotas = 6;
+   */
+  quotas: PrefixQuota[];
 };
 
 /**
@@ -232,6 +260,49 @@ export type TopResponse = Message<"etcdtspb.TopResponse"> & {
  */
 export const TopResponseSchema: GenMessage<TopResponse> = /*@__PURE__*/
   messageDesc(file_etcdtspb_clients, 5);
+
+/**
+ * @generated from message etcdtspb.PrefixQuota
+ */
+export type PrefixQuota = Message<"etcdtspb.PrefixQuota"> & {
+  /**
+   * @generated from field: bytes prefix = 1;
+   */
+  prefix: Uint8Array;
+
+  /**
+   * Includes history.
+   *
+   * @generated from field: double used_bytes = 2;
+   */
+  usedBytes: number;
+
+  /**
+   * @generated from field: double limit_bytes = 3;
+   */
+  limitBytes: number;
+
+  /**
+   * The limit of --prefix-quotas, which `etcdctl quota set` may have raised.
+   *
+   * @generated from field: double default_limit_bytes = 4;
+   */
+  defaultLimitBytes: number;
+
+  /**
+   * The writes that this member has rejected.
+   *
+   * @generated from field: double rejected = 5;
+   */
+  rejected: number;
+};
+
+/**
+ * Describes the message etcdtspb.PrefixQuota.
+ * Use `create(PrefixQuotaSchema)` to create a new message.
+ */
+export const PrefixQuotaSchema: GenMessage<PrefixQuota> = /*@__PURE__*/
+  messageDesc(file_etcdtspb_clients, 6);
 
 /**
  * @generated from message etcdtspb.ThrottleRequest
@@ -257,7 +328,7 @@ export type ThrottleRequest = Message<"etcdtspb.ThrottleRequest"> & {
  * Use `create(ThrottleRequestSchema)` to create a new message.
  */
 export const ThrottleRequestSchema: GenMessage<ThrottleRequest> = /*@__PURE__*/
-  messageDesc(file_etcdtspb_clients, 6);
+  messageDesc(file_etcdtspb_clients, 7);
 
 /**
  * @generated from message etcdtspb.ThrottleResponse
@@ -274,7 +345,7 @@ export type ThrottleResponse = Message<"etcdtspb.ThrottleResponse"> & {
  * Use `create(ThrottleResponseSchema)` to create a new message.
  */
 export const ThrottleResponseSchema: GenMessage<ThrottleResponse> = /*@__PURE__*/
-  messageDesc(file_etcdtspb_clients, 7);
+  messageDesc(file_etcdtspb_clients, 8);
 
 /**
  * What the Raft log carries. A limit that expires no later than now_ms lifts the one for the same client.
@@ -300,7 +371,7 @@ export type ThrottleEntry = Message<"etcdtspb.ThrottleEntry"> & {
  * Use `create(ThrottleEntrySchema)` to create a new message.
  */
 export const ThrottleEntrySchema: GenMessage<ThrottleEntry> = /*@__PURE__*/
-  messageDesc(file_etcdtspb_clients, 8);
+  messageDesc(file_etcdtspb_clients, 9);
 
 /**
  * What the database stores.
@@ -319,7 +390,7 @@ export type Throttles = Message<"etcdtspb.Throttles"> & {
  * Use `create(ThrottlesSchema)` to create a new message.
  */
 export const ThrottlesSchema: GenMessage<Throttles> = /*@__PURE__*/
-  messageDesc(file_etcdtspb_clients, 9);
+  messageDesc(file_etcdtspb_clients, 10);
 
 /**
  * Who causes the load on a member, and limits for single clients. etcd does not have this service.
