@@ -144,8 +144,9 @@ describe("kv codecs agree with the generated ones", () => {
         expect(plain(toBinary(rpcpb.PutRequestSchema, theirs))).toEqual(plain(mine));
         expect(decodePutRequest(mine).lease).toBe(lease);
         const { keyLength, valueLength, ignoreValue, ignoreLease } = put;
-        const head = decodePutHead(mine, 0, mine.length, used);
-        expect({ ...head }).toEqual({ keyLength, valueLength, lease, ignoreValue, ignoreLease });
+        const { keyEnd, ...head } = decodePutHead(mine, 0, mine.length, used);
+        expect(plain(mine.subarray(keyEnd - keyLength, keyEnd))).toEqual(plain(key));
+        expect(head).toEqual({ keyLength, valueLength, lease, ignoreValue, ignoreLease });
         const del = Object.assign(new DeleteRangeRequest(), { key, rangeEnd: value, prevKv: b });
         const deletion = written((w) => encodeDeleteRangeRequest(w, del));
         const theirDeletion = fromBinary(rpcpb.DeleteRangeRequestSchema, deletion);

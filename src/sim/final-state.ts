@@ -106,6 +106,7 @@ function stateOf(host: Host, life: Life): FinalState {
       watchStreams: watch.streams.size,
       watchers: watch.watchers,
       pendingEvents: watch.pendingEvents,
+      chargedBytes: store.prefixUsage?.all().reduce((sum, { inFlight }) => sum + Math.abs(inFlight), 0) ?? 0,
       pendingProposals: replica.proposals.pending,
     },
   };
