@@ -1,9 +1,12 @@
 // The counters of the prefixes that one pattern of --prefix-quotas matches. It is a hash table over the bytes of
 // keys, so that counting a record allocates nothing (`npm run bench -- --only quotas`).
 //
+// A prefix is identified by a 64-bit fingerprint of what its wildcards match, because comparing its bytes too is a
+// large part of the cost. Two prefixes with the same fingerprint would only share a quota.
+//
 // Prefixes are Latin-1 strings here, with one character for each byte.
 
-import { latin1Text } from "#base";
+import { latin1Bytes, latin1Text } from "#base";
 import { PREFIX_BYTES_MAX, PREFIXES_MAX } from "./limits.js";
 
 const STAR = 0x2a;
@@ -27,7 +30,8 @@ export class PrefixCounter {
   constructor(
     readonly prefix: string,
     readonly table: PrefixTable,
-    readonly bucket: number,
+    readonly high: number,
+    readonly low: number,
   ) {}
 }
 
@@ -39,43 +43,55 @@ export class PrefixTable {
   /** The counters that are in use, without `others`. */
   readonly counters = new Set<PrefixCounter>();
   private readonly buckets = new Array<PrefixCounter | undefined>(1 << BUCKET_BITS).fill(undefined);
-  /** The length of the part that all prefixes have in common. */
-  private readonly fixedBytes: number;
+  /** The two halves of the fingerprint that the last `match` has computed. */
+  private high = 0;
+  private low = 0;
 
   constructor(readonly rule: PrefixRule) {
     const { pattern } = rule;
     this.stars = pattern.filter((byte) => byte === STAR).length;
-    this.fixedBytes = this.stars > 0 ? pattern.indexOf(STAR) : pattern.length;
-    this.others = new PrefixCounter(`${latin1Text(pattern)}(others)`, this, -1);
+    this.others = new PrefixCounter(`${latin1Text(pattern)}(others)`, this, 0, 0);
   }
 
   /** Returns the length of the prefix of the key `bytes[start, end)` that matches the pattern, or 0. */
   match(bytes: Uint8Array, start: number, end: number): number {
     const { pattern } = this.rule;
     let at = start;
+    let high = 0;
+    let low = 0;
     for (let i = 0; i < pattern.length; i++) {
       const wanted = pattern[i];
-      if (wanted === STAR) while (at < end && bytes[at] !== SLASH) at++;
-      else if (at === end || bytes[at++] !== wanted) return 0;
+      if (wanted !== STAR) {
+        if (at === end || bytes[at++] !== wanted) return 0;
+        continue;
+      }
+      for (; at < end && bytes[at] !== SLASH; at++) {
+        if (at - start >= PREFIX_BYTES_MAX) continue;
+        const placed = ((at - start + 1) << 8) | bytes[at];
+        high = Math.imul(high ^ (high >>> 15) ^ placed, 0x9e3779b1);
+        low = Math.imul((low ^ (low >>> 13)) + placed, 0x85ebca6b);
+      }
+      this.high = high;
+      this.low = low;
     }
     return Math.min(at - start, PREFIX_BYTES_MAX);
   }
 
-  /** Returns the counter of a prefix that `match` has found. A new one is kept only once `add` raises it. */
+  /** Returns the counter of the prefix that `match` has just found. A new one is kept only once `add` raises it. */
   counterOf(bytes: Uint8Array, start: number, length: number): PrefixCounter {
-    let hash = 0;
-    for (let i = this.fixedBytes; i < length; i++) hash = Math.imul(hash ^ bytes[start + i], 0x9e3779b1);
-    const bucket = hash >>> (32 - BUCKET_BITS);
-    for (let counter = this.buckets[bucket]; counter !== undefined; counter = counter.next) {
-      const { prefix } = counter;
-      if (prefix.length !== length) continue;
-      let i = this.fixedBytes;
-      while (i < length && prefix.charCodeAt(i) === bytes[start + i]) i++;
-      if (i === length) return counter;
-    }
+    const { high, low } = this;
+    for (let counter = this.buckets[bucketOf(high)]; counter !== undefined; counter = counter.next)
+      if (counter.high === high && counter.low === low) return counter;
     // While `others` is in use, this prefix may have records in it, which compaction must subtract from there.
     if (this.others.bytes > 0 || this.counters.size >= PREFIXES_MAX) return this.others;
-    return new PrefixCounter(latin1Text(bytes.subarray(start, start + length)), this, bucket);
+    return new PrefixCounter(latin1Text(bytes.subarray(start, start + length)), this, high, low);
+  }
+
+  /** Recreates a saved counter. A truncated prefix does not match, but still yields its fingerprint. */
+  restore(prefix: string, bytes: number): void {
+    const key = latin1Bytes(prefix);
+    this.match(key, 0, key.length);
+    this.add(this.counterOf(key, 0, key.length), bytes);
   }
 
   add(counter: PrefixCounter, bytes: number, inFlight = 0): void {
@@ -89,15 +105,19 @@ export class PrefixTable {
 
   private link(counter: PrefixCounter): void {
     this.counters.add(counter);
-    counter.next = this.buckets[counter.bucket];
-    this.buckets[counter.bucket] = counter;
+    counter.next = this.buckets[bucketOf(counter.high)];
+    this.buckets[bucketOf(counter.high)] = counter;
   }
 
   private unlink(counter: PrefixCounter): void {
     this.counters.delete(counter);
-    let before = this.buckets[counter.bucket];
+    let before = this.buckets[bucketOf(counter.high)];
     while (before !== undefined && before.next !== counter) before = before.next;
-    if (before === undefined) this.buckets[counter.bucket] = counter.next;
+    if (before === undefined) this.buckets[bucketOf(counter.high)] = counter.next;
     else before.next = counter.next;
   }
+}
+
+function bucketOf(high: number): number {
+  return high >>> (32 - BUCKET_BITS);
 }

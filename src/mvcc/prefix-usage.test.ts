@@ -67,6 +67,17 @@ test("prefixes beyond the table share a counter, and all counters return to zero
   expect(useOf(store)).toEqual({});
 });
 
+test("a loaded counter is found again, even if its prefix is truncated", () => {
+  const backend = new TestBackend();
+  const store = open(["*/*/"], backend);
+  const keys = ["ab/c/", "a/bc/", "//", "\0//", `${"x".repeat(300)}/y/`, `y/${"x".repeat(300)}/`];
+  for (const key of keys) put(store, key);
+  const loaded = open(["*/*/"], backend, saved(store));
+  expect(Object.keys(useOf(loaded))).toHaveLength(keys.length);
+  erase(loaded, keys);
+  expect(useOf(loaded)).toEqual({});
+});
+
 test.each([
   [["/*/"], ["/*/"], 0],
   [["/*/"], [], 0],

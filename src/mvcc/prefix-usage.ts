@@ -4,7 +4,7 @@
 // The counters are not replicated, and no write depends on them. They are built together with the key index, so
 // they always describe this member's database.
 
-import { latin1Bytes, latin1Text, utf8, utf8Text } from "#base";
+import { latin1Text, utf8, utf8Text } from "#base";
 import { QUOTA_KEY_PREFIX } from "#proto";
 import { KEY_OVERHEAD_BYTES } from "./cost.js";
 import { type PrefixCounter, type PrefixRule, PrefixTable } from "./prefix-table.js";
@@ -62,8 +62,7 @@ export class PrefixUsage {
     if (tables.some(({ rule }, i) => latin1Text(rule.pattern) !== saved[i][0])) return false;
     for (const [i, table] of tables.entries()) {
       const [, othersBytes, counters] = saved[i];
-      for (const [prefix, bytes] of counters)
-        table.add(table.counterOf(latin1Bytes(prefix), 0, prefix.length), bytes);
+      for (const [prefix, bytes] of counters) table.restore(prefix, bytes);
       table.add(table.others, othersBytes);
     }
     return true;

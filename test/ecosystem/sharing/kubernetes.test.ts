@@ -1,11 +1,11 @@
 // Two Kubernetes control planes share three members with --prefix-quotas. One of them runs away, and then a custom
 // resource of the other does. Each runaway that creates objects sends more than the whole database holds.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { runOurs } from "../../e2e/cli/in-process.js";
 import { eventually, TestCluster } from "../../support/index.js";
-import { type Api, ApiError } from "../kubernetes/api.js";
+import type { Api } from "../kubernetes/api.js";
+import { keepWorking, NAMESPACES, runAway } from "./clients.js";
 import { startControlPlane } from "./control-plane.js";
 
 const DATABASE_BYTES = 24e6;
@@ -16,7 +16,6 @@ const FLAGS = [
 ];
 const LARGE = "x".repeat(100_000);
 const FLOOD_CALLS = (1.25 * DATABASE_BYTES) / LARGE.length;
-const NAMESPACES = "/api/v1/namespaces";
 const LEADERSHIP = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kube-controller-manager";
 
 const WIDGETS = {
@@ -80,7 +79,7 @@ test("a runaway stops only its own prefix, and gets out without an operator", {
   );
   const half = { ...map, data: { text: LARGE.repeat(5) } };
   await eventually("a compaction frees the quota", () =>
-    sleep(1000).then(() => wild.api.call("POST", `${NAMESPACES}/default/configmaps`, half)),
+    wild.api.call("POST", `${NAMESPACES}/default/configmaps`, half),
   );
   await deploy(wild.api, "default");
   console.log(`/wild/ works again ${Math.round((performance.now() - deletedMs) / 1000)} s after the delete`);
@@ -104,52 +103,6 @@ test("a runaway stops only its own prefix, and gets out without an operator", {
   for (const { controllerManager } of [wild, calm])
     expect(controllerManager.hasEnded, controllerManager.log).toBe(false);
 });
-
-/** Writes at least this often and this long. Some writes must fail, and only by the quota of the prefix. */
-async function runAway(
-  prefix: string,
-  calls: number,
-  ms: number,
-  write: (i: number) => Promise<unknown>,
-): Promise<void> {
-  let [sent, rejected] = [0, 0];
-  for (const untilMs = performance.now() + ms; sent < calls || performance.now() < untilMs; sent++) {
-    try {
-      await write(sent);
-    } catch (error) {
-      if (!(error instanceof ApiError && error.message.includes(`quota exceeded: \\"${prefix}\\"`)))
-        throw error;
-      if (rejected++ === 0) console.log(error.message.trim());
-      await sleep(20);
-    }
-  }
-  console.log(`${prefix}: ${rejected} of ${sent} writes were rejected`);
-  expect(rejected).toBeGreaterThan(0);
-}
-
-/** Creates, updates, lists and deletes objects, until the returned function asks for the failures. */
-function keepWorking(api: Api, check: () => Promise<void>): () => Promise<unknown[]> {
-  const maps = `${NAMESPACES}/default/configmaps`;
-  const failures: unknown[] = [];
-  let [isOver, rounds] = [false, 0];
-  const round = async (name: string): Promise<void> => {
-    await api.call("POST", maps, { metadata: { name } });
-    await api.call("PATCH", `${maps}/${name}`, { data: { name } });
-    await api.call("GET", maps);
-    await api.call("DELETE", `${maps}/${name}`);
-    await check();
-  };
-  const working = (async (): Promise<void> => {
-    for (; !isOver; await sleep(500)) await round(`m${rounds++}`).catch((error) => failures.push(error));
-    console.log(`the neighbor made ${4 * rounds} calls, with ${failures.length} failures`);
-  })();
-  const stop = (): Promise<void> => {
-    isOver = true;
-    return working;
-  };
-  onTestFinished(stop);
-  return () => stop().then(() => failures);
-}
 
 /** Creates a Deployment, and waits until the controllers have created its pods. */
 async function deploy(api: Api, namespace: string): Promise<void> {
