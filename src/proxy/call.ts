@@ -3,7 +3,7 @@
 // forwarded, how cancellation and backpressure propagate, and how errors map to a status.
 
 import { type DescMessage, fromBinary, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
-import { BACKGROUND_CLOCK, errorText, listenForAbort, type Timer, WireError } from "#base";
+import { BACKGROUND_CLOCK, errorText, listenForAbort, NODE_CLOCK, Ring, type Timer, WireError } from "#base";
 import { type Client, EtcdError, type SessionLease, type UnaryMethod } from "#client";
 import { messageBytes, StatusCode } from "#proto";
 import type { CallObserver, CallOrigin, Metadata } from "#rpc";
@@ -74,6 +74,21 @@ export function forwarded(metadata: Metadata | undefined): Record<string, string
 
 /** The reason of every cancellation. A lost connection ends thousands of calls, and a new error for each is slow. */
 const CALLER_GONE = new Error("the caller has cancelled the call");
+/** How many calls are cancelled in one event-loop iteration. A waiting Lock takes about 0.2 ms. */
+const CANCELS_PER_TURN = 16;
+const waitingCancels = new Ring<() => void>();
+let cancelsInTurn = 0;
+
+function cancelInTurn(cancel: () => void): void {
+  if (cancelsInTurn === CANCELS_PER_TURN) return waitingCancels.push(cancel);
+  if (cancelsInTurn++ === 0) NODE_CLOCK.setNext(cancelWaiting);
+  cancel();
+}
+
+function cancelWaiting(): void {
+  cancelsInTurn = 0;
+  while (waitingCancels.length > 0 && cancelsInTurn < CANCELS_PER_TURN) cancelInTurn(waitingCancels.shift()!);
+}
 
 /**
  * Responds to a unary call with the result of `work`.
@@ -86,7 +101,7 @@ export function respond<C extends ProxyCall>(
   fail: (call: C, error: unknown) => void = failWith,
 ): void {
   const controller = new AbortController();
-  call.observer = { onCancel: () => controller.abort(CALLER_GONE) };
+  call.observer = { onCancel: () => cancelInTurn(() => controller.abort(CALLER_GONE)) };
   work(controller.signal).then(
     (response) => call.reply(response),
     (error: unknown) => fail(call, error),
@@ -125,8 +140,10 @@ export class StreamReply<C extends ProxyStreamCall> implements CallObserver {
   }
 
   onCancel(): void {
-    this.controller.abort(CALLER_GONE);
-    this.wake?.();
+    cancelInTurn(() => {
+      this.controller.abort(CALLER_GONE);
+      this.wake?.();
+    });
   }
 
   onDrain(): void {
@@ -146,8 +163,11 @@ export function unaryMethod<I extends DescMessage, O extends DescMessage>(
     const request = decode(input, message);
     const metadata = forwarded(call.metadata);
     const { lease } = request as { lease?: bigint };
+    const throwIfGone = (): void => {
+      if (call.cancelled) throw CALLER_GONE;
+    };
     respond(call, async (signal) => {
-      const run = (client: Client) => work(request, { client, metadata, signal });
+      const run = (client: Client) => work(request, { client, metadata, signal, throwIfGone });
       return messageBytes(output, await withClient(call, run, lease));
     });
   };
@@ -155,7 +175,7 @@ export function unaryMethod<I extends DescMessage, O extends DescMessage>(
 }
 
 /** A client, and the options for the calls that it makes on behalf of one incoming call. */
-export interface CallContext {
+export interface CallContext extends Pick<SessionLease, "throwIfGone"> {
   readonly client: Client;
   readonly metadata: Record<string, string>;
   readonly signal: AbortSignal;
@@ -200,7 +220,7 @@ export async function competing<T>(
     timer = BACKGROUND_CLOCK.setTimer(CLEANUP_MS, () => over.abort());
   });
   try {
-    return await compete({ ...session, cleanupOver: over.signal });
+    return await compete({ ...session, cleanupOver: over.signal, throwIfGone: context.throwIfGone });
   } finally {
     stopListening();
     BACKGROUND_CLOCK.clearTimer(timer);

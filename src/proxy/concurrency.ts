@@ -45,8 +45,8 @@ export function electionMethods(withClient: WithClient): ProxyMethod[] {
       await held.proclaim(value);
       return { header: headerMessage(held.header) };
     }),
-    unaryMethod(METHOD.leader, withClient, async ({ name }, context) => {
-      const leader = await new Election(context.client, name, context).leader(context);
+    unaryMethod(METHOD.leader, withClient, async ({ name }, { client, metadata, signal }) => {
+      const leader = await new Election(client, name, { metadata }).leader({ signal });
       if (leader === undefined) throw new EtcdError(StatusCode.Unknown, "election: no leader");
       return { header: headerMessage(leader.header), kv: keyValueMessage(leader.kv) };
     }),
@@ -69,7 +69,7 @@ function campaign({ name, lease, value }: pb.CampaignRequest, context: CallConte
     const { header, key, revision } = await new Election(context.client, name).campaign(
       { ...session, service },
       value,
-      context,
+      { signal: context.signal },
     );
     const leader = { name, key, rev: BigInt(revision), lease: session.lease };
     return { header: headerMessage(header), leader };

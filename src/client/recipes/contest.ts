@@ -12,6 +12,7 @@ import { compare } from "../txn.js";
 import type { WatchOptions } from "../watcher.js";
 import { linkedSignal, within } from "../within.js";
 import { Claim, ClaimGoneError, OLDEST, SharedKey, type WaitOptions } from "./claim.js";
+import { Crowd } from "./crowd.js";
 import { eventsOf } from "./events.js";
 import { isTransient, pause, persist, tidied } from "./persist.js";
 import type { SessionLease } from "./session.js";
@@ -55,7 +56,9 @@ export function win(
   value: BytesLike,
   { signal }: WaitOptions,
 ): Promise<Won> {
-  return compete(session, contest, value, signal, true) as Promise<Won>;
+  return Crowd.join(session, contest.prefix, (crowd) =>
+    compete(session, contest, value, signal, crowd),
+  ) as Promise<Won>;
 }
 
 /** Like `win`, but returns undefined instead of waiting. */
@@ -64,21 +67,31 @@ export function tryToWin(
   contest: Contest,
   { signal }: WaitOptions,
 ): Promise<Won | undefined> {
-  return compete(session, contest, "", signal, false);
+  return compete(session, contest, "", signal, undefined);
 }
 
+/** @param crowd undefined for a call that does not wait */
 async function compete(
   session: SessionLease,
   contest: Contest,
   value: BytesLike,
   signal: AbortSignal | undefined,
-  waits: boolean,
+  crowd: Crowd | undefined,
 ): Promise<Won | undefined> {
-  const { claim, header: created, isFirst, existing } = await enter(session, contest, value, signal);
+  const waits = crowd !== undefined;
+  const mayBeFirst = crowd?.isLarge !== true;
+  const {
+    claim,
+    header: created,
+    isFirst,
+    existing,
+  } = await enter(session, contest, value, signal, mayBeFirst);
+  const older = crowd?.lineUp(claim);
   if (!isFirst && !waits) return void (await giveUp(session, claim));
   const mayBeWithdrawn = existing?.version === 1 && !recentWins(session).has(idOf(claim));
   try {
-    const header = isFirst ? created : await waitForTurn(session, claim, contest, signal);
+    const header = isFirst ? created : await waitForTurn(session, claim, contest, signal, older);
+    session.throwIfGone?.();
     const wanted = waits || existing === undefined ? bytesOf(value, "the value") : existing.value;
     if (mayBeWithdrawn || Buffer.compare(existing?.value ?? wanted, wanted) !== 0) {
       sharedKey(session, claim).isRewritten = true;
@@ -91,7 +104,7 @@ async function compete(
     await giveUp(session, claim);
     if (!(error instanceof ClaimGoneError && mayBeWithdrawn) || session.lost.aborted) throw error;
     // The call that created the key has given up, so this one needs a key of its own.
-    return compete(session, contest, value, signal, waits).catch((again: unknown) => {
+    return compete(session, contest, value, signal, crowd).catch((again: unknown) => {
       throw again instanceof EtcdError && again.row === ErrLeaseNotFound ? error : again;
     });
   }
@@ -126,10 +139,13 @@ async function enter(
   contest: Contest,
   value: BytesLike,
   signal: AbortSignal | undefined,
+  mayBeFirst: boolean,
 ): Promise<Entered> {
   const key = Buffer.concat([contest.prefix, Buffer.from(session.lease.toString(16))]);
   const shared = SharedKey.of(session.client, key);
-  const entered = shared.enter(session.cleanupOver).then(() => createKey(session, contest, key, value));
+  const entered = shared
+    .enter(session.cleanupOver)
+    .then(() => createKey(session, contest, key, value, mayBeFirst));
   // Even if the caller has stopped waiting, the cleanup must wait for the response to learn about the key.
   const left = () =>
     entered.then(
@@ -144,26 +160,28 @@ async function enter(
   }
 }
 
-/** Creates the key of `session`, or finds the existing one. */
+/** Creates the key of `session`, or finds the existing one. Only if it `mayBeFirst` is that checked too. */
 async function createKey(
   session: SessionLease,
   { prefix, holders = 1 }: Contest,
   key: Uint8Array,
   value: BytesLike,
+  mayBeFirst: boolean,
 ): Promise<Entered> {
   const { client, lease, metadata, cleanupOver: signal } = session;
-  const first = op.get(prefix, { ...OLDEST, limit: holders, keysOnly: true });
+  const first = mayBeFirst ? [op.get(prefix, { ...OLDEST, limit: holders, keysOnly: true })] : [];
   const txn = {
     compare: [compare.createRevision(key, "=", 0)],
-    success: [op.put(key, value, { lease }), first],
-    failure: [op.get(key), first],
+    success: [op.put(key, value, { lease }), ...first],
+    failure: [op.get(key), ...first],
   };
   const { succeeded, header, responses } = await client.kv.txn(txn, { metadata, signal, repeatable: true });
   const existing = succeeded ? undefined : (responses[0] as GetResponse).kvs[0];
   const revision = existing?.createRevision ?? header.revision;
   if (succeeded) SharedKey.of(client, key).onCreated(revision);
-  const { kvs } = responses[1] as GetResponse;
-  const isFirst = kvs.length < holders || kvs.some(({ createRevision }) => createRevision === revision);
+  const kvs = (responses[1] as GetResponse | undefined)?.kvs;
+  const isFirst =
+    kvs !== undefined && (kvs.length < holders || kvs.some((kv) => kv.createRevision === revision));
   return { claim: new Claim(session, key, revision), header, isFirst, existing };
 }
 
@@ -200,10 +218,13 @@ async function waitForTurn(
   claim: Claim,
   contest: Contest,
   signal: AbortSignal | undefined,
+  older: Uint8Array | undefined,
 ): Promise<ResponseHeader> {
   const { ended = session.lost } = session;
   const { signal: over, stopListening } = linkedSignal(signal, ended);
   try {
+    if (older !== undefined && (contest.holders ?? 1) === 1)
+      await waitForOlder(session, contest, claim.revision - 1, over, older);
     await waitForOlder(session, contest, claim.revision - 1, over);
     const { isHeld, header } = await persist(over, () =>
       claim.whileHeld([], { signal: over, repeatable: true }),
@@ -217,19 +238,27 @@ async function waitForTurn(
   throw new ClaimGoneError(contest.expired, session.lost.reason);
 }
 
-/** Waits until fewer than `holders` keys have a create revision of at most `maxCreateRevision`. */
+/**
+ * Waits until fewer than `holders` keys have a create revision of at most `maxCreateRevision`.
+ * @param only the one key to consider
+ */
 async function waitForOlder(
   { client, metadata }: SessionLease,
   { prefix, holders = 1 }: Contest,
   maxCreateRevision: number,
   signal: AbortSignal,
+  only?: Uint8Array,
 ): Promise<void> {
-  const newest: GetOptions = { prefix: true, sort: { by: "create", order: "descend" }, keysOnly: true };
+  const newest: GetOptions = {
+    prefix: only === undefined,
+    sort: { by: "create", order: "descend" },
+    keysOnly: true,
+  };
   // With one holder it is enough to watch the next older key, so each deletion wakes only one session.
   const limit = holders === 1 ? 1 : 0;
   for (;;) {
     const { kvs, header } = await persist(signal, () =>
-      client.kv.get(prefix, { ...newest, limit, maxCreateRevision, metadata, signal }),
+      client.kv.get(only ?? prefix, { ...newest, limit, maxCreateRevision, metadata, signal }),
     );
     if (kvs.length < holders) return;
     const startRevision = header.revision + 1;
@@ -243,6 +272,7 @@ async function waitForOlder(
     // However the watch ends, the next read decides. That read also throws if the signal was aborted.
     const isFree = await untilFewer(eventsOf(watcher), new Set(kvs.map(mapKeyOf)), holders);
     watcher.close();
+    if (isFree && only !== undefined) return;
     if (!isFree) await pause(RESUME_MS, signal);
   }
 }

@@ -39,6 +39,8 @@ export type SessionLease = Pick<BaseSession, "client" | "lease" | "metadata" | "
      * once this signal is aborted. Otherwise the removal continues in the background.
      */
     readonly cleanupOver?: AbortSignal | undefined;
+    /** Throws if the caller of a service has given up. Its signal may be aborted later. */
+    readonly throwIfGone?: (() => void) | undefined;
     /** The service that competes for its caller. All its calls share what they know of earlier wins. */
     readonly service?: object;
   };
