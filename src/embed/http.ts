@@ -59,6 +59,7 @@ export function createHttp(
   const http = new HttpApi({
     checks,
     metrics,
+    dispatcher: rpc.group.dispatcher,
     logger,
     onPanic: (panic) => server.fail(panic),
     pipelinedRequests: plan?.pipelinedRequests,

@@ -5,9 +5,9 @@
 
 import type { Server as HttpServer, IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import type { TLSSocket } from "node:tls";
-import { errorStack, errorText, type Logger, Panic } from "#base";
+import { errorStack, errorText, type Logger, NODE_CLOCK, Panic } from "#base";
 import type { PeerVersions } from "#peer";
-import { BoundedHttpServer } from "#rpc";
+import { BoundedHttpServer, type RpcServer } from "#rpc";
 import type { Metrics } from "../metrics/registry.js";
 import { type Exchange, type Route, respond, respondWithError, TEXT } from "./exchange.js";
 import { type HealthChecks, OPTIONAL_CHECKS } from "./health.js";
@@ -25,6 +25,7 @@ interface JsonGateway {
 export interface HttpOptions {
   readonly checks: HealthChecks;
   readonly metrics: Metrics;
+  readonly dispatcher: Pick<RpcServer["group"]["dispatcher"], "turnFor">;
   /** What /version prints. */
   readonly versions: () => PeerVersions;
   readonly cors: readonly string[];
@@ -43,15 +44,13 @@ export interface HttpOptions {
 export class HttpApi {
   private readonly monitoring: readonly Route[];
   private readonly all: readonly Route[];
+  /** How long the last scrape took, which is what the next one is charged. */
+  private scrapeMs = 1;
 
   constructor(private readonly options: HttpOptions) {
-    const { checks, metrics } = options;
     this.monitoring = [
-      ...healthRoutes(checks),
-      {
-        path: "/metrics",
-        serve: ({ response }) => respond(response, 200, metrics.contentType, metrics.scrape()),
-      },
+      ...healthRoutes(options.checks),
+      { path: "/metrics", serve: (exchange) => this.scrape(exchange) },
     ];
     this.all = [...this.monitoring, ...clientRoutes(options)];
   }
@@ -75,6 +74,16 @@ export class HttpApi {
     };
     const server = new BoundedHttpServer(options, listener, this.options.pipelinedRequests);
     return server.on("upgrade", (request, socket, head) => onUpgrade(server, request, socket, head));
+  }
+
+  /** The scrapes from one address share the event loop as a client of their own. */
+  private async scrape({ request: { socket }, response }: Exchange): Promise<void> {
+    const { dispatcher, metrics } = this.options;
+    await dispatcher.turnFor({ client: `scrapes=${socket.remoteAddress}` }, this.scrapeMs);
+    if (socket.destroyed) return;
+    const beganMs = NODE_CLOCK.now();
+    respond(response, 200, metrics.contentType, metrics.scrape());
+    this.scrapeMs = NODE_CLOCK.now() - beganMs;
   }
 
   /** If the client has disconnected, the error is a consequence of that. Otherwise it is a bug. */
