@@ -4,11 +4,17 @@
 // does, the result is ErrTimeout, and the individual failures are logged.
 
 import { fromBinary } from "@bufbuild/protobuf";
-import { EMPTY_BYTES, type Logger, utf8, utf8Text } from "#base";
+import { EMPTY_BYTES, type Logger, NODE_CLOCK, runInSlices, utf8, utf8Text } from "#base";
 import { ErrTimeout, leasepb, type MemberId, messageBytes, type Outcome, rpcpb } from "#proto";
 import type { PeerHttpClient, PeerRequest, PeerResponse } from "./http-client.js";
 import { parseMemberId } from "./identity.js";
-import { ASK_MS_MAX, MESSAGE_BYTES_MAX, PEER_STATUS_MS_MAX, PROBED_PEER_STATUS_MS_MAX } from "./limits.js";
+import {
+  ASK_MS_MAX,
+  CODEC_SLICE_MS,
+  MESSAGE_BYTES_MAX,
+  PEER_STATUS_MS_MAX,
+  PROBED_PEER_STATUS_MS_MAX,
+} from "./limits.js";
 import {
   AUTO_JOIN_PATH,
   type BatchTtls,
@@ -22,6 +28,7 @@ import {
 import { errorFrom } from "./rejections.js";
 import { type InTurn, RenewalForwarder } from "./renewal-forwarder.js";
 import { decoded } from "./request-handlers.js";
+import { readTimeToLive } from "./time-to-live.js";
 
 export interface MembersResponse {
   readonly clusterId: bigint;
@@ -29,8 +36,8 @@ export interface MembersResponse {
   readonly json: string;
 }
 
-/** Parses a successful response. Returns undefined if it is malformed. */
-type Read<T> = (response: PeerResponse) => T | undefined;
+/** Parses a successful response. If it is malformed, it returns undefined or fails. */
+type Read<T> = (response: PeerResponse) => T | undefined | Promise<T | undefined>;
 
 export class Ask {
   /** For the leader that was asked last. Requests to an earlier one must not delay those to its successor. */
@@ -170,11 +177,9 @@ export class Ask {
       LeaseTimeToLiveRequest: { ID: id, keys: withKeys },
     });
     const request = { ...this.leaseRequest("/leases/internal"), responseBytesMax: MESSAGE_BYTES_MAX };
-    return this.ask(urls, request, question, (response) => {
-      const lease = fromBinary(leasepb.LeaseInternalResponseSchema, response.body).LeaseTimeToLiveResponse;
-      if (lease === undefined) return undefined;
-      return { id: lease.ID, ttl: Number(lease.TTL), grantedTtl: Number(lease.grantedTTL), keys: lease.keys };
-    });
+    return this.ask(urls, request, question, ({ body }) =>
+      runInSlices(readTimeToLive(body), NODE_CLOCK, CODEC_SLICE_MS),
+    );
   }
 
   /** Fetches a peer's HashKV. A `revision` of 0 means the peer's current revision. */
@@ -219,7 +224,8 @@ export class Ask {
       if (response.status === 404 && ifUnsupported !== undefined) return { ok: true, value: ifUnsupported };
       const error = errorFrom(response.status, response.text);
       if (error !== undefined) return { ok: false, error };
-      const value = response.status === 200 ? decoded(() => read(response)) : undefined;
+      const reading = response.status === 200 ? Promise.resolve(response).then(read) : undefined;
+      const value = await reading?.catch(() => undefined);
       if (value !== undefined) return { ok: true, value };
       this.logger.warn("failed to get an answer from a peer", {
         "remote-peer": url,

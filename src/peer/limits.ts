@@ -28,6 +28,8 @@ export const RESPONSE_HEADER_BYTES_MAX = 16 * KIB;
 export const LEASE_BODY_BYTES_MAX = 64 * KIB;
 /** The maximum number of leases that one request renews. Each takes up to 13 bytes. */
 export const RENEWAL_BATCH_MAX = LEASE_BODY_BYTES_MAX / 16;
+/** For how long the keys of a lease are encoded or decoded before the event loop runs. */
+export const CODEC_SLICE_MS = 2;
 /** How many batches of renewals may be in flight as HTTP requests. */
 export const RENEWAL_REQUESTS_MAX = 8;
 

@@ -4,15 +4,17 @@
 
 import type { IncomingMessage } from "node:http";
 import { fromBinary } from "@bufbuild/protobuf";
-import { leasepb, messageBytes, type RpcError, rpcpb } from "#proto";
+import { runInSlices, WireWriter } from "#base";
+import { beginMessage, endMessage, leasepb, messageBytes, type RpcError, rpcpb } from "#proto";
 import { remoteName } from "#rpc";
 import { readBody } from "./http-client.js";
 import { parseMemberId } from "./identity.js";
-import { BODY_BYTES_MAX, LEASE_BODY_BYTES_MAX, PROBED_PEER_STATUS_BYTES } from "./limits.js";
+import { BODY_BYTES_MAX, CODEC_SLICE_MS, LEASE_BODY_BYTES_MAX, PROBED_PEER_STATUS_BYTES } from "./limits.js";
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerHost } from "./ports.js";
 import { rejectionFor } from "./rejections.js";
 import { okReply, type Reply, textReply } from "./reply.js";
+import { writeTimeToLive } from "./time-to-live.js";
 
 const JSON_TYPE = "application/json";
 const PROTOBUF_TYPE = "application/protobuf";
@@ -122,7 +124,7 @@ export async function handedTtls(host: PeerHost, request: IncomingMessage, path:
   return okReply("text/plain", String(await host.inheritTtls?.({ term, appliedIndex, ttls })));
 }
 
-export async function timeToLive(host: PeerHost, request: IncomingMessage): Promise<Reply> {
+export async function timeToLive({ clock, host }: PeerParts, request: IncomingMessage): Promise<Reply> {
   const body = await readBody(request, LEASE_BODY_BYTES_MAX);
   const question = decoded(() =>
     fromBinary(leasepb.LeaseInternalRequestSchema, body),
@@ -130,17 +132,12 @@ export async function timeToLive(host: PeerHost, request: IncomingMessage): Prom
   if (question === undefined) return UNREADABLE;
   const outcome = await host.leaseTimeToLive(question.ID, question.keys);
   if (!outcome.ok) return reject(outcome.error);
-  const { ttl, grantedTtl, keys } = outcome.value;
-  const response = messageBytes(leasepb.LeaseInternalResponseSchema, {
-    LeaseTimeToLiveResponse: {
-      header: {},
-      ID: question.ID,
-      TTL: BigInt(ttl),
-      grantedTTL: BigInt(grantedTtl),
-      keys: keys.slice(),
-    },
-  });
-  return okReply(PROTOBUF_TYPE, response);
+  const out = new WireWriter();
+  const mark = beginMessage(out, 0x0a);
+  out.field(0x0a, 0); // An empty header.
+  await runInSlices(writeTimeToLive(out, { ...outcome.value, id: question.ID }), clock, CODEC_SLICE_MS);
+  endMessage(out, mark);
+  return okReply(PROTOBUF_TYPE, out.view());
 }
 
 /** Returns the result of `decode`, or undefined if the input is malformed and it throws. */

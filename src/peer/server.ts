@@ -54,7 +54,7 @@ const ROUTES: readonly Route[] = [
   ["POST", "/leases", ({ host }, { request }) => handlers.renewal(host, request)],
   ["POST", "/leases/batch", ({ host }, { request }) => handlers.renewalBatch(host, request)],
   ["POST", "/leases/remaining/", ({ host }, { request, rest }) => handlers.handedTtls(host, request, rest)],
-  ["POST", "/leases/internal", ({ host }, { request }) => handlers.timeToLive(host, request)],
+  ["POST", "/leases/internal", (parts, { request }) => handlers.timeToLive(parts, request)],
   ["GET", "/version", ({ host }) => handlers.version(host)],
   ["GET", "/downgrade/enabled", ({ host }) => handlers.downgradeEnabled(host)],
 ];

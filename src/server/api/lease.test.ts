@@ -17,7 +17,12 @@ function member(isLeader: boolean) {
   const leases = new Lessor(new MemoryBuckets(), options);
   if (isLeader) leases.promote(0, 1000);
   const reads: ReadWaiter[] = [];
-  const replica = { isLeader, leadsForCertain: isLeader, read: (read: ReadWaiter) => reads.push(read) };
+  const replica = {
+    applying: { sliceMs: 10 },
+    isLeader,
+    leadsForCertain: isLeader,
+    read: (read: ReadWaiter) => reads.push(read),
+  };
   const propose = vi.fn();
   const ask = vi.fn(() => new Promise(() => {}));
   const clock = new ManualClock();
@@ -26,6 +31,7 @@ function member(isLeader: boolean) {
     {
       replica,
       propose,
+      begin: (_revision: number, out: unknown) => out,
       authorizer: { authorizeAs: (call: unknown) => call, authorizeKeys: () => undefined },
     } as unknown as Arguments[1],
     {

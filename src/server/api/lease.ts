@@ -1,11 +1,11 @@
 // The etcdserverpb.Lease service. Grants and revocations go through the log. Renewals and TimeToLive do not:
 // only the leader tracks when leases expire, so other members forward these requests to it.
 
-import { type Clock, runInSlices } from "#base";
+import { type Clock, runInSlices, type Steps, WireWriter } from "#base";
 import { costOf } from "#fairness";
 import { type Lease, type Lessor, TTL_SECONDS_MAX } from "#lease";
-import { LEASE_GRANT_COST } from "#mvcc";
-import type { BatchTtls, LeaseTimeToLive } from "#peer";
+import { LEASE_GRANT_COST, STEP_KEYS } from "#mvcc";
+import { type BatchTtls, type LeaseTimeToLive, writeTimeToLive } from "#peer";
 import {
   type EntryOutcome,
   ErrLeaseNotFound,
@@ -119,18 +119,28 @@ export class LeaseService {
     const found = asLeader.then((outcome): typeof outcome =>
       outcome.ok || outcome.error !== ErrLeaseNotFound ? outcome : { ok: true, value: undefined },
     );
-    replyAfter(asked, found, (lease) => {
-      const call = this.responder.authorizer.authorizeKeys(asked, () => lease?.keys ?? []);
-      if (call === undefined) return;
-      const { ttl, grantedTtl, keys: attached } = lease ?? { ttl: -1, grantedTtl: 0, keys: [] };
-      auditOf(call)?.onLeaseKeysRead(ID, attached);
-      const out = this.responder.begin();
-      out.bigintField(0x10, ID);
-      out.bigintField(0x18, BigInt(ttl));
-      out.bigintField(0x20, BigInt(grantedTtl));
-      for (const key of attached) out.bytesField(0x2a, key);
-      this.responder.reply(call);
+    replyAfter(asked, found, (lease = { id: ID, ttl: -1, grantedTtl: 0, keys: [] }) => {
+      void runInSlices(
+        this.replyTimeToLive(asked, lease),
+        this.clock,
+        this.responder.replica.applying.sliceMs,
+      );
     });
+  }
+
+  private *replyTimeToLive(asked: Unauthorized<UnaryCall>, lease: LeaseTimeToLive): Steps {
+    const { authorizer } = this.responder;
+    const out = this.responder.begin(0, new WireWriter());
+    yield* writeTimeToLive(out, lease);
+    for (let at = 0; !asked.cancelled; at += STEP_KEYS) {
+      const call = authorizer.authorizeKeys(asked, () => lease.keys.slice(at, at + STEP_KEYS));
+      if (call === undefined) return;
+      if (at + STEP_KEYS >= lease.keys.length) {
+        auditOf(call)?.onLeaseKeysRead(lease.id, lease.keys);
+        return call.reply(out.buf, 0, out.length);
+      }
+      yield;
+    }
   }
 
   /** Returns the remaining TTL as the leader knows it, or ErrNotLeader if this member is not the leader. */

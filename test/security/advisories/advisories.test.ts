@@ -107,7 +107,7 @@ const ADVISORIES: readonly Advisory<Victim>[] = [
     mistake: "the keys of a lease are listed to users who may not read them",
     patch: {
       file: "server/api/lease.js",
-      find: "authorizer.authorizeKeys(asked, () => lease?.keys ?? [])",
+      find: "authorizer.authorizeKeys(asked, () => lease.keys.slice(at, at + STEP_KEYS))",
       replace: "authorizer.authorizeKeys(asked, () => [])",
     },
     mistaken: ["permitted", "permitted"],
