@@ -1,9 +1,10 @@
 // The benchmark's long-requests section checks that three members keep their leader, and renew and expire leases on
-// time, while they apply slow transactions and the delete of many watched keys.
+// time, while they apply slow transactions and the delete of many watched keys, and under long-loads.mjs.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { fill, LONG_LOADS, WAIT_MS_MAX } from "./long-loads.mjs";
 import {
   bytesField,
   findField,
@@ -29,26 +30,29 @@ const PREFIX = Buffer.from("long/");
 /** The fields `key` and `range_end` of a delete or a watch. */
 const ALL = rangeRequest(PREFIX, { end: prefixEnd(PREFIX) });
 const TTL_SECONDS = 2;
-const TXN_OPS = 128;
 /** The keys whose values each slow transaction compares, if there are enough. */
 const COMPARED_KEYS = 500_000;
-const WAIT_MS_MAX = 120_000;
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
-export async function measureLongRequests(pair, report, { keys }, directory) {
+export async function measureLongRequests(pair, report, { keys, workloads }, directory) {
   report.begin(`Long requests: ${keys} keys on three members`);
   const pauses = join(directory, "pauses");
   await restartWithProbe(pair.ours, pauses);
-  const [ours, other] = await pair.each((members) => run(members, keys));
+  const chosen = new RegExp(workloads);
+  const [ours, other] = await pair.each(async (members) => ({
+    ...(chosen.test("writes") ? await run(members, keys) : {}),
+    ...(members === pair.ours ? await runLoads(members, keys, chosen) : {}),
+  }));
   for (const part of Object.values(ours)) Object.assign(part, longestPause(pauses, part));
   const row = (part, name, unit, field, max) => {
+    if (ours[part]?.[field] === undefined) return;
     const target = max === undefined ? undefined : atMost(max, unit);
     report.add({
       name: `${part}: ${name}`,
       unit,
       better: "lower",
       ours: ours[part][field],
-      other: other[part][field],
+      other: other[part]?.[field],
       target,
       isShown: true,
     });
@@ -57,6 +61,7 @@ export async function measureLongRequests(pair, report, { keys }, directory) {
   row("transactions", "abandoned lease of 2 s", "ms", "abandonedMs", TTL_SECONDS * 1000 + 5000);
   row("delete", "until all watchers have it", "ms", "watchedMs");
   for (const part of Object.keys(ours)) {
+    row(part, "duration", "ms", "tookMs");
     row(part, "longest event-loop pause", "ms", "pauseMs", 250);
     row(part, "most CPU time in one pause", "ms", "pauseCpuMs");
     row(part, "leader changes", "terms", "terms", 0);
@@ -86,7 +91,7 @@ async function run(members, keys) {
   await members.ready();
   const writer = await (await members.leader()).dial();
   const watchers = await Promise.all(members.all.map((member) => member.dial()));
-  await fill(writer, keys);
+  await fill(writer, keys, (i) => putOf(keyOf(i)));
   const results = {
     transactions: await besideLeases(members, () => abandonLease(writer, watchers[0])),
     delete: await besideLeases(members, () => deleteWatched(writer, watchers, keys)),
@@ -95,19 +100,29 @@ async function run(members, keys) {
   return results;
 }
 
-const keyOf = (i) => Buffer.from(`${PREFIX}${String(i).padStart(20, "0")}`);
-const putOp = (key) => bytesField(2, bytesField(2, putRequest(key, Buffer.alloc(32, "v"))));
-
-async function fill(client, keys) {
-  let next = 0;
-  const work = async () => {
-    while (next < keys) {
-      const puts = Array.from({ length: Math.min(TXN_OPS, keys - next) }, () => putOp(keyOf(next++)));
-      await client.unary(TXN, Buffer.concat(puts));
-    }
+/** @param {import("./members.mjs").Members} members @param {number} keys @param {RegExp} chosen */
+async function runLoads(members, keys, chosen) {
+  const results = {};
+  const measure = async (name, work) => {
+    results[name] = await besideLeases(members, async () => {
+      const began = performance.now();
+      await work();
+      return { tookMs: performance.now() - began };
+    });
   };
-  await Promise.all(Array.from({ length: 8 }, work));
+  for (const [name, load] of Object.entries(LONG_LOADS)) {
+    if (!chosen.test(name)) continue;
+    await members.ready();
+    const leader = await members.leader();
+    const client = await leader.dial();
+    await load({ leader, follower: members.all.find((member) => member !== leader), client, keys, measure });
+    client.close();
+  }
+  return results;
 }
+
+const keyOf = (i) => Buffer.from(`${PREFIX}${String(i).padStart(20, "0")}`);
+const putOf = (key) => putRequest(key, Buffer.alloc(32, "v"));
 
 let lastLease = 0;
 
@@ -177,7 +192,7 @@ async function abandonLease(writer, watcher) {
   // The values of a range are not empty: result NOT_EQUAL, target VALUE.
   const range = [bytesField(3, PREFIX), bytesField(64, keyOf(COMPARED_KEYS))];
   const compare = bytesField(1, Buffer.concat([numberField(1, 3), numberField(2, 3), ...range]));
-  const txn = Buffer.concat([compare, putOp(Buffer.from("slow"))]);
+  const txn = Buffer.concat([compare, bytesField(2, bytesField(2, putOf(Buffer.from("slow"))))]);
   const began = performance.now();
   const { done } = await watch(watcher, bytesField(1, (await leaseKey(watcher)).key), 1);
   const result = { slowestMs: 0, abandonedMs: undefined };

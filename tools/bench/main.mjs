@@ -48,7 +48,7 @@ const USAGE = `usage: npm run bench -- [options]
   --members N           of each everyday cluster (default 3)
   --rbac                enable authentication in those clusters
   --steady LIST         instead of the everyday workloads, measure latencies at these calls per second, as in 50,500
-  --workloads REGEXP    the everyday workloads whose names match (default: all)
+  --workloads REGEXP    the everyday and long-requests workloads whose names match (default: all)
   --span-ms N           how long each of their rounds is measured, after half as long a warm-up (default 2000)
   --scenarios LIST      of the bad-day section (default: all); "floods" stands for all floods
   --flood-seconds N     how long each of those floods lasts (default 15)
