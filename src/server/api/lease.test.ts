@@ -93,7 +93,7 @@ function queueListings(count: number, ms: number, outcome: unknown) {
   return { ask, clock, errors, run };
 }
 
-const LISTED = { ok: true, value: { ttl: 60, grantedTtl: 60, keys: [] } };
+const LISTED = { ok: true, value: { id: 7n, ttl: 60, grantedTtl: 60, keys: [] } };
 
 test("other requests get twice as much time between two listings as the first one took", async () => {
   const { ask, clock, run } = queueListings(20, 10, LISTED);
