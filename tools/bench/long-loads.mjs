@@ -61,9 +61,9 @@ async function watchers({ leader, client, keys, measure }) {
     await repeat(PUTS, 1, () => put(8));
     await until("all events", () => events === PUTS * count);
   });
-  // All of these events would be 160 GB, so the client leaves after as many as it has watchers.
+  // The watchers fall back on history. All events would be 800 GB, so their client leaves after the first ones.
   await measure("watchers of large puts", async () => {
-    await repeat(PUTS, PUTS, () => put(16_000));
+    await repeat(5 * PUTS, PUTS, () => put(16_000));
     await until("the first large events", () => events >= (PUTS + 1) * count);
     watching.close();
     await untilWatchers(leader, 0);

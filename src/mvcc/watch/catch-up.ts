@@ -41,6 +41,8 @@ interface Batch {
 }
 
 export class CatchUp {
+  /** How many watchers the last step has found events for. */
+  served = 0;
   /** The streams that have lagging watchers and space in their queue. */
   private readonly streams = new Set<BaseStream>();
 
@@ -138,6 +140,7 @@ export class CatchUp {
    * revision, and have been removed from catch-up.
    */
   step(records: number, revision: number, stream: BaseStream): readonly Watcher[] {
+    this.served = 0;
     for (const watcher of stream.lagging) this.endIfCompacted(watcher);
     if (!stream.catchingUp) return [];
     if (this.suspended !== undefined && this.from < this.history.compactedRevision) this.abandon();
@@ -343,6 +346,7 @@ export class CatchUp {
    */
   private advance(): readonly Watcher[] {
     const arrived: Watcher[] = [];
+    this.served = this.touched.length;
     this.flush(arrived);
     for (const stream of this.streams) {
       for (const watcher of stream.lagging) {

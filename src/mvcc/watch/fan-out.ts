@@ -65,6 +65,13 @@ export class FanOut {
     return this.index.size;
   }
 
+  /** Whether a flush is due. With very many groups, each further segment would make it much longer. */
+  get isFull(): boolean {
+    return (
+      this.bytes > (this.groups.length > this.stepResponses ? this.responseBytesMax : GATHERED_BYTES_MAX)
+    );
+  }
+
   /** Adds a watcher that has caught up, and marks it as synced. */
   add(watcher: Watcher): void {
     watcher.synced = true;

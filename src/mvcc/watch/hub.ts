@@ -30,7 +30,6 @@ import {
   CATCH_UP_RECORDS,
   CATCH_UP_RESPONSE_PART,
   FAN_OUT_STEP_RESPONSES,
-  GATHERED_BYTES_MAX,
   PROGRESS_INTERVAL_MS_MIN,
   QUEUE_BYTES_MAX,
   QUEUE_ENTRY_BYTES,
@@ -189,7 +188,7 @@ export class WatchHub implements EventSink {
       this.requeueFrom(batch.revision);
     }
     this.endGathering();
-    if (fanOut.bytes > GATHERED_BYTES_MAX || isLarge(batch.events)) this.flush();
+    if (fanOut.isFull || isLarge(batch.events)) this.flush();
     return length;
   }
 

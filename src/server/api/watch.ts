@@ -70,6 +70,8 @@ export class WatchService {
   };
   /** Lagging watchers catch up from history, one slice per event-loop iteration. */
   readonly history: Lane;
+  /** How many more iterations it takes at least to send the responses of the last slice. */
+  private sendingTurns = 0;
 
   constructor(
     private readonly hub: WatchHub,
@@ -110,6 +112,15 @@ export class WatchService {
     if (!session.isReady) this.ready.push(session.account, session);
     session.isReady = true;
     this.schedulePump();
+  }
+
+  /** Reads a slice of history, unless the last one had so many watchers that it is still being sent. */
+  catchUp(stream: WatchStream, records: number): void {
+    if (this.sendingTurns-- > 0 && this.ready.length > 0) return;
+    // Each slice visits all lagging watchers, so very many of them need longer slices to get anywhere.
+    this.hub.syncStep(stream, Math.max(records, this.hub.slowWatchers / 16));
+    this.sendingTurns = Math.floor(this.hub.catchUp.served / WATCH_TURN_COST);
+    this.pump();
   }
 
   private schedulePump(): void {
@@ -197,9 +208,7 @@ class WatchSession implements CallObserver, Task {
   }
 
   step(records: number): boolean {
-    // Each slice visits all lagging watchers, so very many of them need longer slices to get anywhere.
-    this.hub.syncStep(this.stream, Math.max(records, this.hub.slowWatchers / 16));
-    this.service.pump();
+    this.service.catchUp(this.stream, records);
     return !this.isDone;
   }
 
