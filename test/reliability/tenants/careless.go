@@ -15,12 +15,11 @@ import (
 var leaks = []string{"data", "history", "leases", "watchers", "connections"}
 
 const (
-	valueBytes        = 50_000
-	putsPerSecond     = 20
-	leasesPerSecond   = 200
-	clientsPerSecond  = 10
-	watchersPerSecond = 6000
-	watchersPerBatch  = 100
+	valueBytes       = 50_000
+	putsPerSecond    = 20
+	leasesPerSecond  = 200
+	clientsPerSecond = 10
+	watchersPerBatch = 20
 )
 
 func startCareless() func() any {
@@ -70,7 +69,7 @@ func repeat(name string, perSecond time.Duration, call func(context.Context) (an
 func leakWatchers(client *clientv3.Client) {
 	var stream pb.Watch_WatchClient
 	err := errors.New("no stream is open")
-	for now := range time.Tick(time.Second * watchersPerBatch / watchersPerSecond) {
+	for now := range time.Tick(time.Second * watchersPerBatch / time.Duration(*watcherRate)) {
 		if err != nil {
 			if stream, err = pb.NewWatchClient(client.ActiveConnection()).Watch(background); err == nil {
 				go recordWatchers(stream)

@@ -30,6 +30,7 @@ const tenants = 500
 var (
 	endpoints    = flag.String("endpoints", "", "the URL of each member")
 	certificates = flag.String("certificates", "", "the directory with cert.pem and key.pem of the CA")
+	watcherRate  = flag.Int("watcher-rate", 1, "how many watchers are leaked per second")
 	background   = context.Background()
 	phase        atomic.Value
 )
