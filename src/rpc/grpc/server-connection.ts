@@ -6,7 +6,7 @@ import type { Server as HttpServer } from "node:http";
 import { Socket } from "node:net";
 import type { Panic } from "#base";
 import { type Account, addressOf, ConnectionMemory, Intake, targetOf } from "#fairness";
-import { BUDGETS, DEFAULTS } from "../budgets.js";
+import { BUDGETS } from "../budgets.js";
 import type { CutReason } from "../http2/abuse.js";
 import { CLOSED_BY_US } from "../http2/closed-streams.js";
 import { Http2Connection } from "../http2/connection.js";
@@ -25,6 +25,7 @@ import { BridgeQueue } from "./bridge-queue.js";
 import type { Attachment, CallOrigin, Relay } from "./call-meter.js";
 import { CallQueue } from "./call-queue.js";
 import { HttpBridgeStream, isBridgeable } from "./http-bridge.js";
+import { type PingOptions, PingPolicy } from "./ping-policy.js";
 import { RequestHead } from "./request-head.js";
 import { type Method, ServerCall } from "./server-call.js";
 import { StreamInbox } from "./stream-inbox.js";
@@ -40,15 +41,12 @@ const DRAIN_PING = Buffer.from("drain...", "latin1");
 
 const BAD_REQUEST = literalBlock([[":status", "400"]]);
 
-export interface ServerConnectionOptions {
+export interface ServerConnectionOptions extends PingOptions {
   /** The largest message that a client may send, in bytes. */
   readonly maxReceiveBytes: number;
   readonly maxSendBytes: number;
   /** The limit on concurrent streams per connection. BUDGETS.concurrentStreams caps it, and is used for 0. */
   readonly maxConcurrentStreams: number;
-  /** The minimum interval between a client's pings, and whether it may ping while no stream is open. */
-  readonly keepaliveMinTimeMs: number;
-  readonly keepalivePermitWithoutStream: boolean;
   /** The interval and timeout of the server's own pings; 0 disables them. */
   readonly keepaliveIntervalMs: number;
   readonly keepaliveTimeoutMs: number;
@@ -95,9 +93,7 @@ export class ServerConnection extends Http2Connection {
   private readonly memoryWatch = new StallWatch(BUDGETS.socketStallMs);
   private readonly queueWatch = new StallWatch(BUDGETS.unreadMs);
   private sentAtSweep = 0;
-  private lastPingAt = Number.NEGATIVE_INFINITY;
-  private pingStrikes = 0;
-  private sentAtLastPing = 0;
+  private readonly pings: PingPolicy;
   private drain = DRAIN_NONE;
   private drainAnnouncedAt = 0;
   /** The highest stream ID that is still served after the final GOAWAY. */
@@ -115,6 +111,7 @@ export class ServerConnection extends Http2Connection {
     this.maxReceiveBytes = server.options.maxReceiveBytes;
     this.maxSendBytes = server.options.maxSendBytes;
     this.onPanic = server.options.onPanic;
+    this.pings = new PingPolicy(server.options);
     this.keepalive = new Keepalive(
       server.options.keepaliveIntervalMs,
       server.options.keepaliveTimeoutMs,
@@ -385,25 +382,9 @@ export class ServerConnection extends Http2Connection {
 
   // -- pings --------------------------------------------------------------------------------------------
 
-  /**
-   * Enforces the keepalive policy as Go's gRPC does: a ping that comes too soon after the previous one is a
-   * strike, and sending a response resets the strikes.
-   */
   override onPing(buf: Buffer, start: number): boolean {
-    const now = this.group.clock.now();
-    const since = now - this.lastPingAt;
-    this.lastPingAt = now;
     writePing(this.out, true, buf, start);
-    if (this.sender.framesSent !== this.sentAtLastPing) {
-      this.sentAtLastPing = this.sender.framesSent;
-      this.pingStrikes = 0;
-      return true;
-    }
-    const options = this.server.options;
-    const idle = this.streams.size === 0 && !options.keepalivePermitWithoutStream;
-    const minTime = idle ? DEFAULTS.keepaliveIdleMinTimeMs : options.keepaliveMinTimeMs;
-    if (since < minTime) this.pingStrikes++;
-    return this.pingStrikes <= BUDGETS.pingStrikes;
+    return this.pings.allows(this.group.clock.now(), this.sender.framesSent, this.streams.size);
   }
 
   override onPingAck(buf: Buffer, start: number): void {
