@@ -1,6 +1,5 @@
-// The server side of an HTTP/2 connection. It opens a gRPC call for each request, decides when the handlers
-// of its calls run, enforces the keepalive policy on the client's pings, and drains the connection on a
-// graceful stop.
+// The server side of an HTTP/2 connection. It opens a gRPC call for each request, and decides when the
+// handlers of its calls run.
 
 import type { Server as HttpServer } from "node:http";
 import { Socket } from "node:net";
@@ -12,32 +11,24 @@ import { CLOSED_BY_US } from "../http2/closed-streams.js";
 import { Http2Connection } from "../http2/connection.js";
 import { type ConnectionGroup, sweeps } from "../http2/connection-group.js";
 import type { FrameReader } from "../http2/frame-reader.js";
-import { writeGoaway, writeHeaders, writePing, writeSettings } from "../http2/frame-writer.js";
+import { writeHeaders, writePing, writeSettings } from "../http2/frame-writer.js";
 import type { HeaderBlock } from "../http2/hpack-decoder.js";
 import { literalBlock } from "../http2/hpack-encoder.js";
 import { IncomingFrames } from "../http2/incoming-frames.js";
 import { Keepalive } from "../http2/keepalive.js";
-import { ErrorCode, Setting, STREAM_ID_MAX } from "../http2/protocol.js";
+import { ErrorCode, Setting } from "../http2/protocol.js";
 import { StallWatch } from "../http2/stall-watch.js";
 import type { Http2Stream } from "../http2/stream.js";
 import { commonNameOf } from "../x509/certificate-names.js";
 import { BridgeQueue } from "./bridge-queue.js";
 import type { Attachment, CallOrigin, Relay } from "./call-meter.js";
 import { CallQueue } from "./call-queue.js";
+import { Drain } from "./drain.js";
 import { HttpBridgeStream, isBridgeable } from "./http-bridge.js";
 import { type PingOptions, PingPolicy } from "./ping-policy.js";
 import { RequestHead } from "./request-head.js";
 import { type Method, ServerCall } from "./server-call.js";
 import { StreamInbox } from "./stream-inbox.js";
-
-/**
- * The phases of a graceful stop. While it is only announced, streams that the client opened earlier still
- * arrive.
- */
-const DRAIN_NONE = 0;
-const DRAIN_ANNOUNCED = 1;
-const DRAIN_FINAL = 2;
-const DRAIN_PING = Buffer.from("drain...", "latin1");
 
 const BAD_REQUEST = literalBlock([[":status", "400"]]);
 
@@ -94,10 +85,7 @@ export class ServerConnection extends Http2Connection {
   private readonly queueWatch = new StallWatch(BUDGETS.unreadMs);
   private sentAtSweep = 0;
   private readonly pings: PingPolicy;
-  private drain = DRAIN_NONE;
-  private drainAnnouncedAt = 0;
-  /** The highest stream ID that is still served after the final GOAWAY. */
-  private drainLimit: number = STREAM_ID_MAX;
+  readonly drain: Drain = new Drain(this);
 
   constructor(
     socket: Socket,
@@ -132,7 +120,7 @@ export class ServerConnection extends Http2Connection {
     }
     this.lastStreamId = streamId;
     // The final GOAWAY has excluded these streams, so the client retries them on another connection.
-    if (streamId > this.drainLimit) return this.closedStreams.note(streamId, CLOSED_BY_US);
+    if (streamId > this.drain.limit) return this.closedStreams.note(streamId, CLOSED_BY_US);
     if (block.oversize)
       return this.errorOnStream(streamId, ErrorCode.EnhanceYourCalm, "the header list is too large");
     let head = block.parsed as RequestHead<Method> | undefined;
@@ -389,41 +377,18 @@ export class ServerConnection extends Http2Connection {
 
   override onPingAck(buf: Buffer, start: number): void {
     this.keepalive.onAck();
-    if (this.drain !== DRAIN_ANNOUNCED || DRAIN_PING.compare(buf, start, start + 8) !== 0) return;
-    this.decideDrain();
+    this.drain.onPingAck(buf, start, this.lastStreamId);
   }
 
   // -- shutdown and timeouts ----------------------------------------------------------------------------
 
-  /**
-   * Begins a graceful stop (RFC 9113 §6.8) with a GOAWAY that excludes no stream, followed by a PING. When
-   * the PING is acknowledged, all streams that the client opened before it saw the GOAWAY have arrived. A
-   * second GOAWAY then excludes any further ones.
-   */
-  startDrain(): void {
-    if (this.drain !== DRAIN_NONE || this.stopped) return;
-    this.drain = DRAIN_ANNOUNCED;
-    this.drainAnnouncedAt = this.group.second;
-    writeGoaway(this.out, STREAM_ID_MAX, ErrorCode.NoError, "graceful_stop");
-    writePing(this.out, false, DRAIN_PING, 0);
-    this.touch();
-  }
-
-  private decideDrain(): void {
-    this.drain = DRAIN_FINAL;
-    this.drainLimit = this.lastStreamId;
-    if (this.streams.size === 0) return this.shutdown(ErrorCode.NoError, "graceful_stop");
-    writeGoaway(this.out, this.lastStreamId, ErrorCode.NoError, "graceful_stop");
-    this.touch();
-  }
-
   protected override lastServedStreamId(): number {
-    return Math.min(this.lastStreamId, this.drainLimit);
+    return Math.min(this.lastStreamId, this.drain.limit);
   }
 
   protected override onStreamGone(): void {
     if (this.streams.size > 0) return;
-    if (this.drain === DRAIN_FINAL || this.peerGone) this.shutdown(ErrorCode.NoError, "");
+    if (this.drain.phase === "final" || this.peerGone) this.shutdown(ErrorCode.NoError, "");
   }
 
   override onGoaway(): void {
@@ -451,10 +416,7 @@ export class ServerConnection extends Http2Connection {
     this.queue.onSweep();
     // Queued calls may be waiting for capacity that other connections have freed in the meantime.
     if (this.queue.length > 0) this.awaitTurn();
-    if (this.drain === DRAIN_ANNOUNCED && second - this.drainAnnouncedAt > sweeps(BUDGETS.drainPingMs)) {
-      this.decideDrain();
-      if (this.stopped) return;
-    }
-    this.keepalive.sweep(this, second, this.receivedAt);
+    this.drain.onSweep(second, this.lastStreamId);
+    if (!this.stopped) this.keepalive.sweep(this, second, this.receivedAt);
   }
 }

@@ -78,7 +78,7 @@ export class RpcServer {
     const connection = new ServerConnection(socket, this, http);
     this.connections.add(connection);
     if (connection.seat !== undefined && !this.admits(connection)) connection.destroy("too many connections");
-    if (this.draining) connection.startDrain();
+    if (this.draining) connection.drain.start();
     if (first !== undefined) connection.onData(first);
     return connection;
   }
@@ -95,7 +95,7 @@ export class RpcServer {
         this.options.clock.clearTimer(timer);
         resolve();
       });
-      for (const connection of this.connections) connection.startDrain();
+      for (const connection of this.connections) connection.drain.start();
       this.reportStopped();
     });
   }
