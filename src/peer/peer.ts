@@ -172,9 +172,12 @@ export class Peer {
     clock.setNext(() => clock.setNext(() => this.begin(kind, response)));
   }
 
-  private begin(kind: StreamKind, { req, socket }: ServerResponse): void {
+  private begin(kind: StreamKind, response: ServerResponse): void {
+    const { req, socket } = response;
     if (socket === null || socket.destroyed || socket.readableEnded) return;
     if (this.isClosed) return void socket.destroy();
+    // Once the member has the headers, it expects the responses to its renewal frames on this stream.
+    response.flushHeaders();
     const isAppends = kind === APPENDS;
     (isAppends ? this.appends : this.messages)?.end();
     const writer = new StreamWriter(socket, kind.newFramer(), this.statistics, this.parts.silence.writeMs);

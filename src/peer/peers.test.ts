@@ -336,7 +336,7 @@ test("queries to a peer return its responses, or the error", async () => {
   expect(await ask.renewLease(urls, 7n)).toEqual(ok(300));
   expect(await ask.renewLease(urls, 8n)).toEqual({ ok: false, error: ErrLeaseNotFound });
   expect(await ask.renewLeases(urls, [-8n, 7n])).toEqual(ok([undefined, 300]));
-  const lease = { id: 7n, ttl: 299, grantedTtl: 300, keys: [Buffer.from([1])] };
+  const lease = { id: 7n, ttl: 299, grantedTtl: 300, keys: [Uint8Array.of(1)] };
   expect(await ask.leaseTimeToLive(urls, 7n, true)).toEqual(ok(lease));
   const large = { ...lease, keys: Array(17).fill(new Uint8Array(2 ** 20)) };
   vi.spyOn(one.host, "leaseTimeToLive").mockResolvedValueOnce({ ok: true, value: large });

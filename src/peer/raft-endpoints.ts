@@ -91,7 +91,6 @@ export class RaftEndpoints {
       return textReply(412, "to field mismatch", headers);
     }
     response.writeHead(200, { ...headers, "Transfer-Encoding": "chunked" });
-    response.flushHeaders();
     peer.accept(kind, response);
     return undefined;
   }

@@ -8,6 +8,7 @@ import { Ask } from "./ask.js";
 import { PeerHttpClient } from "./http-client.js";
 import { EXTENSIONS_HEADER } from "./identity.js";
 import { ASK_MS_MAX } from "./limits.js";
+import { Peer } from "./peer.js";
 import { RenewalChannel } from "./renewal-channel.js";
 import { connected, startMembers, TestHost } from "./testkit.js";
 
@@ -55,6 +56,18 @@ test("a leader that has not asked for extensions gets HTTP requests, and no mess
   expect(leader.host.received).toMatchObject([{ reject: false }]);
   expect(await ask.renewLease(urls, 7n)).toEqual({ ok: true, value: 300 });
   expect(requests()).toEqual(["/leases/batch"]);
+});
+
+test("a stream opens only once its sender can respond to frames on it", async () => {
+  const { accept } = Peer.prototype;
+  const writtenBytes: unknown[] = [];
+  using accepting = vi.spyOn(Peer.prototype, "accept");
+  accepting.mockImplementation(function (this: Peer, kind, response) {
+    accept.call(this, kind, response);
+    writtenBytes.push(response.socket?.bytesWritten);
+  });
+  await start();
+  expect(new Set(writtenBytes)).toEqual(new Set([0]));
 });
 
 test("a renewal fails together with its stream", async () => {
