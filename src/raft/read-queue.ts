@@ -41,6 +41,7 @@ export interface WitnessedRead {
   readonly entries: readonly Entry[];
   /** The follower's view, which counts only if the leader's is the same. */
   readonly voters: JointQuorum;
+  readonly asked: readonly MemberId[];
   /** Whether it went to all voters, and as an ordinary request too. */
   readonly isRace: boolean;
   /** In the order of their responses. */
@@ -56,6 +57,9 @@ export class Witnesses {
   /** The quorum that won the last race. It is empty if the ordinary request did. */
   chosen: readonly MemberId[] = [];
   ticksToRace = 0;
+  /** The witnesses that have last kept a read waiting, and for how many more ticks they are not asked. */
+  suspects: readonly MemberId[] = [];
+  suspectTicks = 0;
 }
 
 const CONTEXT_BYTES = 8;

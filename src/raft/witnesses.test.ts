@@ -117,6 +117,18 @@ test.each<[string, (m: RaftMessage) => boolean, number, number]>([
   expect(cluster.slowestIn(3000)).toBe(10);
 });
 
+test("a witness whose link loses messages is not chosen again for a while", () => {
+  const cluster = new Cluster();
+  let count = 0;
+  const lossyMs = () => (++count % 10 === 0 ? 250 : 5);
+  cluster.delayMs = (m) => (among(m, 2n, 3n) ? lossyMs() : among(m, 2n, 4n, 5n) ? 6 : 5);
+  expect(cluster.slowestIn(700)).toBeGreaterThan(TICK_MS);
+  expect(cluster.slowestIn(8000)).toBe(12);
+  cluster.delayMs = (m) => (among(m, 2n, 4n, 5n) ? 6 : 5);
+  cluster.slowestIn(3000);
+  expect(cluster.slowestIn(1000)).toBe(10);
+});
+
 test("beside a leader that does not know witnesses, no read is slower than an ordinary one", () => {
   const cluster = new Cluster();
   cluster.delayMs = (m) => (isWitnessMessage(m) && m.to === 1n ? LOST : 5);

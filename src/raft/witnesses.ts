@@ -17,6 +17,8 @@ import { Role } from "./role.js";
 const RACE_TICKS = 5;
 /** A read of this age that only lacks a witness is sent again as an ordinary request. */
 const PATIENCE_TICKS = 2;
+/** That witness is then left out for this long, because a link that loses packets would still win most races. */
+const SUSPECT_TICKS = 100;
 
 /** Asks witnesses for a read of this follower, if that pays. Returns true if no ordinary request is needed. */
 export function askWitnesses(raft: Raft, entries: readonly Entry[]): boolean {
@@ -27,9 +29,17 @@ export function askWitnesses(raft: Raft, entries: readonly Entry[]): boolean {
   const asked = isRace ? voters.ids() : witnesses.chosen;
   if (asked.length === 0 || witnesses.reads.length >= config.pendingReadsMax) return false;
   if (isRace) witnesses.ticksToRace = RACE_TICKS;
-  witnesses.reads.push({ entries, voters, isRace, confirmedBy: [raft.id], index: undefined, ticks: 0 });
+  witnesses.reads.push({
+    entries,
+    voters,
+    asked,
+    isRace,
+    confirmedBy: [raft.id],
+    index: undefined,
+    ticks: 0,
+  });
   for (const id of asked) {
-    if (id === raft.id) continue;
+    if (id === raft.id || witnesses.suspects.includes(id)) continue;
     const request = witnessMessage(MessageType.ReadIndex, id, entries);
     request.logTerm = raft.term;
     raft.send(request);
@@ -74,9 +84,15 @@ export function onOrdinaryResponse(raft: Raft, m: RaftMessage): void {
 export function tickWitnesses(raft: Raft): void {
   const { witnesses } = raft;
   if (witnesses.ticksToRace > 0) witnesses.ticksToRace--;
+  if (witnesses.suspectTicks > 0 && --witnesses.suspectTicks === 0) witnesses.suspects = [];
   for (const read of witnesses.reads) {
-    const ticksMax = read.index === undefined || read.isRace ? raft.config.electionTicks : PATIENCE_TICKS;
-    if (++read.ticks >= ticksMax) abandon(raft, read);
+    const lacksWitness = read.index !== undefined && !read.isRace;
+    if (++read.ticks < (lacksWitness ? PATIENCE_TICKS : raft.config.electionTicks)) continue;
+    if (lacksWitness) {
+      witnesses.suspects = read.asked.filter((id) => !read.confirmedBy.includes(id));
+      witnesses.suspectTicks = SUSPECT_TICKS;
+    }
+    abandon(raft, read);
   }
 }
 
