@@ -440,9 +440,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: prefixes have quotas, but not every member compacts automatically, and no client has compacted lately
+          summary: prefixes have quotas, but not every member compacts periodically, and nothing was compacted lately
           risk: history fills every prefix, and deleting keys frees none of it
-          remedy: restart the members with --auto-compaction-retention=5m, unless a new Kubernetes API server is about to compact
+          remedy: restart the members with --auto-compaction-mode=periodic --auto-compaction-retention=5m, unless a new Kubernetes API server is about to compact
           guide: docs/sharing.md#when-a-prefix-is-full
       - alert: EtcdMemberLags
         expr: |-

@@ -354,10 +354,10 @@ export const CAUSES = {
   })),
   EtcdPrefixQuotasUncompacted: cause("quotas", "warning", SECTION.fullPrefix, () => ({
     cause:
-      "prefixes have quotas, but not every member compacts automatically, and no client has compacted lately",
+      "prefixes have quotas, but not every member compacts periodically, and nothing was compacted lately",
     risk: "history fills every prefix, and deleting keys frees none of it",
     remedy:
-      "restart the members with --auto-compaction-retention=5m, unless a new Kubernetes API server is about to compact",
+      "restart the members with --auto-compaction-mode=periodic --auto-compaction-retention=5m, unless a new Kubernetes API server is about to compact",
   })),
   EtcdMemberLags: cause<"behind">("lag", "warning", SECTION.slowMembers, ({ behind }) => ({
     cause: `the member is ${behind} Raft log entries behind`,

@@ -69,7 +69,19 @@ test("each kind of runaway leaves the reserve that the way out needs", async () 
   await expect(kv.put("/a/object", kB(13))).rejects.toThrow(FULL);
   expect(await untilFull(() => kv.put("/a/object", kB(11.5)))).toBe(2);
   for (let i = 0; i < 10; i++) await kv.put("/a/leader", kB(0.5));
-  expect(await untilFull((i) => kv.put(`/a/lock${i}`, kB(4)))).toBe(4);
+  expect(await untilFull((i) => kv.put(`/a/lock${i}`, kB(0.25)))).toBeGreaterThan(30);
+});
+
+test("objects that keep growing cannot fill the reserve for their deletion with live data", async () => {
+  const { kv } = (await start()).client;
+  await kv.put("/a/leader", kB(0.5));
+  await untilFull((i) => kv.put(`/a/${i}`, kB(1)));
+  for (let grown = 0, more = 1; more > 0; grown += more) {
+    more = await untilFull((i) => kv.put(`/a/${grown + i}`, kB(2.5)));
+    await kv.compact((await kv.put("elsewhere", "")).header.revision, { physical: true });
+  }
+  expect(await untilFull((i) => kv.put(`/a/${i}`, kB(2.6)))).toBeGreaterThan(3);
+  expect(await untilFull(() => kv.put("/a/leader", kB(0.5)))).toBeGreaterThan(10);
 });
 
 test("writes in flight count, and a failed one leaves no charge", async () => {

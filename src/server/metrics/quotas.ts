@@ -22,7 +22,8 @@ export function quotaMetrics({ services: { quotas }, state, tasks }: Server, con
       .map((use) => ({ labels: { prefix: labelOf(use.prefix) }, value: use[field] }));
   const startedAt = NODE_CLOCK.wallTime() / 1000;
   const lacksCompaction = (): boolean => {
-    if (config.autoCompactionRetention > 0) return false;
+    // This mode waits for further revisions, which a full prefix cannot write.
+    if (config.autoCompactionRetention > 0 && config.autoCompactionMode !== "revision") return false;
     const seconds = NODE_CLOCK.wallTime() / 1000 - Math.max(startedAt, tasks.compact.lastFinishedAt);
     return state.store.compactedRevision <= 0 || seconds > COMPACTION_SECONDS_MAX;
   };
@@ -32,7 +33,7 @@ export function quotaMetrics({ services: { quotas }, state, tasks }: Server, con
       ["etcd_server_prefix_quota_pattern_bytes", "The limit of each pattern of --prefix-quotas.", () => rules],
       ["etcd_server_prefix_quota_used_bytes", "The space that the fullest prefixes use, including history.", byPrefix("usedBytes")],
       ["etcd_server_prefix_quota_limit_bytes", "The limits of the fullest prefixes.", byPrefix("limitBytes")],
-      ["etcd_server_prefix_quota_lacks_compaction", "1 if auto-compaction is off, and no client has compacted lately.", () => Number(lacksCompaction())],
+      ["etcd_server_prefix_quota_lacks_compaction", "1 if periodic compaction is off, and nothing was compacted lately.", () => Number(lacksCompaction())],
     ],
     counters: [
       ["etcd_server_prefix_quota_rejected_total", "Writes to the fullest prefixes that their quotas have rejected.", byPrefix("rejected")],
