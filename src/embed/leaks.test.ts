@@ -134,7 +134,7 @@ test("a connection beyond the cap gets an error until another closes, and a prox
   for (const user of [b, a]) await get(proxy, user);
   await get(await open(), b);
   first.close();
-  await expect.poll(() => ledger.total.connections, SOON).toBe(3);
+  await expect.poll(() => ledger.connections, SOON).toBe(3);
   await get(second, a);
 });
 
@@ -146,18 +146,37 @@ test("the connections of the JSON gateway count too", async () => {
   expect([response.status, await response.text()]).toEqual([429, expect.stringContaining("connections=1")]);
 });
 
-test("without users, a shortage first stops and then closes only the connection that leaks", async () => {
-  const { server, memory, open, ledger, warn } = await start();
-  const [leaker, neighbor] = [await open(), await open()];
+test("a login beyond the cap fails, but not that of another user or of a counted connection", async () => {
+  const { open } = await start("user=*;connections=1");
+  await logIn(await open());
+  const authenticate = (connection: ClientConnection, name: string, password = name): Promise<Uint8Array> =>
+    connection.unary(
+      "/etcdserverpb.Auth/Authenticate",
+      messageBytes(rpcpb.AuthenticateRequestSchema, { name, password }),
+    );
+  const first = await open();
+  await authenticate(first, "a");
+  await expect(authenticate(await open(), "a")).rejects.toThrow(/user=a.*allows connections=1/);
+  await expect(authenticate(await open(), "a", "wrong")).rejects.toThrow("authentication failed");
+  await authenticate(await open(), "b");
+  await authenticate(first, "a");
+});
+
+test("without users, a shortage stops and at last closes only the connection that leaks watchers", async () => {
+  const { server, memory, open, ledger } = await start();
+  const leaker = await open();
   expect(await watch(leaker, 6000)).toEqual([]);
-  memory.fill = 0.72;
+  memory.fill = 0.8;
   await expect.poll(() => ledger.shortage, SOON).toBeDefined();
   expect(await watch(leaker, 1)).toEqual([expect.stringContaining("short of memory")]);
-  expect(await watch(neighbor, 3)).toEqual([]);
-  memory.fill = 0.9;
-  await expect.poll(() => ledger.total.watchers, SOON).toBe(3);
-  const named = expect.objectContaining({ client: "address=127.0.0.1" });
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining("disconnecting"), named);
+  await get(leaker);
+  const neighbor = await open();
   await get(neighbor);
-  await expect.poll(() => [ledger.releases, server.state.watch.streams.size], SOON).toEqual([0, 1]);
+  expect(await watch(neighbor, 3)).toEqual([]);
+  memory.fill = 0.92;
+  await expect.poll(() => ledger.total.watchers, SOON).toBe(3);
+  await get(neighbor);
+  memory.fill = 0.8;
+  const left = () => [ledger.shortage, ledger.releases, server.state.watch.streams.size];
+  await expect.poll(left, SOON).toEqual([undefined, 0, 1]);
 });

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { SILENT } from "#base";
 import { Client, op } from "#client";
 import { planMemory, RUNTIME_BYTES } from "#config";
-import { Ledger } from "#fairness";
+import { Ledger, Share } from "#fairness";
 import { RpcServer } from "#rpc";
 import { ManualClock } from "#testing";
 import { Etcd } from "./etcd.js";
@@ -56,7 +56,7 @@ function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, reques
   const watch = { releaseUnread: () => (heap.unread = 0) };
   const leases = { size: 0 };
   const ledger = new Ledger(leases);
-  const clients = { excessBytes: () => 0 };
+  const clients = { leakedBytes: () => 0 };
   const guard = new MemoryGuard(
     limit,
     { store, watch, connections, listeners, ledger, clients, requestBytesMax: requestMib * MIB },
@@ -124,6 +124,32 @@ test.each([256, Number.POSITIVE_INFINITY])(
     expect(outcomes).toEqual([false, true, false]);
   },
 );
+
+/** Returns the holdings that may not grow while live data takes `fill` of 256 MiB. */
+function stoppedAt(fill: number, watchers: Record<string, number>, unknownLeases = 0): string[] {
+  const { heap, clock, ledger, leases } = guarded();
+  const shares = Object.keys(watchers).map((client) => new Share(client, {}));
+  for (const share of shares) ledger.add(share, "watchers", watchers[share.client]);
+  [heap.fixed, leases.size] = [fill * 256 * MIB - RUNTIME_BYTES, unknownLeases];
+  clock.advance(5000);
+  expect(heap.collections).toBeLessThan(2);
+  return (["connections", "watchers", "leases"] as const).flatMap((kind) =>
+    shares.filter((share) => ledger.scarcity(share, kind)).map(({ client }) => `${client} ${kind}`),
+  );
+}
+
+test("only the largest holding stops growing, until memory is nearly exhausted", () => {
+  const watchers = { a: 150_000, b: 50_000, c: 1500 };
+  expect(stoppedAt(0.73, watchers)).toEqual([]);
+  expect(stoppedAt(0.8, watchers)).toEqual(["a watchers"]);
+  expect(stoppedAt(0.88, watchers)).toEqual(["a watchers", "b watchers"]);
+  expect(stoppedAt(0.8, { a: 90_000, b: 89_000 })).toEqual(["a watchers", "b watchers"]);
+});
+
+test("no client is blamed for keys, or for leases that another member has granted", () => {
+  expect(stoppedAt(0.8, { a: 30_000 })).toEqual([]);
+  expect(stoppedAt(0.8, { a: 50_000 }, 170_000)).toEqual([]);
+});
 
 test("follows a limit that is set, lowered and lifted", () => {
   const { heap, clock, guard, limit, memory } = guarded(Number.POSITIVE_INFINITY);

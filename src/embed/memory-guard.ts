@@ -4,14 +4,14 @@
 // So the guard samples one figure, the fill: the part of the limit that the kernel cannot reclaim, or the part of
 // V8's heap limit that is in use. When that is high, it drops the events that watchers can read again from history,
 // and collects garbage. If it is still high afterwards, it closes the connections that hold the most.
-// Their clients reconnect, and their watches resume where they were. Somewhat earlier, it tells the ledger
+// Their clients reconnect, and their watches resume where they were. It also tells the ledger
 // (fairness/ledger.ts) to stop the clients that leak connections, watchers or leases.
 
 import type { Socket } from "node:net";
 import { type Clock, LimitedLog, type Logger, type Timer } from "#base";
 import { type MemoryPlan, memoryNeeded, planMemory, RUNTIME_BYTES } from "#config";
-import { HELD_BYTES, type Ledger } from "#fairness";
-import { BUDGETS, type ConnectionGroup } from "#rpc";
+import { type Account, HELD_BYTES, type Ledger } from "#fairness";
+import type { ConnectionGroup } from "#rpc";
 
 const MIB = 1024 * 1024;
 /** How fast a member can allocate. */
@@ -23,12 +23,6 @@ const RESPONSE_COPIES = 4;
 const FREE_FILL = 0.6;
 /** A burst arrives while the log, the commits and the caches have yet to grow, so this much is not lent to it. */
 const BURST_RESERVE_BYTES = 48 * MIB;
-/** Leaks are stopped above this fill, because they last, and serving the other clients takes the rest. */
-const LEAK_FILL = 0.66;
-/** Connections, watchers and leases are not what fills the memory while they take less than this part of it. */
-const LEAK_SHARE_MIN = 0.1;
-/** If watchers and leases take this part of the heap and buffers, it is not garbage that fills them. */
-const LEAK_SHARE_PROVEN = 0.5;
 /** Memory is short above this fill. The rest of the limit is for the program's code and for the page cache. */
 const SHORT_FILL = 0.78;
 /**
@@ -36,6 +30,13 @@ const SHORT_FILL = 0.78;
  * this much together, so none is closed in vain when the keys fill the memory.
  */
 const STEP = 0.04;
+/** Where the largest holding stops. Connections need space for their calls, and leases fill other members too. */
+const LEAK_FILLS = { connections: 0.66, leases: 0.66, watchers: SHORT_FILL - STEP } as const;
+/** A holding below this part of the memory is not what fills it. Above CRITICAL_FILL, one of STEP stops too. */
+const LEAK_SHARE_MIN = 0.1;
+const CRITICAL_FILL = 0.86;
+/** What the kernel charges for a socket without buffers. */
+const SOCKET_BYTES = 4096;
 
 /** The memory limit of the process in which a member runs. */
 export interface MemoryLimit {
@@ -67,7 +68,7 @@ export interface GuardedMember {
   readonly watch: { releaseUnread(): void };
   readonly listeners: { limitConnections(count: number): void };
   readonly ledger: Ledger;
-  readonly clients: { excessBytes(connection: object): number };
+  readonly clients: { leakedBytes(account: Account | undefined): number };
   readonly requestBytesMax: number;
 }
 
@@ -137,7 +138,7 @@ export class MemoryGuard {
     const ownBytes =
       limit.anonymous?.() ||
       Math.min(RUNTIME_BYTES + this.usedBytes, limit.resident?.() || Number.POSITIVE_INFINITY);
-    return ownBytes + (limit.sockets?.() ?? 0);
+    return ownBytes + (limit.sockets?.() ?? 0) + this.member.ledger.connections * SOCKET_BYTES;
   }
 
   private get fill(): number {
@@ -147,7 +148,7 @@ export class MemoryGuard {
   private sample(): void {
     if (this.limit.bytes !== this.limitBytes) this.resize(this.limit.bytes);
     const roomBytes = Number.isFinite(this.limitBytes) ? this.check() : 0;
-    this.checkLeaks();
+    this.member.ledger.shortage = this.findShortage();
     this.lendFreeMemory();
     const intervalMs = Math.max(roomBytes, STEP * this.limitBytes) / ALLOCATED_BYTES_PER_MS;
     this.timer = this.clock.setTimer(Math.min(intervalMs, SAMPLE_MS_MAX), () => this.sample());
@@ -162,36 +163,31 @@ export class MemoryGuard {
     // Senders wait before any connection is closed.
     memory.isShort = Number.isFinite(limitBytes) && this.sampledFill > SHORT_FILL - STEP;
     // A port cannot tell clients apart, so its limit covers the ledger's connections only as a last resort.
-    const known = this.sampledFill > SHORT_FILL + STEP ? 0 : this.member.ledger.total.connections;
+    const known = this.sampledFill > CRITICAL_FILL + STEP ? 0 : this.member.ledger.connections;
     this.member.listeners.limitConnections(
       freeBytes > 0 ? Number.POSITIVE_INFINITY : plan.connections + known,
     );
   }
 
-  private checkLeaks(): void {
-    const { collected, limit, limitBytes } = this;
+  private findShortage(): Ledger["shortage"] {
     const { ledger } = this.member;
-    const fill = Number.isFinite(limitBytes) ? this.sampledFill : (limit.heapFill?.() ?? 0);
-    collected.ledgerBytes = Math.min(collected.ledgerBytes, ledger.bytes);
-    if (fill < FREE_FILL) ledger.shortage = undefined;
-    if (fill < LEAK_FILL + STEP || ledger.shortage !== undefined) return;
-    // Garbage is no reason to reject a client. But a collection pauses a full heap for up to a second.
-    if (this.lastingBytes > LEAK_SHARE_PROVEN * this.usedBytes) this.limitLeaks(this.fill);
-    else if (ledger.bytes - collected.ledgerBytes > STEP * this.usedBytes) this.collect();
+    const fill = Number.isFinite(this.limitBytes) ? this.sampledFill : (this.limit.heapFill?.() ?? 0);
+    this.collected.fill = Math.min(this.collected.fill, fill);
+    if (fill < FREE_FILL) return undefined;
+    const fullBytes = Math.min(this.limitBytes, this.heldBytes / fill);
+    const { kind, bytes } = ledger.largest();
+    // Garbage is no reason to reject a client. A collection is worth its pause only if the holdings have changed.
+    const hasChanged = Math.abs(this.ledgerBytes - this.collected.ledgerBytes) > STEP * fullBytes;
+    if (hasChanged && fill > LEAK_FILLS[kind] && ledger.releases === 0) this.collect();
+    const liveFill = this.collected.fill;
+    if (liveFill > CRITICAL_FILL) return { bytesMax: STEP * fullBytes, isCritical: true };
+    // Holdings of nearly the same size stop together, or they would take turns to grow.
+    const bytesMax = Math.max(0.9 * bytes, LEAK_SHARE_MIN * fullBytes);
+    return liveFill > LEAK_FILLS[kind] && bytes >= bytesMax ? { bytesMax, isCritical: false } : undefined;
   }
 
-  private limitLeaks(fill: number): void {
-    const { ledger } = this.member;
-    const fullBytes = this.heldBytes / fill;
-    // The ledger only estimates, so it gets half of what is left.
-    const bytesMax = ledger.bytes + ((SHORT_FILL - fill) * fullBytes) / 2;
-    ledger.shortage = fill > LEAK_FILL ? { bytesMax, sparedBytes: LEAK_SHARE_MIN * fullBytes } : undefined;
-  }
-
-  /** The part of the heap that watchers and leases take, and that no collection frees. */
-  private get lastingBytes(): number {
-    const { bytes, total } = this.member.ledger;
-    return bytes - total.connections * HELD_BYTES.connections;
+  private get ledgerBytes(): number {
+    return this.member.ledger.heapBytes + this.member.ledger.connections * HELD_BYTES.connections;
   }
 
   /** Returns by how much the use may grow before the next check. */
@@ -202,14 +198,18 @@ export class MemoryGuard {
     this.sampledFill = fill;
     collected.fill = Math.min(collected.fill, fill);
     collected.usedBytes = Math.min(collected.usedBytes, usedBytes);
+    const { heapBytes, shortage } = this.member.ledger;
+    const processFill = this.heldBytes / limitBytes;
+    if (shortage && (shortage.isCritical || processFill > SHORT_FILL + STEP)) this.dropWatchers();
+    // Collecting a heap full of leaks pauses all clients and frees little, so it waits while only the heap is full.
+    const leakedFill = shortage && processFill < SHORT_FILL ? SHORT_FILL + STEP : 0;
     const roomBytes = Math.min(
-      Math.max(plan.collectAtBytes + this.lastingBytes, collected.usedBytes + 2 * STEP * limitBytes) -
-        usedBytes,
-      (Math.max(SHORT_FILL, collected.fill) + STEP - fill) * limitBytes,
+      Math.max(plan.collectAtBytes + heapBytes, collected.usedBytes + 2 * STEP * limitBytes) - usedBytes,
+      (Math.max(SHORT_FILL, collected.fill, leakedFill) + STEP - fill) * limitBytes,
     );
     if (roomBytes > 0) return roomBytes;
     // Other connections must not be closed for memory that is about to be free.
-    if (this.member.ledger.releases > 0 && fill < SHORT_FILL + 3 * STEP) return 0;
+    if (this.member.ledger.releases > 0 && fill < CRITICAL_FILL + 2 * STEP) return 0;
     if (fill > SHORT_FILL) this.member.watch.releaseUnread();
     this.collect();
     if (this.collected.fill > SHORT_FILL) this.shed();
@@ -218,9 +218,17 @@ export class MemoryGuard {
 
   private collect(): void {
     this.limit.collect();
-    const { fill, usedBytes } = this;
-    this.collected = { atMs: this.clock.now(), usedBytes, fill, ledgerBytes: this.member.ledger.bytes };
-    this.limitLeaks(fill);
+    const { fill, ledgerBytes, usedBytes } = this;
+    this.collected = { atMs: this.clock.now(), usedBytes, fill, ledgerBytes };
+  }
+
+  /** Closes connections with leaked watchers before a collection, for which too little memory may be left. */
+  private dropWatchers(): void {
+    const { clients, connections, ledger } = this.member;
+    const { kind, bytes } = ledger.largest();
+    if (kind !== "watchers") return;
+    if (connections.shed(bytes / 3, 0, ({ account }) => clients.leakedBytes(account)) > 0)
+      this.collected.fill = 0;
   }
 
   private shed(): void {
@@ -231,12 +239,7 @@ export class MemoryGuard {
     const closed = this.member.connections.shed(
       (collected.fill - SHORT_FILL + STEP) * fullBytes,
       STEP * fullBytes,
-      (connection) => {
-        const excess = this.member.clients.excessBytes(connection);
-        const bytes = connection.heldBytes + (queuedFor?.(connection.remoteSocket) ?? 0) + excess;
-        // Leaked connections are each too small to be closed, but they add up.
-        return excess > 0 ? Math.max(bytes, BUDGETS.streamQueueHighBytes) : bytes;
-      },
+      ({ heldBytes, remoteSocket }) => heldBytes + (queuedFor?.(remoteSocket) ?? 0),
     );
     // What they held is garbage now.
     if (closed > 0) collected.fill = 0;

@@ -17,7 +17,7 @@ export const OWN_ACCOUNT: Account = { client: "member" };
 
 /** What a resource keeps for each client. It forgets the idle ones when there are many. */
 export class ClientTable<Row extends { readonly isIdle: boolean }> {
-  private readonly rows = new Map<string, Row>();
+  readonly rows = new Map<string, Row>();
   private sizeMax = IDLE_CLIENTS_KEPT;
 
   constructor(private readonly create: () => Row) {}

@@ -1,26 +1,24 @@
 // Counts what each client holds until it lets go: connections, watchers and leases. It decides whether a client
-// may add one, so that a leak hurts only the client that has it.
-//
-// While memory or file descriptors are short, a client may grow only as long as it holds less than is left. So
-// the heaviest is rejected first, and a further leak takes at most half of the rest. Network switches share
-// their buffers by this rule, which is known as dynamic thresholds.
+// may add one. A holding is what one client has of one kind, and only the holding that is too large stops growing.
 
 import { assert } from "#base";
 import { ClientTable } from "./account.js";
 import type { Caps, HeldKind } from "./client-limit.js";
-import { DESCRIPTORS_RESERVED, HELD_BYTES, LIGHT_CLIENT_BYTES, LIGHT_SHARE_RATIO } from "./limits.js";
+import { DESCRIPTORS_RESERVED, HELD_BYTES, LIGHT_COUNTS } from "./limits.js";
 
 /** Why a client may not hold more. */
 export type Scarcity = "cap" | "memory" | "file descriptors";
+
+const KINDS = Object.keys(HELD_BYTES) as HeldKind[];
 
 class Tally {
   connections = 0;
   watchers = 0;
   leases = 0;
-  bytes = 0;
+  readonly bytes = { connections: 0, watchers: 0, leases: 0 };
 
   get isIdle(): boolean {
-    return this.bytes === 0;
+    return this.connections + this.watchers + this.leases === 0;
   }
 }
 
@@ -35,13 +33,11 @@ export class Share extends Tally {
 }
 
 export class Ledger {
-  /** The connections for which there are file descriptors. */
+  /** The connections for which there are file descriptors, and the open ones, including those of no client. */
   connectionsMax = Number.POSITIVE_INFINITY;
-  /**
-   * Set while memory is short. `bytes` should stay below `bytesMax`. Up to `sparedBytes` something else fills the
-   * memory, and a rejection would gain nothing.
-   */
-  shortage: { readonly bytesMax: number; readonly sparedBytes: number } | undefined = undefined;
+  connections = 0;
+  /** Set while memory is short. A holding of `bytesMax` may grow only on light connections, or not at all. */
+  shortage: { readonly bytesMax: number; readonly isCritical: boolean } | undefined = undefined;
   /** The closed streams whose watchers no longer count, but are still being freed. */
   releases = 0;
   readonly total = new Tally();
@@ -50,42 +46,49 @@ export class Ledger {
   /** @param leases all leases, including those that were granted by other members or before a restart */
   constructor(private readonly leases: { readonly size: number }) {}
 
-  /** The estimated memory of all that is held. */
-  get bytes(): number {
-    return this.total.bytes + Math.max(0, this.leases.size - this.total.leases) * HELD_BYTES.leases;
+  /** The estimated part of the heap that watchers and leases take. */
+  get heapBytes(): number {
+    return this.total.bytes.watchers + this.leases.size * HELD_BYTES.leases;
+  }
+
+  /** Finds the largest holding. The leases of unknown clients are one too, so that no other is blamed for them. */
+  largest(): { kind: HeldKind; bytes: number } {
+    let kind: HeldKind = "leases";
+    let bytes = (this.leases.size - this.total.leases) * HELD_BYTES.leases;
+    for (const row of this.clients.rows.values())
+      for (const other of KINDS) if (row.bytes[other] > bytes) [kind, bytes] = [other, row.bytes[other]];
+    return { kind, bytes };
   }
 
   /** @param count negative for what is given back, as is `bytes` */
   add(share: Share, kind: HeldKind, count: number, bytes = count * HELD_BYTES[kind]): void {
     for (const tally of [share, this.clients.rowOf(share.client), this.total]) {
       tally[kind] += count;
-      tally.bytes += bytes;
+      tally.bytes[kind] += bytes;
     }
-    assert(share[kind] >= 0 && share.bytes >= 0, "what a client holds is given back once");
+    assert(share[kind] >= 0, "what a client holds is given back once");
   }
 
   /** Returns why the client may not add one of this kind, or undefined if it may. */
   scarcity(share: Share, kind: HeldKind): Scarcity | undefined {
-    const count = this.clients.rowOf(share.client)[kind];
-    if (count >= (share.caps[kind] ?? Number.POSITIVE_INFINITY)) return "cap";
-    if (kind === "connections") {
-      const left = this.connectionsMax - this.total.connections;
-      const reserve = Math.min(this.connectionsMax / 4, DESCRIPTORS_RESERVED);
-      if (left <= Math.min(count, reserve)) return "file descriptors";
-    }
+    const { shortage } = this;
+    const row = this.clients.rowOf(share.client);
+    if (row[kind] >= (share.caps[kind] ?? Number.POSITIVE_INFINITY)) return "cap";
+    if (kind === "connections" && this.lacksDescriptors(row.connections, 1)) return "file descriptors";
+    if (shortage === undefined || row.bytes[kind] < shortage.bytesMax) return undefined;
     // Applications that share a user or an address differ only in their connections.
-    const isLight = kind !== "connections" && share.bytes * LIGHT_SHARE_RATIO < this.leftBytes;
-    return !isLight && this.isHeavy(share) ? "memory" : undefined;
+    return shortage.isCritical || share[kind] >= LIGHT_COUNTS[kind] ? "memory" : undefined;
   }
 
-  /** Whether memory is short, and the client holds more than is left. */
-  isHeavy({ client }: Share): boolean {
-    return this.clients.rowOf(client).bytes >= Math.max(this.leftBytes, LIGHT_CLIENT_BYTES);
+  /** The same for `count` connections without a call. They may be any user's, so they are stopped last. */
+  lastScarcity(count: number): Scarcity | undefined {
+    const { shortage } = this;
+    if (this.lacksDescriptors(count, 0.5)) return "file descriptors";
+    return shortage?.isCritical && count * HELD_BYTES.connections >= shortage.bytesMax ? "memory" : undefined;
   }
 
-  private get leftBytes(): number {
-    const { bytes, shortage } = this;
-    if (shortage === undefined || bytes <= shortage.sparedBytes) return Number.POSITIVE_INFINITY;
-    return shortage.bytesMax - bytes;
+  private lacksDescriptors(count: number, partOfReserve: number): boolean {
+    const reserve = partOfReserve * Math.min(this.connectionsMax / 4, DESCRIPTORS_RESERVED);
+    return this.connectionsMax - this.connections < Math.min(count, reserve);
   }
 }

@@ -118,15 +118,12 @@ export function costOf(bytes: number): number {
 }
 
 /** The approximate memory of what a client holds. A connection takes more with TLS, and less without. */
-export const HELD_BYTES = { connections: 32 * 1024, watchers: 768, leases: 512 } as const;
-/** A client may always hold this much. */
-export const LIGHT_CLIENT_BYTES = 1024 * 1024;
-/** A connection of a heavy client may add watchers and leases while this many like it would still fit. */
-export const LIGHT_SHARE_RATIO = 32;
+export const HELD_BYTES = { connections: 20 * 1024, watchers: 640, leases: 512 } as const;
+/** What a light connection holds. It has few leases, because those of closed connections add up. */
+export const LIGHT_COUNTS = { connections: 0, watchers: 100, leases: 4 } as const;
 /** File descriptors are short when this many are left, or a quarter of them if that is less. */
 export const DESCRIPTORS_RESERVED = 1024;
-/** The connections that a client may have beyond its limit, and how often a new one may replace the oldest. */
-export const GUESTS_MAX = 32;
-export const GUEST_INTERVAL_MS = 100;
-/** After this long without input, a connection without streams is idle, and one with streams may be half-open. */
-export const SILENT_MS = 5000;
+/** The connections that stay open beyond a client's limit, so that their calls can get an error. */
+export const PENDING_MAX = 32;
+/** After this long without input, a connection of a client at its cap may be half-open. */
+export const SILENT_MS = 1000;

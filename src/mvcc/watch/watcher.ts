@@ -126,7 +126,7 @@ export class Watcher extends Receiver {
  * loop. Each watcher knows its slot, so removal is O(1).
  */
 export class WatcherGroup {
-  readonly watchers: Watcher[] = [];
+  watchers: Watcher[] = [];
   /** The number of these watchers that requested previous values. */
   prevWatchers = 0;
   backlog: Backlog<Watcher> | undefined = undefined;
@@ -141,7 +141,9 @@ export class WatcherGroup {
   add(watcher: Watcher): void {
     watcher.group = this;
     watcher.slot = this.watchers.length;
-    this.watchers.push(watcher);
+    // Most groups have one watcher, and the first push would allocate 17 slots.
+    if (watcher.slot === 0) this.watchers = [watcher];
+    else this.watchers.push(watcher);
     if (watcher.prevKv) this.prevWatchers++;
   }
 

@@ -30,9 +30,8 @@ export class TransportCounters {
 
 /** The part of a connection that the group and the metrics use. */
 export interface GroupedConnection {
-  /** Only the connections of a server have these two. */
+  /** Only the connections of a server have one. */
   readonly account?: Account;
-  readonly attachment?: object | undefined;
   readonly sender: Sender;
   readonly remoteSocket: Socket;
   readonly unread: boolean;

@@ -121,9 +121,11 @@ export class Admission {
   ): CallObserver | undefined {
     this.auditor?.onEntered(call, method, message);
     const session = this.clients.attribute(call, method, message);
-    const rejection =
-      session.isSeated || method.isUrgent ? undefined : this.clients.seat(call, session, method);
-    if (rejection !== undefined) return void failWith(call, rejection);
+    if (!session.isSeated && !method.isUrgent) {
+      const rejection = this.clients.seat(call, session.share, method.kind);
+      if (rejection !== undefined) return void failWith(call, rejection);
+      session.isSeated = true;
+    }
     const limiter = method.isUrgent ? undefined : this.throttling.delayOf(session, message.length);
     if (limiter === undefined) return this.run(method, handler, call, message);
     return this.enterThrottled(limiter, method, handler, call, copyBytes(message));

@@ -19,6 +19,7 @@ import {
 import { OutcomeCallbacks } from "#replica";
 import type { State } from "#state";
 import { type Claimant, type PasswordHasher, significantPart } from "../auth/password-hash.js";
+import type { Clients } from "../clients/clients.js";
 import { accountOf } from "../clients/session.js";
 import { NAME_BYTES_MAX } from "../limits.js";
 import { decodeMessage, failWith, type UnaryCall, type Unauthorized } from "./call.js";
@@ -36,6 +37,7 @@ export class AuthService {
     private readonly responder: Responder,
     private readonly passwords: PasswordHasher,
     private readonly environment: Pick<Environment, "failure" | "logger">,
+    private readonly clients: Pick<Clients, "seatLogin">,
   ) {}
 
   /** etcd 3.4 members would crash on some of these requests, and treat hashed passwords as empty ones. */
@@ -114,6 +116,8 @@ export class AuthService {
 
   /** Issues a token only if the user's password is still the one that was verified. */
   private proposeLogin(call: UnaryCall, login: Login, hash: Secret): void {
+    const rejection = this.clients.seatLogin(call, login.name);
+    if (rejection !== undefined) return failWith(call, rejection);
     const { auth } = this.state;
     const entry = Operation.Authenticate.encode({ name: login.name, simpleToken: auth.tokenPrefix() });
     const reply = new WriteReply(call, this.responder);

@@ -88,7 +88,7 @@ export class Services {
     this.lease = new LeaseService(leases, responder, tasks, leaderGuard, clock, this.holdings);
     this.watch = new WatchService(state.watch, authorizer, leaderGuard, clock, this.holdings);
     this.cluster = new ClusterService(members, responder, tasks, environment);
-    this.auth = new AuthService(state, responder, passwords, environment);
+    this.auth = new AuthService(state, responder, passwords, environment, this.clients);
     this.maintenance = new MaintenanceService(state, responder, tasks, this.health, environment);
     this.timeline = new TimelineService(tasks.timeline, tasks.history, responder);
     this.clientsService = new ClientsService(

@@ -5,13 +5,14 @@
 
 import { type Clock, EMPTY_BYTES } from "#base";
 import {
+  type Account,
   addressOf,
-  HELD_BYTES,
   OWN_ACCOUNT,
   prefixLength,
   type SeatedConnection,
   type Seating,
   type Share,
+  SILENT_MS,
   UsageTable,
 } from "#fairness";
 import { type RpcError, StatusCode } from "#proto";
@@ -32,6 +33,8 @@ class Sessions implements Attachment {
   last: Session | undefined = undefined;
   lastToken: string | undefined = undefined;
   lastEpoch = 0;
+  /** The share of the connection's only user, or `own` once it has had several, as a proxy's has. */
+  owner: Share | undefined = undefined;
 
   /** @param own the share of the connection's certificate or address */
   constructor(
@@ -74,32 +77,38 @@ export class Clients {
   /** Counts a new connection. Returns false if it must be closed. */
   accept(connection: Peer & ConnectionSlot & SeatedConnection): boolean {
     const { own } = this.sessionsOf(connection, connection);
-    return this.holdings.seating.accept(connection, own, this.clock.now());
+    const scarcity = this.holdings.seating.accept(connection, own);
+    if (scarcity !== undefined) this.holdings.report(own, "connections", scarcity);
+    return scarcity === undefined;
+  }
+
+  /** Counts the connection for a user whose password is right. A client whose first login fails closes it. */
+  seatLogin(call: Caller, user: string): RpcError | undefined {
+    return this.seat(call, this.holdings.newShare(user, hostOf(call)), "login");
   }
 
   /** Counts the call's connection for its client. Returns an error if that has too many. */
-  seat(call: Caller, session: Session, method: MeteredMethod): RpcError | undefined {
-    const { holdings } = this;
-    const sessions = this.sessionsOf(call.connectionSlot ?? this.noConnection, call);
-    const { own } = sessions;
-    const connection = call.connectionSlot?.seat;
-    const users = [...sessions.byUser.values()].filter(({ share }) => share.client !== own.client);
-    const owner = users.length === 1 ? users[0].share : own;
-    // A proxy's connection counts for none of its users, so that it is not closed because of one of them.
-    if (connection !== undefined && users.length > 1) holdings.seating.place(connection, own);
-    const scarcity = connection && holdings.seating.claim(connection, owner);
-    session.isSeated = scarcity === undefined;
-    const error = scarcity && holdings.report(owner, "connections", scarcity);
-    // With this code, a client retries its watch stream until a half-open connection has been closed.
-    return error && method.kind === "bidi" ? { ...error, code: StatusCode.Unavailable } : error;
+  seat(call: Caller, share: Share, kind: MeteredMethod["kind"] | "login"): RpcError | undefined {
+    const { seating } = this.holdings;
+    const slot = call.connectionSlot;
+    if (slot?.seat === undefined) return undefined;
+    const sessions = this.sessionsOf(slot, call);
+    const { own, owner = share } = sessions;
+    if (share.client !== own.client) sessions.owner = owner.client === share.client ? owner : own;
+    if (sessions.owner === own) return void seating.place(slot.seat, own, "seated");
+    const scarcity = seating.claim(slot.seat, owner);
+    if (scarcity === undefined) return undefined;
+    const error = this.holdings.report(owner, "connections", scarcity);
+    const isInDoubt = scarcity === "cap" && seating.probe(owner, SILENT_MS);
+    // A client must retry its watch stream, and the login before it, until a half-open connection has been closed.
+    const isRetried = kind === "bidi" || (kind === "login" && (isInDoubt || metadataOf(call).token));
+    return isRetried ? { ...error, code: StatusCode.Unavailable } : error;
   }
 
-  /** Returns the memory that closing a connection takes from the clients that hold too much. */
-  excessBytes({ attachment }: { readonly attachment?: object | undefined }): number {
-    if (!(attachment instanceof Sessions)) return 0;
-    const shares = [attachment.own, ...Array.from(attachment.byUser.values(), ({ share }) => share)];
-    const heavy = shares.filter((share) => this.holdings.ledger.isHeavy(share));
-    return heavy.reduce((sum, { bytes, leases }) => sum + bytes - leases * HELD_BYTES.leases, 0);
+  /** Returns the memory of a session's watchers, if a shortage has stopped them. */
+  leakedBytes(account: Account | undefined): number {
+    const share = account instanceof Session ? account.share : undefined;
+    return share && this.holdings.ledger.scarcity(share, "watchers") === "memory" ? share.bytes.watchers : 0;
   }
 
   private sessionsOf(slot: ConnectionSlot, peer: Peer): Sessions {

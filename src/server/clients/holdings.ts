@@ -32,7 +32,7 @@ export class Holdings {
     { clock, config, logger }: Pick<Environment, "clock" | "config" | "logger">,
   ) {
     this.ledger = new Ledger(leases);
-    this.seating = new Seating(this.ledger, (share, why) => this.report(share, "connections", why).message);
+    this.seating = new Seating(this.ledger);
     const log = (): LimitedLog => new LimitedLog(logger, clock);
     this.logs = { connections: log(), watchers: log(), leases: log() };
     for (const limit of (config.clientLimits ?? []).map(parseLimit)) {

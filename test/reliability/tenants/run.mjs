@@ -3,7 +3,7 @@
 // Outside the restarts, none of their calls may fail, and their p99 may be five times that of the calm phase.
 // The Go etcd is only reported. It needs Go, OpenSSL, root for the memory cgroups, and an idle machine.
 //
-//   npm run suite tenants -- [--targets etcd-ts,etcd] [--leak-seconds 90] [--watcher-rate 2000] [--logs DIRECTORY]
+//   npm run suite tenants -- [--targets etcd-ts,etcd] [--leak-seconds 130] [--watcher-rate 2000] [--logs DIRECTORY]
 
 import { execFileSync, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -29,7 +29,7 @@ const P99_RATIO_MAX = 5;
 const { values: options } = parseArgs({
   options: {
     targets: { type: "string", default: "etcd-ts,etcd" },
-    "leak-seconds": { type: "string", default: "90" },
+    "leak-seconds": { type: "string", default: "130" },
     // etcd's Go client creates about this many watchers per second in a loop.
     "watcher-rate": { type: "string", default: "2000" },
     logs: { type: "string" },
