@@ -57,8 +57,8 @@ export class Witnesses {
   /** The quorum that won the last race. It is empty if the ordinary request did. */
   chosen: readonly MemberId[] = [];
   ticksToRace = 0;
-  /** The witnesses that have last kept a read waiting, and for how many more ticks they are not asked. */
-  suspects: readonly MemberId[] = [];
+  /** The witnesses that have kept a read waiting, and for how many more ticks they are not asked. */
+  readonly suspects = new Set<MemberId>();
   suspectTicks = 0;
 }
 

@@ -129,6 +129,14 @@ test("a witness whose link loses messages is not chosen again for a while", () =
   expect(cluster.slowestIn(1000)).toBe(10);
 });
 
+test("if the links to all witnesses lose messages, reads become ordinary", () => {
+  const cluster = new Cluster();
+  let count = 0;
+  cluster.delayMs = (m) => (among(m, 2n, 3n, 4n, 5n) && ++count % 11 === 0 ? 250 : 5);
+  cluster.slowestIn(3000);
+  expect(cluster.slowestIn(6000)).toBe(20);
+});
+
 test("beside a leader that does not know witnesses, no read is slower than an ordinary one", () => {
   const cluster = new Cluster();
   cluster.delayMs = (m) => (isWitnessMessage(m) && m.to === 1n ? LOST : 5);

@@ -39,7 +39,7 @@ export function askWitnesses(raft: Raft, entries: readonly Entry[]): boolean {
     ticks: 0,
   });
   for (const id of asked) {
-    if (id === raft.id || witnesses.suspects.includes(id)) continue;
+    if (id === raft.id || witnesses.suspects.has(id)) continue;
     const request = witnessMessage(MessageType.ReadIndex, id, entries);
     request.logTerm = raft.term;
     raft.send(request);
@@ -84,12 +84,12 @@ export function onOrdinaryResponse(raft: Raft, m: RaftMessage): void {
 export function tickWitnesses(raft: Raft): void {
   const { witnesses } = raft;
   if (witnesses.ticksToRace > 0) witnesses.ticksToRace--;
-  if (witnesses.suspectTicks > 0 && --witnesses.suspectTicks === 0) witnesses.suspects = [];
+  if (witnesses.suspectTicks > 0 && --witnesses.suspectTicks === 0) witnesses.suspects.clear();
   for (const read of witnesses.reads) {
     const lacksWitness = read.index !== undefined && !read.isRace;
     if (++read.ticks < (lacksWitness ? PATIENCE_TICKS : raft.config.electionTicks)) continue;
     if (lacksWitness) {
-      witnesses.suspects = read.asked.filter((id) => !read.confirmedBy.includes(id));
+      for (const id of read.asked) if (!read.confirmedBy.includes(id)) witnesses.suspects.add(id);
       witnesses.suspectTicks = SUSPECT_TICKS;
     }
     abandon(raft, read);
