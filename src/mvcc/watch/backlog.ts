@@ -20,8 +20,6 @@ export class Backlog<Watcher> {
   /** The watchers that have not been given the first segment yet, last one first. Some may have left the group. */
   unserved: Watcher[];
   variants: Variants = [];
-  /** The streams whose progress requests would overtake these events. */
-  readonly progressRequests = new Set<{ requestProgress(): boolean }>();
   private waiting: SharedEvent[] = [];
   private waitingBytes = 0;
 
@@ -45,6 +43,10 @@ export class Backlog<Watcher> {
       this.waiting.push(event);
     }
     return true;
+  }
+
+  allSegments(responseBytesMax: number): (readonly SharedEvent[])[] {
+    return [...this.segments, ...segmentsOf(this.waiting, responseBytesMax)];
   }
 
   /** Moves on to the next segment. Returns false if there is none. */

@@ -175,10 +175,6 @@ export class FanOut {
       this.backlogs.delete(group);
       if (!isServed || backlog.advance(this.responseBytesMax)) this.backlogs.set(group, backlog);
       else group.backlog = undefined;
-      if (!isServed) continue;
-      const streams = [...backlog.progressRequests];
-      backlog.progressRequests.clear();
-      for (const stream of streams) stream.requestProgress();
     }
   }
 
@@ -187,11 +183,37 @@ export class FanOut {
     const [events] = backlog.segments;
     const visited = backlog.unserved.splice(-watchersMax).reverse();
     const watchers = visited.filter((watcher) => watcher.group === group);
-    this.deliverSegment(watchers, events, backlog.variants, backlog.totals);
-    // If the backlog is dropped, they must not read this segment from history again.
+    this.deliverFromBacklog(watchers, events, backlog.variants, backlog.totals);
+    return visited.length;
+  }
+
+  /** Gives these watchers all that backlogs hold for them, ahead of the others. */
+  serveFirst(watchers: Iterable<Watcher>): void {
+    if (this.backlogs.size === 0) return;
+    const waiting = new Map(Array.from(this.backlogs.values(), (backlog) => [backlog, [] as Watcher[]]));
+    for (const watcher of watchers)
+      if (watcher.group?.backlog) waiting.get(watcher.group.backlog)!.push(watcher);
+    for (const [backlog, own] of waiting) {
+      if (own.length === 0) continue;
+      for (const events of backlog.allSegments(this.responseBytesMax))
+        this.deliverFromBacklog(
+          own.filter(({ synced }) => synced),
+          events,
+          this.variants.fill(undefined),
+        );
+    }
+  }
+
+  private deliverFromBacklog(
+    watchers: readonly Watcher[],
+    events: readonly SharedEvent[],
+    variants: Variants,
+    totals?: Totals,
+  ): void {
+    this.deliverSegment(watchers, events, variants, totals);
+    // They must not get this segment again, from the backlog or from history.
     const next = events[events.length - 1].revision + 1;
     for (const watcher of watchers) if (watcher.synced) watcher.cursor = Math.max(watcher.cursor, next);
-    return visited.length;
   }
 
   /** Leaves the events of all backlogs to catch-up. */

@@ -65,9 +65,10 @@ test("a key with very many watchers is served in steps, which delay no other wat
   const other = watch(0, { rangeEnd: utf8("m") });
   const revisions = put(3, 1);
   expect(revisionsOf(read(other))).toEqual(revisions);
-  expect([other.requestProgress(), last.requestProgress()]).toEqual([true, false]);
   hub.deliverStep(false);
   expect(hub.pendingEvents).toBe(FAN_OUT_STEP_RESPONSES);
+  // The backlog may never end, so a progress request does not wait for it.
+  expect([other.requestProgress(), last.requestProgress()]).toEqual([true, true]);
   while (hub.hasBacklog) hub.deliverStep(false);
   // The events that have waited share a response, and the progress notification follows them.
   expect(read(last).map(({ events }) => events.length)).toEqual([1, 2, 0]);

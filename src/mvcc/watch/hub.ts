@@ -86,7 +86,7 @@ export class WatchHub implements EventSink {
 
   readonly streams = new Set<BaseStream>();
   readonly catchUp: CatchUp;
-  private readonly fanOut: FanOut;
+  readonly fanOut: FanOut;
   private readonly random: Random;
   private readonly progressIntervalMs: number;
   private nextUnreadMs = 0;

@@ -99,7 +99,7 @@ export class WatchStream extends BaseStream {
   /**
    * Queues a progress notification for the whole stream, and returns true, if every watcher is synced and
    * none starts at a future revision. Otherwise it does nothing, as in etcd, and the client has to ask again.
-   * A request that meets a large revision or a backlog is repeated after it.
+   * A request that meets a large revision is repeated after it.
    */
   requestProgress(): boolean {
     this.hub.flush();
@@ -108,11 +108,9 @@ export class WatchStream extends BaseStream {
       return false;
     }
     const revision = this.hub.revision;
+    this.hub.fanOut.serveFirst(this.watchers.values());
     if (this.watchers.size === 0 || this.lagging.size > 0) return false;
-    for (const { group, startRevision } of this.watchers.values()) {
-      group?.backlog?.progressRequests.add(this);
-      if (startRevision > revision || group?.backlog !== undefined) return false;
-    }
+    for (const { startRevision } of this.watchers.values()) if (startRevision > revision) return false;
     this.push(WHOLE_STREAM, progressResponse(revision));
     return true;
   }
