@@ -162,6 +162,26 @@ test("a login beyond the cap fails, but not that of another user or of a counted
   await authenticate(first, "a");
 });
 
+test("a connection that only checks health counts, and one beyond the cap can still log in again", async () => {
+  const { open } = await start("user=*;connections=1");
+  const [, a] = await logIn(await open());
+  const [checker, late] = [await open(), await open()];
+  for (const one of [checker, late]) await one.unary("/etcdserverpb.Cluster/MemberList", new Uint8Array(), a);
+  await expect(get(late, a)).rejects.toThrow("allows connections=1");
+  const login = messageBytes(rpcpb.AuthenticateRequestSchema, { name: "a", password: "a" });
+  await late.unary("/etcdserverpb.Auth/Authenticate", login, a);
+});
+
+test("a client with many watchers that asks for no more is not disconnected", async () => {
+  const { memory, open, ledger } = await start();
+  await watch(await open(), 6000);
+  memory.fill = 0.92;
+  await expect.poll(() => ledger.shortage?.isCritical, SOON).toBe(true);
+  const { shortage } = ledger;
+  await expect.poll(() => ledger.shortage, SOON).not.toBe(shortage);
+  expect(ledger.total.watchers).toBe(6000);
+});
+
 test("without users, a shortage stops and at last closes only the connection that leaks watchers", async () => {
   const { server, memory, open, ledger } = await start();
   const leaker = await open();

@@ -148,7 +148,9 @@ export class MemoryGuard {
   private sample(): void {
     if (this.limit.bytes !== this.limitBytes) this.resize(this.limit.bytes);
     const roomBytes = Number.isFinite(this.limitBytes) ? this.check() : 0;
-    this.member.ledger.shortage = this.findShortage();
+    const { ledger } = this.member;
+    ledger.shortage = this.findShortage();
+    if (ledger.shortage === undefined) ledger.rejectedClients.clear();
     this.lendFreeMemory();
     const intervalMs = Math.max(roomBytes, STEP * this.limitBytes) / ALLOCATED_BYTES_PER_MS;
     this.timer = this.clock.setTimer(Math.min(intervalMs, SAMPLE_MS_MAX), () => this.sample());

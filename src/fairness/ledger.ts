@@ -38,6 +38,8 @@ export class Ledger {
   connections = 0;
   /** Set while memory is short. A holding of `bytesMax` may grow only on light connections, or not at all. */
   shortage: { readonly bytesMax: number; readonly isCritical: boolean } | undefined = undefined;
+  /** The clients that have tried to grow during that shortage. The others may be large, but do not leak. */
+  readonly rejectedClients = new Set<string>();
   /** The closed streams whose watchers no longer count, but are still being freed. */
   releases = 0;
   readonly total = new Tally();

@@ -121,10 +121,11 @@ export class Admission {
   ): CallObserver | undefined {
     this.auditor?.onEntered(call, method, message);
     const session = this.clients.attribute(call, method, message);
-    if (!session.isSeated && !method.isUrgent) {
+    // A login counts once its password has shown whose it is.
+    if (!session.isSeated && method.name !== "Authenticate") {
       const rejection = this.clients.seat(call, session.share, method.kind);
-      if (rejection !== undefined) return void failWith(call, rejection);
-      session.isSeated = true;
+      if (rejection !== undefined && !method.isUrgent) return void failWith(call, rejection);
+      session.isSeated = rejection === undefined;
     }
     const limiter = method.isUrgent ? undefined : this.throttling.delayOf(session, message.length);
     if (limiter === undefined) return this.run(method, handler, call, message);

@@ -82,9 +82,13 @@ export class Clients {
     return scarcity === undefined;
   }
 
-  /** Counts the connection for a user whose password is right. A client whose first login fails closes it. */
+  /**
+   * Counts the connection for a user whose password is right. A client whose first login fails closes it. Its later
+   * logins pass, because etcd's Go client cannot renew its leases without them.
+   */
   seatLogin(call: Caller, user: string): RpcError | undefined {
-    return this.seat(call, this.holdings.newShare(user, hostOf(call)), "login");
+    const rejection = this.seat(call, this.holdings.newShare(user, hostOf(call)), "login");
+    return metadataOf(call).token ? undefined : rejection;
   }
 
   /** Counts the call's connection for its client. Returns an error if that has too many. */
@@ -101,14 +105,16 @@ export class Clients {
     const error = this.holdings.report(owner, "connections", scarcity);
     const isInDoubt = scarcity === "cap" && seating.probe(owner, SILENT_MS);
     // A client must retry its watch stream, and the login before it, until a half-open connection has been closed.
-    const isRetried = kind === "bidi" || (kind === "login" && (isInDoubt || metadataOf(call).token));
+    const isRetried = kind === "bidi" || (kind === "login" && isInDoubt);
     return isRetried ? { ...error, code: StatusCode.Unavailable } : error;
   }
 
-  /** Returns the memory of a session's watchers, if a shortage has stopped them. */
+  /** Returns the memory of a session's watchers, if its client has asked for more during a shortage. */
   leakedBytes(account: Account | undefined): number {
     const share = account instanceof Session ? account.share : undefined;
-    return share && this.holdings.ledger.scarcity(share, "watchers") === "memory" ? share.bytes.watchers : 0;
+    const { ledger } = this.holdings;
+    if (share === undefined || !ledger.rejectedClients.has(share.client)) return 0;
+    return ledger.scarcity(share, "watchers") === "memory" ? share.bytes.watchers : 0;
   }
 
   private sessionsOf(slot: ConnectionSlot, peer: Peer): Sessions {

@@ -51,6 +51,7 @@ export class Holdings {
   /** Returns an error if the client may not add one of this kind. */
   rejection(share: Share, kind: HeldKind): RpcError | undefined {
     const scarcity = this.ledger.scarcity(share, kind);
+    if (scarcity === "memory") this.ledger.rejectedClients.add(share.client);
     return scarcity && this.report(share, kind, scarcity);
   }
 
