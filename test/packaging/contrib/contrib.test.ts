@@ -36,8 +36,13 @@ describe("alerts and dashboard", () => {
   beforeAll(async () => {
     // For the certificate, and for the inodes of a real file system.
     const dataDir = mkdtempSync(join(tmpdir(), "etcd-contrib-"));
-    await using secure = await newMember("embedded", ["--auto-tls"], dataDir).reservePorts();
+    await using secure = await newMember(
+      "embedded",
+      ["--auto-tls", "--prefix-quotas=k=1MB"],
+      dataDir,
+    ).reservePorts();
     await secure.start([`--listen-client-urls=${secure.clientUrl},https://127.0.0.1:0`]);
+    await secure.client().kv.put("k", "v");
     const scrapeSecure = async () => (await fetch(`${secure.clientUrl}/metrics`)).text();
     const waitFor = (name: string) =>
       vi.waitUntil(async () => (await scrapeSecure()).includes(name), { timeout: 60_000 });
