@@ -3,7 +3,7 @@
 // Outside the restarts, none of their calls may fail, and their p99 may be five times that of the calm phase.
 // The Go etcd is only reported. It needs Go, OpenSSL, root for the memory cgroups, and an idle machine.
 //
-//   npm run suite tenants -- [--targets etcd-ts,etcd] [--leak-seconds 130] [--watcher-rate 2000] [--logs DIRECTORY]
+//   npm run suite tenants -- [--targets etcd-ts,etcd] [--leak-seconds 130] [--watcher-rate 2000] [--caps] [--logs DIRECTORY]
 
 import { execFileSync, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -32,9 +32,11 @@ const { values: options } = parseArgs({
     "leak-seconds": { type: "string", default: "130" },
     // etcd's Go client creates about this many watchers per second in a loop.
     "watcher-rate": { type: "string", default: "2000" },
+    caps: { type: "boolean", default: false },
     logs: { type: "string" },
   },
 });
+if (options.caps) FLAGS["etcd-ts"].push("--client-limits=user=*;connections=100;watchers=10000;leases=1000");
 const targets = options.targets.split(",");
 const leakSeconds = Number(options["leak-seconds"]);
 if (!targets.every((target) => target in FLAGS)) throw new Error("--targets takes etcd-ts and etcd");
@@ -88,7 +90,8 @@ async function run(target) {
     console.log(`  members: ${exits} exits, ${kills} OOM kills, at most ${Math.round(peakBytes / MIB)} MiB`);
     if (exits + kills > 0) faults.push("a member was killed");
     const wasShort = members.some(({ runs }) => /user=watchers.*short of memory/.test(runs[0].stderr));
-    if (target === "etcd-ts" && !wasShort) faults.push("no member has logged a shortage and its cause");
+    if (target === "etcd-ts" && !wasShort && !options.caps)
+      faults.push("no member has logged a shortage and its cause");
     return faults;
   } finally {
     clearInterval(supervisor);
@@ -139,6 +142,7 @@ async function play(members) {
     const careful = await start("careful");
     await phase("setup", 3);
     await phase("calm", 10);
+    await phase("leaking", 0);
     const careless = await start("careless");
     await phase("leaking", leakSeconds);
     for (const member of members) {
