@@ -192,7 +192,7 @@ func shortWatches(c *cluster) float64 {
 func fanOut(c *cluster) float64 {
 	var watchers []v3.WatchChan
 	for i := range 50 {
-		client := connect("application", c.urls[i%3])
+		client := connect("application", c.urls[i%len(c.urls)])
 		defer client.Close()
 		for range 20 {
 			watchers = append(watchers, client.Watch(background, "/config"))
@@ -226,7 +226,7 @@ func gateway(method string, keepAlive bool) func(*cluster) float64 {
 		client := http.Client{Transport: &http.Transport{TLSClientConfig: tls, DisableKeepAlives: !keepAlive, MaxIdleConnsPerHost: 16}}
 		defer client.CloseIdleConnections()
 		return repeat(16, func(within context.Context, _, n int) error {
-			response, err := client.Do(must(http.NewRequestWithContext(within, "POST", c.urls[n%3]+"/v3/kv/"+method, strings.NewReader(`{"key":"bGlnaHQ="}`))))
+			response, err := client.Do(must(http.NewRequestWithContext(within, "POST", c.urls[n%len(c.urls)]+"/v3/kv/"+method, strings.NewReader(`{"key":"bGlnaHQ="}`))))
 			if err != nil {
 				return err
 			}
