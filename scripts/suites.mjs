@@ -175,7 +175,7 @@ export const SUITES = {
     shows:
       "Five of 500 tenants leak data, history, leases, watchers and connections at 512 MiB, and the others are still served.",
     needs: "Go, OpenSSL, root, a memory cgroup",
-    takes: "7 minutes; 4 minutes with --short",
+    takes: "8 minutes; 4 minutes with --short",
     command: "node test/reliability/tenants/run.mjs",
     short: "--targets etcd-ts",
   },
