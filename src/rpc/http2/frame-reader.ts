@@ -43,7 +43,7 @@ export class FrameReader {
       if (pos < 0) return this.handler.onUnreadable("preface");
     }
     if (this.carried > 0) {
-      pos = this.finishCarried(chunk, pos);
+      pos = this.carryFrame(chunk, pos);
       if (pos < 0) return;
     }
     const { handler } = this;
@@ -56,13 +56,13 @@ export class FrameReader {
       pos = start + length;
       handler.onFrame(chunk[start - 6], chunk[start - 5], streamId, chunk, start, pos);
     }
-    if (pos < chunk.length && !this.stopped) this.keep(chunk, pos, chunk.length);
+    if (pos < chunk.length && !this.stopped) this.carryFrame(chunk, pos);
   }
 
   /**
-   * Continues the carried frame. Returns the offset after it, or -1 if it is still incomplete or too long.
+   * Begins or continues the carried frame. Returns the offset after it, or -1 if it is incomplete or too long.
    */
-  private finishCarried(chunk: Buffer, pos: number): number {
+  private carryFrame(chunk: Buffer, pos: number): number {
     if (this.carried < FRAME_HEADER_BYTES) {
       pos = this.fillCarry(chunk, pos, FRAME_HEADER_BYTES);
       if (this.carried < FRAME_HEADER_BYTES) return -1;
@@ -102,13 +102,6 @@ export class FrameReader {
     chunk.copy(this.carry, this.carried, pos, pos + count);
     this.carried += count;
     return pos + count;
-  }
-
-  /** Saves the incomplete frame at the end of a chunk. */
-  private keep(chunk: Buffer, pos: number, end: number): void {
-    this.carried = 0;
-    // The chunk ends before the frame does, so all of these bytes belong to it.
-    this.fillCarry(chunk, pos, end - pos);
   }
 
   /** Checks the bytes of the preface. Returns the offset after them, or -1 if they are wrong. */
