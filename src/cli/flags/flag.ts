@@ -27,6 +27,8 @@ export interface Flag {
   readonly hidden?: boolean;
   /** Whether an empty string means the default, as it does for every enum. */
   readonly emptyIsDefault?: boolean;
+  /** Whether repeating a list flag appends to the list even in `etcd`, as it always does in the tools. */
+  readonly isAdditive?: boolean;
   /** Replaces the type's parser. It throws a ValueError for an invalid value. */
   readonly parse?: (text: string) => FlagValue;
 }

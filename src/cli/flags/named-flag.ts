@@ -56,12 +56,12 @@ export function assign(values: FlagValues, flag: Flag, text: string, syntax: Fla
 
 function repeatedList(
   values: FlagValues,
-  { name }: Flag,
+  { name, isAdditive }: Flag,
   later: readonly string[],
   syntax: FlagSyntax,
 ): readonly string[] {
   const earlier = values.list(name);
-  if (syntax.joinsLists) return [...earlier, ...later];
+  if (syntax.joinsLists || isAdditive) return [...earlier, ...later];
   if (earlier.some((entry) => !later.includes(entry))) values.replacedLists.add(name);
   return later;
 }
