@@ -8,8 +8,6 @@
 import type { Flag, FlagValues } from "../flags/index.js";
 import type { Output } from "../print/output.js";
 
-export { badArgs, ExitCode, ExitError, orExit } from "#base";
-
 /** The implementation of a command. `C` is the context that the tool passes to its commands. */
 export interface CommandBody<C> {
   /** What follows the name in the usage line. */

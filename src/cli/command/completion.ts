@@ -2,8 +2,9 @@
 // hidden command `__complete` to get the candidates for the words typed so far. They therefore always match
 // the installed version.
 
+import { ExitCode, ExitError } from "#base";
 import type { Streams } from "../print/output.js";
-import { type Command, type CommandBody, ExitCode, ExitError } from "./command.js";
+import type { Command, CommandBody } from "./command.js";
 import { flagsOf, search } from "./find.js";
 import { takesNext } from "./pflag.js";
 

@@ -1,9 +1,10 @@
 // Runs one command line of a tool: it finds the command, runs it or prints its help, reports errors, and
 // returns the exit code. It does not touch `process`, so tests can run many command lines in one process.
 
+import { ExitCode, ExitError } from "#base";
 import { EtcdError } from "#client";
 import type { Streams } from "../print/output.js";
-import { type Command, ExitCode, ExitError } from "./command.js";
+import type { Command } from "./command.js";
 import { CommandLineError, type Found, findInvocation, search } from "./find.js";
 import { helpText, usageText } from "./help.js";
 

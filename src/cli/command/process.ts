@@ -7,9 +7,8 @@
 
 import { fstatSync, readFileSync, write, writeSync } from "node:fs";
 import { isatty } from "node:tty";
-import { errorCode, errorStack, errorText, rawText, utf8 } from "#base";
+import { ExitCode, errorCode, errorStack, errorText, rawText, utf8 } from "#base";
 import type { Streams } from "../print/output.js";
-import { ExitCode } from "./command.js";
 
 export const SIGPIPE_CODE = 141;
 

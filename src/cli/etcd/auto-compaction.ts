@@ -2,8 +2,9 @@
 // hours in the mode `periodic`, and revisions in the mode `revision`. As in etcd, a duration in the mode
 // `revision` is converted to nanoseconds, which are then used as a number of revisions.
 
+import { parseDuration } from "#base";
 import { type AutoCompactionMode, ConfigError, type EtcdConfig } from "#embed";
-import { parseDuration, parsed } from "../flags/index.js";
+import { parsed } from "../flags/index.js";
 
 const HOUR_MS = 3_600_000;
 

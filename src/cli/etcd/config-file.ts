@@ -5,17 +5,9 @@
 // A value of the wrong type is rejected with the file, line, cause and remedy. Unknown keys are ignored as in
 // etcd, but reported, because they may be misspelt settings.
 
-import { parseBytes } from "#base";
+import { parseBytes, parseDuration, ValueError } from "#base";
 import { ConfigError } from "#embed";
-import {
-  clampToNumber,
-  type FlagValue,
-  type FlagValues,
-  parseDuration,
-  parseValue,
-  tidyList,
-  ValueError,
-} from "../flags/index.js";
+import { clampToNumber, type FlagValue, type FlagValues, parseValue, tidyList } from "../flags/index.js";
 import type { EtcdFlag } from "./flag-row.js";
 import { ETCD_FLAGS } from "./flags.js";
 import { type ReadFile, readYamlFile, type YamlEntry } from "./yaml-file.js";

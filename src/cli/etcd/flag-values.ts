@@ -1,10 +1,10 @@
 // Parsers for the `etcd` flags whose values have a syntax of their own: URL lists, CORS origins, log outputs,
 // log levels and feature gates. flag-row.ts assigns them to the kinds of settings.
 
-import type { LogLevel } from "#base";
+import { type LogLevel, ValueError } from "#base";
 import { ALL_GATES, ConfigError, parseMemberUrls } from "#config";
 import { JOURNAL } from "#observability";
-import { type FlagValue, parseBool, parsed, splitList, tidyList, ValueError } from "../flags/index.js";
+import { type FlagValue, parseBool, parsed, splitList, tidyList } from "../flags/index.js";
 
 export function parseUrls(text: string): FlagValue {
   try {

@@ -2,8 +2,7 @@
 // standard output and error, and its failures are described in Go's words, for scripts that compare them.
 
 import { type ChildProcess, type StdioOptions, spawn } from "node:child_process";
-import { errorCode, errorText, isRaw, rawBytes, systemReason } from "#base";
-import { quoteText } from "../print/index.js";
+import { errorCode, errorText, isRaw, quoteText, rawBytes, systemReason } from "#base";
 import type { Host } from "./host.js";
 
 /** How a child process ended. `reason` is Go's message, or "" after exit code 0. */

@@ -2,7 +2,7 @@
 // timeouts. The flags are checked in the same order as in etcd, so that a command line with two mistakes
 // reports the same one.
 
-import { errorText } from "#base";
+import { badArgs, ExitCode, errorText, orExit } from "#base";
 import {
   type ClientConfig,
   dialTimeoutOfFlag,
@@ -11,7 +11,6 @@ import {
   rpcConnector,
 } from "#client";
 import { renewedCertificates } from "../command/client-certificates.js";
-import { badArgs, ExitCode, orExit } from "../command/command.js";
 import type { FlagValues } from "../flags/index.js";
 import type { Host } from "./host.js";
 import { reportingRejections } from "./rejected-certificates.js";

@@ -4,6 +4,7 @@
 // etcd.
 
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { badArgs, ExitCode, ExitError } from "#base";
 import {
   type Caller,
   type CallOptions,
@@ -12,7 +13,7 @@ import {
   createCaller,
   type UnaryMethod,
 } from "#client";
-import { badArgs, type CommandBody, ExitCode, ExitError, type Invocation } from "../command/command.js";
+import type { CommandBody, Invocation } from "../command/command.js";
 import {
   applyEnvironment,
   CONFLICT_TEXT,
@@ -21,8 +22,7 @@ import {
   formatValue,
   UNRECOGNIZED_TEXT,
 } from "../flags/index.js";
-import { type Output, type Printer, printerFor, type Streams } from "../print/index.js";
-import { unsupported } from "../print/unsupported.js";
+import { type Output, type Printer, printerFor, type Streams, unsupported } from "../print/index.js";
 import { connectionOf, logLine } from "./connection.js";
 import { opened } from "./failure.js";
 import { GLOBAL_FLAGS } from "./global-flags.js";

@@ -2,8 +2,8 @@
 // that is not valid UTF-8 is written in base64, in a field with the suffix `_base64`. Leases are exported for
 // information only, because they belong to the cluster that granted them.
 
+import { ValueError } from "#base";
 import type { KeyValue } from "#client";
-import { ValueError } from "../flags/index.js";
 
 export interface Entry {
   readonly key: Uint8Array;

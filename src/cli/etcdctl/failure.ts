@@ -1,8 +1,8 @@
 // Maps client errors to etcdctl's exit codes. Scripts depend on those codes, and etcd uses different ones for
 // a failed connection or login than for a failed call.
 
+import { ExitCode, ExitError, orExit } from "#base";
 import { type ClientConfig, EtcdError } from "#client";
-import { ExitCode, ExitError, orExit } from "../command/command.js";
 
 /** Turns a failed call into an exit with `code`. `text` builds the message from the error's. */
 export async function exitOnFailure<T>(

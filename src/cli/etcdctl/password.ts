@@ -3,8 +3,7 @@
 
 import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
-import { isRaw } from "#base";
-import { badArgs } from "../command/command.js";
+import { badArgs, isRaw } from "#base";
 import type { Host } from "./host.js";
 
 /** Returns the line without surrounding whitespace, or "" at the end of the input. */

@@ -2,11 +2,11 @@
 // functions that open the past of those keys (the undo module).
 
 import type { BackupReader, RunningCluster } from "#backup";
-import { errorText, rawBytes, utf8Text } from "#base";
+import { badArgs, ExitCode, errorText, orExit, rawBytes, utf8Text } from "#base";
 import { type Client, rangeOf } from "#client";
 import type { KeyValue } from "#proto";
 import { Past, type Point, prefixSelection, readingBackups, type Selection } from "#undo";
-import { badArgs, ExitCode, type Invocation, orExit } from "../command/command.js";
+import type { Invocation } from "../command/command.js";
 import { CLUSTER_ID, type Flag, flag, HISTORY, IDENTITY } from "../flags/index.js";
 import type { Context } from "./context.js";
 

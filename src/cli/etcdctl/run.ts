@@ -2,8 +2,7 @@
 // rejects invalid UTF-8 in arguments that are not keys or values, creates the command's context, prints its
 // result, and closes its clients.
 
-import { isRaw, rawBytes, systemErrorText, utf8Text } from "#base";
-import { badArgs, ExitCode, ExitError } from "../command/command.js";
+import { badArgs, ExitCode, ExitError, isRaw, rawBytes, systemErrorText, utf8Text } from "#base";
 import { execute } from "../command/execute.js";
 import type { Found } from "../command/find.js";
 import { ROOT } from "./commands/index.js";

@@ -6,11 +6,10 @@ import { createHash, randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadIdentities, withSnapshotFile } from "#backup";
-import { errorCode, errorText, readUint64BE } from "#base";
+import { ExitCode, ExitError, errorCode, errorText, orExit, readUint64BE } from "#base";
 import { checkSnapshotHash } from "#offline";
 import { decodeKeyValue, ErrCompacted, ErrFutureRev, isTombstoneKey } from "#proto";
 import { type DatabaseFile, openDatabaseFile } from "#storage";
-import { ExitCode, ExitError, orExit } from "../command/command.js";
 
 /** A key without its prefix, and the SHA-256 of its value, which keeps large values out of memory. */
 export interface KeySum {

@@ -1,10 +1,9 @@
 // Formats the plan and the result of `etcdctl undo`. Keys are data that other users control, so they are
 // always quoted, and values are never printed.
 
-import { formatTime, rawBytes } from "#base";
+import { formatTime, hexId, quoteBytes, rawBytes } from "#base";
 import { shellWord } from "#text";
 import type { Plan, Prepared, Step, UndoWriter } from "#undo";
-import { hexId, quoteBytes } from "../print/index.js";
 import { fieldOf } from "./entries.js";
 
 export function planText(prepared: Prepared, location: string): string {

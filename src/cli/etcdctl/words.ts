@@ -1,8 +1,7 @@
 // Splits the input lines of `etcdctl txn` and `etcdctl watch -i` into words, as etcd does. Single quotes are
 // literal, and double quotes support Go's escapes. Words may contain arbitrary bytes; see base/raw-text.ts.
 
-import { rawBytes, rawText, SHORT_ESCAPES, utf8 } from "#base";
-import { ExitCode, ExitError } from "../command/command.js";
+import { ExitCode, ExitError, rawBytes, rawText, SHORT_ESCAPES, utf8 } from "#base";
 
 /** Only ASCII whitespace separates words. */
 const WORD = /"(?:\\.|[^"\\])*"|'[^']*'|[^\t\n\f\r '"][^\t\n\f\r ]*/g;

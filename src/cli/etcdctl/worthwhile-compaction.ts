@@ -2,10 +2,10 @@
 // the history for good, and frees nothing if live keys fill the database. No etcd reports their size, so this
 // reads them.
 
+import { ExitCode, ExitError } from "#base";
 import { type CallOptions, type Client, EtcdError } from "#client";
 import { ErrCompacted } from "#proto";
 import { size } from "#text";
-import { ExitCode, ExitError } from "../command/command.js";
 import type { Context } from "./context.js";
 
 /** Pages are not filled completely, so even without any history, live keys may take only 80 % of the used space. */

@@ -2,8 +2,7 @@
 // a method that prints a one-row result in the selected output format.
 
 import { statSync } from "node:fs";
-import type { Logger } from "#base";
-import { ExitCode, ExitError } from "../command/command.js";
+import { ExitCode, ExitError, type Logger } from "#base";
 import { CommandLineError, type Path } from "../command/find.js";
 import { type Flag, type FlagValues, flag } from "../flags/index.js";
 import { FORMATS, field, printerFor, type Streams } from "../print/index.js";

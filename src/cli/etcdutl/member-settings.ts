@@ -4,9 +4,8 @@
 
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
-import { errorText, utf8Text, utf16Text } from "#base";
+import { badArgs, errorText, utf8Text, utf16Text } from "#base";
 import { dataDirOf, type EtcdConfig, orConfigError, withDefaults } from "#config";
-import { badArgs } from "../command/command.js";
 import type { Account } from "../command/privileges.js";
 import { type ParsedArguments, parseArguments } from "../etcd/arguments.js";
 import { type Found, ofUnit } from "../etcdctl/takeover/find.js";

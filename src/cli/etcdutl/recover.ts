@@ -3,9 +3,9 @@
 
 import { randomInt } from "node:crypto";
 import { resolve } from "node:path";
-import { DiskError, errorText, NODE_CLOCK, SeededRandom } from "#base";
+import { badArgs, DiskError, ExitCode, ExitError, errorText, NODE_CLOCK, SeededRandom } from "#base";
 import type { DialOptions } from "#rpc";
-import { badArgs, type CommandBody, ExitCode, ExitError } from "../command/command.js";
+import type { CommandBody } from "../command/command.js";
 import { asOwnerOf } from "../command/privileges.js";
 import { flag, IDENTITY } from "../flags/index.js";
 import { CONFIG_FILE, type Context } from "./context.js";

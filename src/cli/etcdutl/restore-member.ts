@@ -21,11 +21,10 @@ import {
   runningMembers,
   withPeerClient,
 } from "#backup";
-import { errorText, type Logger } from "#base";
+import { badArgs, errorText, type Logger } from "#base";
 import { membershipIn } from "#offline";
 import { databasePaths, dataDirPaths, NodeDisk, Wal } from "#storage";
 import { shellWord } from "#text";
-import { badArgs } from "../command/command.js";
 import type { Context } from "./context.js";
 import { MemberSettings } from "./member-settings.js";
 import { peerTlsOf } from "./peer-tls.js";

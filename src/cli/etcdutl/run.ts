@@ -1,8 +1,7 @@
 // Runs one etcdutl command line: it checks the required flags, gives the command its context, and turns
 // errors into exit codes. The commands are defined in tree.ts.
 
-import { systemErrorText } from "#base";
-import { ExitCode, ExitError } from "../command/command.js";
+import { ExitCode, ExitError, systemErrorText } from "#base";
 import { execute } from "../command/execute.js";
 import { CommandLineError, type Found } from "../command/find.js";
 import type { Streams } from "../print/output.js";

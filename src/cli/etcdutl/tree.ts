@@ -2,9 +2,9 @@
 // setup and snapshot. This file has their flags and output. The work is done in #offline and #backup, which are
 // loaded on demand.
 
-import { systemErrorText } from "#base";
+import { badArgs, ExitCode, ExitError, systemErrorText } from "#base";
 import { API_VERSION, ETCD_VERSION } from "#proto";
-import { badArgs, type Command, ExitCode, ExitError } from "../command/command.js";
+import type { Command } from "../command/command.js";
 import { HELP_FLAG } from "../command/find.js";
 import { asOwnerOf } from "../command/privileges.js";
 import { type Flag, flag, parsed, parseInt64, SECOND } from "../flags/index.js";

@@ -1,8 +1,8 @@
 // Sets flags from environment variables, such as ETCD_DATA_DIR for --data-dir. A flag that is both on the
 // command line and in the environment is reported as a conflict, because it is unclear which one is meant.
 
+import { ValueError } from "#base";
 import { envName, type Flag, type FlagValues, parseValue } from "./flag.js";
-import { ValueError } from "./go-values.js";
 
 export const CONFLICT_TEXT =
   "conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag))";

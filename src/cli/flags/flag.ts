@@ -2,7 +2,7 @@
 // with its name, type, default and description. The parser, the environment variables, the help and the
 // documentation are all derived from that declaration.
 
-import { isRaw, splitAddresses } from "#base";
+import { formatDuration, isRaw, parseDuration, splitAddresses, ValueError } from "#base";
 import * as go from "./go-values.js";
 
 /** The type of a flag. `int` and `uint` are clamped to ±(2^53 - 1), and durations are in nanoseconds. */
@@ -53,8 +53,7 @@ function typeOf(value: FlagValue): FlagType {
  */
 export function parseValue(flag: Flag, text: string): FlagValue {
   // Node replaces invalid UTF-8 in environment variables with U+FFFD.
-  if (isRaw(text) || text.includes("\ufffd"))
-    throw new go.ValueError("the value has bytes that are not UTF-8");
+  if (isRaw(text) || text.includes("\ufffd")) throw new ValueError("the value has bytes that are not UTF-8");
   if (text === "" && (flag.type === "enum" || flag.emptyIsDefault === true)) return flag.default;
   if (flag.parse !== undefined) return flag.parse(text);
   switch (flag.type) {
@@ -69,12 +68,12 @@ export function parseValue(flag: Flag, text: string): FlagValue {
     case "uint32":
       return go.clampToNumber(go.parseUint(text, 0, 32));
     case "duration":
-      return go.parseDuration(text);
+      return parseDuration(text);
     case "list":
       return tidyList(go.splitList(text));
     case "enum":
       if (flag.values?.includes(text.toLowerCase())) return text.toLowerCase();
-      throw new go.ValueError("invalid value");
+      throw new ValueError("invalid value");
   }
 }
 
@@ -90,7 +89,7 @@ export function tidyList(parts: readonly string[]): string[] {
 
 /** Formats a value for the help and the logs. */
 export function formatValue(flag: Flag, value: FlagValue): string {
-  if (flag.type === "duration") return go.formatDuration(value as number);
+  if (flag.type === "duration") return formatDuration(value as number);
   return Array.isArray(value) ? `[${value.join(",")}]` : String(value);
 }
 

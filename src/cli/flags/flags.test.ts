@@ -1,11 +1,10 @@
 import { describe, expect, test } from "vitest";
+import { formatDuration, parseDuration } from "#base";
 import {
   applyEnvironment,
   type Flag,
   FlagValues,
-  formatDuration,
   parseBool,
-  parseDuration,
   parseGoFlags,
   parseInt64,
   parseUint,

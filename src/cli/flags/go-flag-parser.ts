@@ -2,8 +2,8 @@
 // `-name v`, `--name v` and `-name=v`. A boolean stands alone or takes `=v`. Parsing stops at `--` or at the
 // first argument that is not a flag.
 
+import type { ValueError } from "#base";
 import { type Flag, FlagValues } from "./flag.js";
-import type { ValueError } from "./go-values.js";
 import { type FlagSyntax, readNamed } from "./named-flag.js";
 
 export interface ParsedFlags {

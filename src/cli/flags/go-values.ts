@@ -1,9 +1,7 @@
 // Parses the booleans, integers and lists on etcd's command lines as Go's standard library does, so that the
 // same input is accepted. The error messages are Go's too, because scripts compare them.
 
-import { formatDuration, parseDuration, ValueError } from "#base";
-
-export { formatDuration, parseDuration, ValueError };
+import { ValueError } from "#base";
 
 const TRUE = new Set(["1", "t", "T", "true", "TRUE", "True"]);
 const FALSE = new Set(["0", "f", "F", "false", "FALSE", "False"]);

@@ -2,8 +2,8 @@
 // the tools (command/pflag.ts) share it. They differ only in their error messages, and in whether a repeated
 // list flag appends.
 
+import { ValueError } from "#base";
 import { type Flag, type FlagValues, parseValue } from "./flag.js";
-import { ValueError } from "./go-values.js";
 
 /** The flags on the command line could not be parsed. */
 export class FlagError extends Error {

@@ -1,8 +1,7 @@
 // The pairs of flags that name a point in the past, such as --to for a time and --to-revision for a revision.
 
-import { quoteText } from "#base";
+import { badArgs, quoteText } from "#base";
 import type { Point } from "#undo";
-import { badArgs } from "../command/command.js";
 import { type Flag, type FlagValues, flag } from "./flag.js";
 import { parsed } from "./go-values.js";
 import { localNow, parseTime } from "./time.js";

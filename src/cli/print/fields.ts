@@ -5,8 +5,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { hexId, quoteBytes, quoteText } from "#base";
 import { mvccpb, rpcpb } from "#proto";
 import { field as f, leaseField } from "./go-format.js";
-import type { Output, Printer } from "./output.js";
-import { unsupported } from "./unsupported.js";
+import { type Output, type Printer, unsupported } from "./output.js";
 
 export function fieldsPrinter(hex: boolean): Printer {
   const header = (message: { header?: rpcpb.ResponseHeader }): string[] => headerFields(message.header, hex);

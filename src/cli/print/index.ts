@@ -3,7 +3,6 @@
 
 import type { Printer } from "./output.js";
 
-export { hexId, quoteBytes, quoteText } from "#base";
 export * from "./go-format.js";
 export * from "./output.js";
 

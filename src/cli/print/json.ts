@@ -4,9 +4,8 @@
 
 import { mvccpb, rpcpb } from "#proto";
 import { type JsonValue, messageJson, toJson } from "./go-json.js";
-import type { Output, Streams } from "./output.js";
+import { type Output, type Streams, unsupported } from "./output.js";
 import { messageOf } from "./protobuf.js";
-import { unsupported } from "./unsupported.js";
 
 export function printJson(output: Output, streams: Streams): void {
   streams.out(`${toJson(jsonOf(output))}\n`);

@@ -4,6 +4,7 @@
 // its own representation for each format that it supports.
 
 import type { DescMessage, Message } from "@bufbuild/protobuf";
+import { ExitCode, ExitError } from "#base";
 import type { rpcpb } from "#proto";
 import type { JsonValue } from "./go-json.js";
 
@@ -46,3 +47,8 @@ export interface Streams {
 }
 
 export type Printer = (output: Output, streams: Streams) => void;
+
+/** Creates the error for an output format that a command does not support, with etcd's message. */
+export function unsupported(format: string): ExitError {
+  return new ExitError(ExitCode.BadFeature, `${format} not supported as output format`);
+}

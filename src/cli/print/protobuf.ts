@@ -2,10 +2,9 @@
 // Results that are not a single message do not support it.
 
 import { type DescMessage, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { ExitCode, ExitError } from "#base";
 import { rpcpb } from "#proto";
-import { ExitCode, ExitError } from "../command/command.js";
-import type { CustomOutput, Output, Streams } from "./output.js";
-import { unsupported } from "./unsupported.js";
+import { type CustomOutput, type Output, type Streams, unsupported } from "./output.js";
 
 const SCHEMAS = {
   get: rpcpb.RangeResponseSchema,

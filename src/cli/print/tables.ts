@@ -2,8 +2,7 @@
 // `top` and `throttle list` draw their tables with it too.
 
 import Table from "cli-table3";
-import type { Cells, Output, Streams } from "./output.js";
-import { unsupported } from "./unsupported.js";
+import { type Cells, type Output, type Streams, unsupported } from "./output.js";
 
 export function printTable(output: Output, streams: Streams): void {
   if (output.kind !== "custom" || output.table === undefined) throw unsupported("table");

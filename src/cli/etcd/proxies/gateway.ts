@@ -1,10 +1,11 @@
 // The command `etcd gateway start`, which runs a TCP proxy that forwards each connection to one of the
 // cluster's members. This file has its flags; the gateway itself is in #proxy.
 
+import { ExitCode, orExit } from "#base";
 import { defaultConfig } from "#embed";
 import { startGateway } from "#proxy";
 import { readPem } from "../../command/client-certificates.js";
-import { type CommandBody, ExitCode, orExit } from "../../command/command.js";
+import type { CommandBody } from "../../command/command.js";
 import { type Flag, type FlagValues, flag, parseEndpoints, SECOND } from "../../flags/index.js";
 import type { Streams } from "../../print/index.js";
 import { createProcessLogger } from "../process-logger.js";

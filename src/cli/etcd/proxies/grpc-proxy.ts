@@ -3,13 +3,13 @@
 // itself is in #proxy.
 
 import { X509Certificate } from "node:crypto";
-import type { Logger } from "#base";
+import { ExitCode, ExitError, type Logger, orExit } from "#base";
 import { type Certificates, loadCertificates } from "#certificates";
 import { type ClientConfig, discoverEndpoints, keepaliveOfFlag, type Pem, verifiedEndpoints } from "#client";
 import { defaultConfig } from "#embed";
 import { type GrpcProxyOptions, startGrpcProxy } from "#proxy";
 import { renewedCertificates } from "../../command/client-certificates.js";
-import { type CommandBody, ExitCode, ExitError, orExit } from "../../command/command.js";
+import type { CommandBody } from "../../command/command.js";
 import { type Flag, type FlagValues, flag, SECOND } from "../../flags/index.js";
 import { createProcessLogger } from "../process-logger.js";
 import { COMMON_FLAGS, type ProxyContext } from "./gateway.js";

@@ -1,8 +1,9 @@
 // Runs `etcd gateway start` or `etcd grpc-proxy start` as a process that serves until a signal terminates it.
 // These commands use etcdctl's flag syntax, and read neither environment variables nor a configuration file.
 
+import { ExitCode } from "#base";
 import { defaultConfig } from "#embed";
-import { type Command, type CommandBody, ExitCode } from "../../command/command.js";
+import type { Command, CommandBody } from "../../command/command.js";
 import { execute } from "../../command/execute.js";
 import { exit, PROCESS_STREAMS } from "../../command/process.js";
 import { notifyReady } from "../notify.js";

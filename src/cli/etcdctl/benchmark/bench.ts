@@ -3,8 +3,8 @@
 // generator.
 
 import { setTimeout as pause } from "node:timers/promises";
+import { badArgs, ExitCode, ExitError } from "#base";
 import type { Client } from "#client";
-import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import type { FlagValues } from "../../flags/index.js";
 import type { Context } from "../context.js";
 import type { Samples } from "./samples.js";

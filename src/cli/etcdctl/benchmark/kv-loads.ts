@@ -2,8 +2,8 @@
 // lease-keepalive. Each sends many requests concurrently and records their latencies.
 
 import { randomBytes, randomInt } from "node:crypto";
+import { badArgs } from "#base";
 import { type Client, type GetOptions, op } from "#client";
-import { badArgs } from "../../command/command.js";
 import type { FlagValues } from "../../flags/index.js";
 import { type Bench, flood, keyOf, type Load } from "./bench.js";
 import { Samples } from "./samples.js";

@@ -3,12 +3,11 @@
 // fails, or lacks the feature, is reported as such instead of failing the command.
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { utf8Text } from "#base";
+import { ExitCode, ExitError, utf8Text } from "#base";
 import { type Client, EtcdError } from "#client";
 import { withoutScheme } from "#diagnosis";
 import type { ClientLimit, Rates } from "#fairness";
 import { clientspb, StatusCode } from "#proto";
-import { ExitCode, ExitError } from "../../command/command.js";
 import type { Context } from "../context.js";
 
 export interface Activity extends Rates {

@@ -2,8 +2,9 @@
 // NOSPACE when its database exceeds the quota, and CORRUPT when the members' data differs.
 
 import { create } from "@bufbuild/protobuf";
+import { hexId } from "#base";
 import { rpcpb } from "#proto";
-import { field, hexId, type Output } from "../../print/index.js";
+import { field, type Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 
 const METHOD = rpcpb.Maintenance.method.alarm;

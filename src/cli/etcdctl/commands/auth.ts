@@ -2,6 +2,7 @@
 // its state. Users and roles are managed by user.ts and role.ts.
 
 import { readFile } from "node:fs/promises";
+import { badArgs, ExitCode, ExitError, orExit } from "#base";
 import { type Client, EtcdError } from "#client";
 import {
   ErrAuthFailed,
@@ -11,7 +12,6 @@ import {
   ErrUserAlreadyExist,
   rpcpb,
 } from "#proto";
-import { badArgs, ExitCode, ExitError, orExit } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";

@@ -14,8 +14,7 @@ import {
   periodsOf,
   splitEncoding,
 } from "#backup";
-import { formatTime } from "#base";
-import { badArgs, ExitCode, ExitError, orExit } from "../../command/command.js";
+import { badArgs, ExitCode, ExitError, formatTime, orExit } from "#base";
 import { flag, IDENTITY } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
 import { periodLines } from "../../print/periods.js";

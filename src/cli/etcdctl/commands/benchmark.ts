@@ -3,7 +3,8 @@
 // ../benchmark/.
 
 import { open, readFile, writeFile } from "node:fs/promises";
-import { badArgs, type Command, ExitCode, ExitError, orExit } from "../../command/command.js";
+import { badArgs, ExitCode, ExitError, orExit } from "#base";
+import type { Command } from "../../command/command.js";
 import { type Flag, flag, formatValue } from "../../flags/index.js";
 import { benchOf, type Load } from "../benchmark/bench.js";
 import { leaseKeepalive, put, range, stm, txnMixed, txnPut } from "../benchmark/kv-loads.js";

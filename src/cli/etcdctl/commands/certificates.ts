@@ -2,9 +2,9 @@
 // as files in a directory. It never contacts a member. This file defines the subcommands, and
 // ca/directory.ts implements them.
 
+import { badArgs, ExitCode, ExitError } from "#base";
 import { AUTHORITY_DAYS, CERTIFICATE_DAYS, CertificateDirectory, type Found, hostsOf } from "#ca";
 import type { Holder } from "#certificates";
-import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { type Flag, flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";

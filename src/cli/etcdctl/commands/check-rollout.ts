@@ -4,10 +4,9 @@
 // subcommand and lets the rollout proceed.
 
 import { setTimeout as pause } from "node:timers/promises";
-import { errorText } from "#base";
+import { badArgs, ExitCode, ExitError, errorText } from "#base";
 import { fetchPage } from "#client";
 import { metricsIn, samplesOf } from "#diagnosis";
-import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import type { Context, CtlCommand } from "../context.js";
 import { stepTimeoutMs } from "../doctor/facts.js";
 import { objectionTo, ROLLOUT_KINDS } from "../rollout.js";

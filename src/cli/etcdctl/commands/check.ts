@@ -6,11 +6,9 @@
 import { randomBytes } from "node:crypto";
 import { isatty } from "node:tty";
 import { SingleBar } from "cli-progress";
-import { errorText, utf8 } from "#base";
+import { ExitCode, ExitError, errorText, quoteText, utf8 } from "#base";
 import { type Client, EtcdError, fetchPage } from "#client";
-import { ExitCode, ExitError } from "../../command/command.js";
 import { type Flag, flag } from "../../flags/index.js";
-import { quoteText } from "../../print/index.js";
 import { flood } from "../benchmark/bench.js";
 import { Samples } from "../benchmark/samples.js";
 import { summaryOf } from "../benchmark/summary.js";

@@ -1,8 +1,8 @@
 // `etcdctl compaction`, which discards the key history before a revision. Reads and watches at older
 // revisions fail afterwards, and the space that the history used becomes free for reuse.
 
+import { ExitCode, ExitError } from "#base";
 import { rpcpb } from "#proto";
-import { ExitCode, ExitError } from "../../command/command.js";
 import { flag, parsed, parseInt64 } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
 

@@ -1,9 +1,9 @@
 // `etcdctl console`, which serves the web console on 127.0.0.1 until it is interrupted. It connects to the
 // cluster as an ordinary client, so it also works with clusters that do not serve a console themselves.
 
+import { ExitCode, orExit } from "#base";
 import { whenAborted } from "#client";
 import { serveConsole } from "#observability";
-import { ExitCode, orExit } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
 

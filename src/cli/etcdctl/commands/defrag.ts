@@ -1,9 +1,8 @@
 // `etcdctl defrag`, which asks running members to return the free space in their database files to the file
 // system. A failure at one endpoint is reported, and the remaining endpoints are still defragmented.
 
+import { ExitCode, ExitError, formatDuration } from "#base";
 import { EtcdError } from "#client";
-import { ExitCode, ExitError } from "../../command/command.js";
-import { formatDuration } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { CLUSTER_FLAG, chosenTargets, queryAt } from "./endpoint.js";
 

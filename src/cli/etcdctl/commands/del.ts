@@ -1,12 +1,12 @@
 // `etcdctl del`, which deletes a key, a prefix or a range. `etcdctl txn` uses the same flags and request
 // builder for its `del` lines.
 
-import { rawBytes } from "#base";
+import { badArgs, quoteText, rawBytes } from "#base";
 import { deleteRequest, encodeDelete } from "#client";
 import type { DeleteRangeRequest } from "#proto";
-import { badArgs, type Invocation } from "../../command/command.js";
+import type { Invocation } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
-import { type Output, quoteText } from "../../print/index.js";
+import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 
 const GRACE_MS = 2000;

@@ -2,12 +2,10 @@
 // both sides in key order, and reads a cluster one page at a time, so the cluster's keys need not fit in
 // memory.
 
-import { compareBytes, rawBytes } from "#base";
+import { badArgs, compareBytes, ExitCode, ExitError, quoteBytes, rawBytes } from "#base";
 import { type Client, type KeyValue, pagesOf } from "#client";
-import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { flag, parseEndpoints } from "../../flags/index.js";
 import { pointOrLatest } from "../../flags/points.js";
-import { quoteBytes } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { fieldOf } from "../entries.js";
 import { exitOnFailure } from "../failure.js";

@@ -3,6 +3,7 @@
 // transient faults have either cleared or persisted.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { ExitError } from "#base";
 import type { Client } from "#client";
 import {
   diagnose,
@@ -15,7 +16,6 @@ import {
   healthOf,
   Patience,
 } from "#diagnosis";
-import { ExitError } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { examine, openReader, stepTimeoutMs } from "../doctor/facts.js";

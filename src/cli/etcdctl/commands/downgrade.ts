@@ -1,8 +1,8 @@
 // `etcdctl downgrade validate`, `enable` and `cancel`, which check, start and cancel the downgrade of a
 // cluster to the previous minor version. Once it is enabled, the members can be replaced with that version.
 
+import { badArgs } from "#base";
 import { rpcpb } from "#proto";
-import { badArgs } from "../../command/command.js";
 import type { Context, CtlCommand } from "../context.js";
 
 const METHOD = rpcpb.Maintenance.method.downgrade;

@@ -1,12 +1,10 @@
 // `etcdctl du`, which shows how many keys, bytes and revisions each prefix has, like `du` for a file system.
 // It reads all keys page by page at one revision, and adds them up with ../sizes.ts.
 
-import { rawBytes } from "#base";
+import { badArgs, quoteBytes, rawBytes } from "#base";
 import { pagesOf } from "#client";
 import { size } from "#text";
-import { badArgs } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
-import { quoteBytes } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { fieldOf } from "../entries.js";
 import { KeySizes, type SizeTree } from "../sizes.js";

@@ -1,9 +1,8 @@
 // `etcdctl elect`, which campaigns in a leader election and then stays the leader until it is interrupted.
 // With --listen it only observes the election, and prints each leader.
 
-import { rawBytes } from "#base";
+import { badArgs, ExitCode, ExitError, rawBytes } from "#base";
 import { Election, whenAborted } from "#client";
-import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { currentKey, inSession, rangeOutput } from "./claims.js";

@@ -2,7 +2,7 @@
 // separately, or with --cluster each member, and print one result per endpoint. A failure at one does not
 // stop the others.
 
-import { errorText } from "#base";
+import { ExitCode, ExitError, errorText, formatDuration, hexId, quoteText } from "#base";
 import { type CallOptions, type Client, EtcdError, fetchPage, parseEndpoint } from "#client";
 import {
   ErrNotSupportedForLearner,
@@ -14,11 +14,10 @@ import {
   StatusCode,
 } from "#proto";
 import { size } from "#text";
-import { ExitCode, ExitError } from "../../command/command.js";
-import { type Flag, flag, formatDuration } from "../../flags/index.js";
+import { type Flag, flag } from "../../flags/index.js";
 import { headerFields } from "../../print/fields.js";
 import { messageJson } from "../../print/go-json.js";
-import { field, hexId, quoteText } from "../../print/index.js";
+import { field } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { probeRead } from "../probe-read.js";
 

@@ -1,9 +1,8 @@
 // `etcdctl export`, which writes all keys under a prefix to standard output as JSON lines (../entries.ts),
 // for `etcdctl import` or other tools. It reads page by page at one revision, so the result is consistent.
 
-import { rawBytes } from "#base";
+import { badArgs, rawBytes } from "#base";
 import { pagesOf } from "#client";
-import { badArgs } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import { pointOrLatest } from "../../flags/points.js";
 import type { Context, CtlCommand } from "../context.js";

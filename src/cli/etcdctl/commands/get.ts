@@ -1,10 +1,10 @@
 // `etcdctl get`, which reads a key, a prefix or a range, with etcd's flags for sorting, filtering and past
 // revisions. `etcdctl txn` uses the same flags and request builder for its `get` lines.
 
-import { rawBytes } from "#base";
+import { badArgs, ExitCode, ExitError, rawBytes } from "#base";
 import { encodeRange, type GetOptions, rangeRequest, rangeResponseIn } from "#client";
 import type { RangeRequest } from "#proto";
-import { badArgs, ExitCode, ExitError, type Invocation } from "../../command/command.js";
+import type { Invocation } from "../../command/command.js";
 import { type Flag, flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";

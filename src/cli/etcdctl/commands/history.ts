@@ -2,7 +2,7 @@
 // the cluster's history, because only they know who made a change.
 
 import type { BackupReader, Beginning, RestorePoint } from "#backup";
-import { formatTime } from "#base";
+import { badArgs, ExitCode, ExitError, formatTime, orExit, quoteBytes, quoteText } from "#base";
 import {
   type Change,
   type Checked,
@@ -12,9 +12,7 @@ import {
   readingBackups,
   type Selection,
 } from "#undo";
-import { badArgs, ExitCode, ExitError, orExit } from "../../command/command.js";
 import { pointFlags, pointOf, TIMES_HELP } from "../../flags/points.js";
-import { quoteBytes, quoteText } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { fieldOf } from "../entries.js";
 import { openBackupsOf, pastOf, quietClient, SELECTION_FLAGS, SOURCE_FLAGS, selectionOf } from "../past.js";

@@ -1,7 +1,7 @@
 // Parses the lease ids and member ids that etcdctl commands take as arguments. Both are hexadecimal 64-bit
 // numbers, signed for leases and unsigned for members, and the error messages are etcd's.
 
-import { badArgs } from "../../command/command.js";
+import { badArgs } from "#base";
 import { parsed, parseInt64, parseUint } from "../../flags/index.js";
 
 export const hexUint = (text: string): bigint => parseUint(text, 16);

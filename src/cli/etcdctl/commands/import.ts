@@ -3,11 +3,9 @@
 // change by another client.
 
 import { createReadStream } from "node:fs";
-import { rawText } from "#base";
+import { badArgs, ExitCode, ExitError, quoteBytes, rawText } from "#base";
 import { type Client, compare, op } from "#client";
-import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { flag, parsed } from "../../flags/index.js";
-import { quoteBytes } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { type Entry, entryOf } from "../entries.js";
 import { LineReader } from "../line-reader.js";

@@ -3,13 +3,12 @@
 // and exit codes.
 
 import { create, type DescMessage } from "@bufbuild/protobuf";
-import { utf8 } from "#base";
+import { badArgs, ExitCode, quoteBytes, utf8 } from "#base";
 import type { KeepAliveResponse } from "#client";
 import { headerMessage, rpcpb } from "#proto";
-import { badArgs, ExitCode } from "../../command/command.js";
 import { flag, parsed, parseInt64 } from "../../flags/index.js";
 import { flatJson } from "../../print/go-json.js";
-import { field, leaseField, leaseHex, type Output, quoteBytes } from "../../print/index.js";
+import { field, leaseField, leaseHex, type Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { exitOnFailure } from "../failure.js";
 import { parseLeaseId } from "./ids.js";

@@ -1,9 +1,8 @@
 // `etcdctl lock`, which acquires a distributed lock and holds it until it is interrupted. If a command is
 // given, it runs that command while holding the lock, and then releases it.
 
-import { rawBytes, rawText } from "#base";
+import { badArgs, ExitCode, ExitError, rawBytes, rawText } from "#base";
 import { Mutex, whenAborted } from "#client";
-import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import { runChild } from "../child.js";
 import type { Context, CtlCommand } from "../context.js";

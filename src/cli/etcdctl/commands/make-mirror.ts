@@ -1,9 +1,8 @@
 // `etcdctl make-mirror`, which copies keys to another cluster and then keeps replicating their changes. This
 // file connects to both clusters and prints the progress; the client's `mirror` does the copying.
 
-import { rawBytes } from "#base";
+import { badArgs, rawBytes } from "#base";
 import { mirror } from "#client";
-import { badArgs } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import { credentialsOf, tlsOf } from "../connection.js";
 import type { Context, CtlCommand } from "../context.js";

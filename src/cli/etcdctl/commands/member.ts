@@ -2,13 +2,12 @@
 // membership. `add` also prints the environment variables with which the new member must be started.
 
 import type { DescMethod, Message } from "@bufbuild/protobuf";
-import { splitAddresses } from "#base";
+import { badArgs, ExitCode, ExitError, hexId, quoteText, splitAddresses } from "#base";
 import { EtcdError } from "#client";
 import { ErrUnhealthy, isStandby, rpcpb, standbyAddRequest } from "#proto";
-import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { type Flag, flag } from "../../flags/index.js";
 import { messageJson, RawJson } from "../../print/go-json.js";
-import { type CustomOutput, field, hexId, type Output, quoteText } from "../../print/index.js";
+import { type CustomOutput, field, type Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { CONSISTENCY_FLAG, isSerializable } from "./get.js";
 import { parseMemberId } from "./ids.js";

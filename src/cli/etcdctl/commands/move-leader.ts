@@ -1,11 +1,11 @@
 // `etcdctl move-leader`, which transfers the Raft leadership to another member, for example before
 // maintenance. The current leader must be among the endpoints.
 
+import { badArgs, hexId } from "#base";
 import { type Client, EtcdError } from "#client";
 import { rpcpb } from "#proto";
-import { badArgs } from "../../command/command.js";
 import { parsed } from "../../flags/index.js";
-import { hexId, type Output } from "../../print/index.js";
+import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { clientAt } from "./endpoint.js";
 import { hexUint } from "./ids.js";

@@ -1,10 +1,10 @@
 // `etcdctl put`, which writes one key, with the value from an argument or from standard input. `etcdctl txn`
 // uses the same flags and request builder for its `put` lines.
 
-import { rawBytes } from "#base";
+import { badArgs, rawBytes } from "#base";
 import { encodePut, putRequest } from "#client";
 import type { PutRequest } from "#proto";
-import { badArgs, type Invocation } from "../../command/command.js";
+import type { Invocation } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";

@@ -1,11 +1,10 @@
 // `etcdctl quota list`, `set` and `reset`, which show the use of the prefixes of --prefix-quotas, and raise single
 // limits. A raised limit is an ordinary key. Each member enforces its own flag, so all of them are asked.
 
-import { rawBytes, rawText } from "#base";
+import { badArgs, ExitCode, ExitError, rawBytes, rawText } from "#base";
 import { parseQuotaSize } from "#config";
 import { type clientspb, QUOTA_KEY_PREFIX } from "#proto";
 import { shellWord, size } from "#text";
-import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { parsed } from "../../flags/index.js";
 import { draw } from "../../print/tables.js";
 import { MemberReports, type MemberResponse, UNSUPPORTED } from "../clients/reports.js";

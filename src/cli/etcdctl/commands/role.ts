@@ -2,12 +2,11 @@
 // roles of RBAC. A role has read or write permissions on key ranges, and user.ts grants roles to users.
 
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
-import { rawBytes, utf8, utf8Text } from "#base";
+import { badArgs, quoteBytes, quoteText, rawBytes, utf8, utf8Text } from "#base";
 import { type Client, prefixEnd, type UnaryMethod } from "#client";
 import { authpb, rpcpb } from "#proto";
-import { badArgs } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
-import { field, type Output, quoteBytes, quoteText } from "../../print/index.js";
+import { field, type Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 
 const METHOD = rpcpb.Auth.method;

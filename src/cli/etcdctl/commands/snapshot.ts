@@ -4,10 +4,10 @@
 
 import { renameSync, statSync } from "node:fs";
 import { realpath, stat } from "node:fs/promises";
-import { type DiskFile, errorCode, errorText } from "#base";
+import { type DiskFile, ExitCode, ExitError, errorCode, errorText } from "#base";
 import { type Client, EtcdError } from "#client";
 import { allOrNothing, hasTrailer, NodeDisk, readBack, syncName, writeLong } from "#storage";
-import { type Command, ExitCode, ExitError } from "../../command/command.js";
+import type { Command } from "../../command/command.js";
 import type { Context, CtlCommand } from "../context.js";
 
 export const SNAPSHOT: CtlCommand = {

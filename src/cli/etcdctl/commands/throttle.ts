@@ -2,11 +2,10 @@
 // A limit is sent to one member and replicated to the others. Only etcd-ts members enforce it, so the command
 // warns about every member that does not report.
 
-import { formatDuration, parseBytes, quoteText } from "#base";
+import { badArgs, ExitCode, ExitError, formatDuration, parseBytes, quoteText } from "#base";
 import { EtcdError } from "#client";
 import { ANY_CLIENT, type ClientLimit, limitFault, normalAddress, targetOf } from "#fairness";
 import { clientspb, StatusCode } from "#proto";
-import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { flag, SECOND } from "../../flags/index.js";
 import { failuresText, limitsTable, ratesText } from "../clients/print.js";
 import { MemberReports, type ReportedLimit, UNSUPPORTED } from "../clients/reports.js";

@@ -4,9 +4,9 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { isatty } from "node:tty";
+import { badArgs } from "#base";
 import { behindOf, type ClusterFacts, figureOf, type MemberFacts } from "#diagnosis";
 import { size } from "#text";
-import { badArgs } from "../../command/command.js";
 import { flag, SECOND } from "../../flags/index.js";
 import { draw } from "../../print/tables.js";
 import { clientsText } from "../clients/print.js";

@@ -2,11 +2,10 @@
 // #trial does the work. This file has the flags, the signals, the output and the exit code.
 
 import { dirname } from "node:path";
-import { errorText, NODE_CLOCK } from "#base";
+import { badArgs, ExitCode, ExitError, errorText, NODE_CLOCK } from "#base";
 import { defaultConfig } from "#config";
 import { dataDirPaths, NodeDisk, useNativeCrc32c } from "#storage";
 import { connectTo, progressText, type Report, reportText, Trial, TrialError, Workspace } from "#trial";
-import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { flag, SECOND } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { inspectRunning } from "../takeover/takeover.js";

@@ -2,13 +2,13 @@
 // terminated by an empty line: the conditions, the operations to run if all are true, and the operations to
 // run otherwise.
 
-import { rawBytes } from "#base";
+import { ExitCode, ExitError, quoteText, rawBytes } from "#base";
 import { type CompareOperator, compare, encodeTxn, type TxnOp, txnRequest } from "#client";
 import type { Compare } from "#proto";
-import { ExitCode, ExitError, type Invocation } from "../../command/command.js";
+import type { Invocation } from "../../command/command.js";
 import { parseFlags } from "../../command/pflag.js";
 import { clampToNumber, FlagError, FlagValues, flag, parsed, parseInt64 } from "../../flags/index.js";
-import { type Output, quoteText } from "../../print/index.js";
+import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { splitWords, unquote } from "../words.js";
 import { DEL, delRequest } from "./del.js";

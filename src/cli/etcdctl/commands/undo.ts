@@ -1,9 +1,9 @@
 // `etcdctl undo`, which brings a prefix back to an earlier state while the cluster serves. It shows a plan
 // (undo/plan.ts), asks for confirmation, and writes the plan in guarded transactions (undo/writer.ts).
 
+import { badArgs, ExitCode, ExitError } from "#base";
 import { type Client, EtcdError } from "#client";
 import { type Prepared, prepare, type Request, UndoWriter } from "#undo";
-import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import { pointFlags, pointOf, TIMES_HELP } from "../../flags/points.js";
 import type { Context, CtlCommand } from "../context.js";

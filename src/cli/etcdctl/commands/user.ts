@@ -2,8 +2,8 @@
 // users of RBAC. None of them has a timeout, because the time to hash a password depends on the server's
 // bcrypt cost.
 
+import { badArgs } from "#base";
 import { rpcpb } from "#proto";
-import { badArgs } from "../../command/command.js";
 import { type Flag, flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";

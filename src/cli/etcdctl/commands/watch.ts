@@ -3,7 +3,7 @@
 // environment, but not from both. With -i, watch requests are read from standard input.
 
 import { create } from "@bufbuild/protobuf";
-import { rawBytes } from "#base";
+import { badArgs, ExitCode, ExitError, quoteBytes, quoteText, rawBytes } from "#base";
 import {
   type Client,
   EtcdError,
@@ -13,10 +13,8 @@ import {
   type WatchResponse,
 } from "#client";
 import { headerMessage, keyValueMessage, mvccpb, rpcpb } from "#proto";
-import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { parseFlags } from "../../command/pflag.js";
 import { type Flag, FlagError, FlagValues, flag } from "../../flags/index.js";
-import { quoteBytes, quoteText } from "../../print/index.js";
 import { runChild } from "../child.js";
 import { type Context, type CtlCommand, WATCH_KEY, WATCH_RANGE_END } from "../context.js";
 import { splitWords } from "../words.js";

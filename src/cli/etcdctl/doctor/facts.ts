@@ -4,7 +4,7 @@
 // even if members are frozen. A step that cannot run is reported, so that an incomplete examination does not
 // pass for a healthy cluster.
 
-import { errorText } from "#base";
+import { ExitError, errorText } from "#base";
 import { type Client, type ClientConfig, EtcdError, rpcConnector } from "#client";
 import {
   type ClusterFacts,
@@ -22,7 +22,6 @@ import {
   unlistedMembers,
 } from "#diagnosis";
 import { ErrUserEmpty } from "#proto";
-import { ExitError } from "../../command/command.js";
 import type { Context } from "../context.js";
 import { type Access, type Probed, probe, scrape, withStatus } from "./endpoints.js";
 

@@ -5,8 +5,7 @@
 
 import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { errorText } from "#base";
-import { ExitError } from "../../command/command.js";
+import { ExitError, errorText } from "#base";
 import { become } from "../../command/privileges.js";
 import type { Context } from "../context.js";
 import { type Found, findEtcd } from "./find.js";

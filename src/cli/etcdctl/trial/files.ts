@@ -12,8 +12,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname } from "node:path";
+import { badArgs } from "#base";
 import type { Report } from "#trial";
-import { badArgs } from "../../command/command.js";
 
 /** False if either path leads nowhere, or may not be followed. */
 export function isSameFile(a: string, b: string): boolean {

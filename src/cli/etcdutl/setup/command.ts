@@ -2,8 +2,9 @@
 // commands that install them. It contacts no machine.
 
 import { randomBytes } from "node:crypto";
+import { badArgs } from "#base";
 import { shellWord } from "#text";
-import { badArgs, type CommandBody } from "../../command/command.js";
+import type { CommandBody } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import type { Context } from "../context.js";
 import { CLIENT_VARIABLES, ROOT_PASSWORD, SetupDirectory } from "./directory.js";
