@@ -71,7 +71,8 @@ export class Context {
   }
 
   printer(): Promise<Printer> {
-    this.printing ??= this.choosePrinter();
+    this.readEnvironment();
+    this.printing ??= printerFor(this.flags.text("write-out"));
     return this.printing;
   }
 
@@ -98,7 +99,7 @@ export class Context {
    * Prints a result now, for commands that have several. A slow reader applies backpressure to the command.
    */
   async print(output: Output): Promise<void> {
-    (await this.printer())(output, this.streams);
+    (await this.printer())(output, this.streams, this.flags.bool("hex"));
     await this.streams.drained?.();
   }
 
@@ -162,12 +163,6 @@ export class Context {
     const connection = await connectionOf(this.flags, this.host);
     await this.printer(); // An unknown output format must fail the command before its first call.
     return connection;
-  }
-
-  private async choosePrinter(): Promise<Printer> {
-    this.readEnvironment();
-    const printer = await printerFor(this.flags.text("write-out"), this.flags.bool("hex"));
-    return printer ?? Promise.reject(new ExitError(ExitCode.BadFeature, "unsupported output format"));
   }
 
   private readEnvironment(): void {

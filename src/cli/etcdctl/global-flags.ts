@@ -3,13 +3,13 @@
 // commands omits them.
 
 import { type Flag, flag, parseEndpoints, SECOND } from "../flags/index.js";
-import { FORMATS } from "../print/index.js";
+import { WRITE_OUT } from "../print/index.js";
 
 // biome-ignore format: a table, one flag a line
 const FLAGS: readonly Flag[] = [
   flag("endpoints", ["127.0.0.1:2379"], "client URLs or HOST:PORT addresses of the members, separated by commas", { parse: parseEndpoints }),
   flag("debug", false, "first print the values of these flags, including any password"),
-  flag("write-out", "simple", "output format: simple, table, json, fields or protobuf", { short: "w", values: FORMATS }),
+  WRITE_OUT,
   flag("hex", false, "show keys and values in hexadecimal"),
   flag("dial-timeout", 2 * SECOND, "how long to wait for a connection", { type: "duration" }),
   flag("command-timeout", 5 * SECOND, "how long to wait for a response; watches and other commands that keep running have no limit", { type: "duration" }),

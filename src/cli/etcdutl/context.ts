@@ -2,10 +2,10 @@
 // a method that prints a one-row result in the selected output format.
 
 import { statSync } from "node:fs";
-import { ExitCode, ExitError, type Logger } from "#base";
+import type { Logger } from "#base";
 import { CommandLineError, type Path } from "../command/find.js";
 import { type Flag, type FlagValues, flag } from "../flags/index.js";
-import { FORMATS, field, printerFor, type Streams } from "../print/index.js";
+import { field, printerFor, type Streams } from "../print/index.js";
 
 export const CONFIG_FILE: Flag = flag(
   "config-file",
@@ -49,7 +49,7 @@ export class Context {
 
   /** Prints a result that has one row. */
   async print(...columns: readonly Column[]): Promise<undefined> {
-    const printer = await printerFor(this.flags.text("write-out"), false);
+    const printer = await printerFor(this.flags.text("write-out"));
     const cells = columns.map(({ value, text }) => text ?? String(value));
     const response = {
       kind: "custom",
@@ -57,13 +57,12 @@ export class Context {
       fields: columns.map((one) => field(one.field, one.value)),
       json: () => Object.fromEntries(columns.map(({ json, value }) => [json, value])),
     } as const;
-    printer?.(response, this.streams);
+    printer(response, this.streams, false);
   }
 
   /** Rejects a missing file or an unknown output format before any work is done. */
-  check(path: string): void {
+  async check(path: string): Promise<void> {
     if (!path.startsWith("s3://")) statSync(path);
-    if (FORMATS.includes(this.flags.text("write-out"))) return;
-    throw new ExitError(ExitCode.BadFeature, "unsupported output format");
+    await printerFor(this.flags.text("write-out"));
   }
 }

@@ -94,7 +94,7 @@ ${IN_A_BUCKET}`,
 async function status(context: Context): Promise<undefined> {
   if (context.args.length !== 1) throw badArgs("snapshot status requires exactly one argument");
   const [path] = context.args;
-  context.check(path);
+  await context.check(path);
   const { snapshotStatus } = await import("#offline");
   const { loadIdentities, withSnapshotFile } = await import("#backup");
   const copy = join(tmpdir(), `etcd-status-${randomUUID()}.db`);
@@ -112,7 +112,7 @@ async function status(context: Context): Promise<undefined> {
 
 async function verify(context: Context): Promise<undefined> {
   const path = context.file();
-  context.check(path);
+  await context.check(path);
   const { isLocation, loadIdentities, verifySnapshot } = await import("#backup");
   if (await isLocation(path)) return verifyAll(context, path);
   const { revision, keys, users, members } = await verifySnapshot(

@@ -8,7 +8,7 @@ import type { Command } from "../command/command.js";
 import { HELP_FLAG } from "../command/find.js";
 import { asOwnerOf } from "../command/privileges.js";
 import { type Flag, flag, parsed, parseInt64, SECOND } from "../flags/index.js";
-import { FORMATS } from "../print/index.js";
+import { WRITE_OUT } from "../print/index.js";
 import type { Context } from "./context.js";
 
 const GLOBAL_FLAGS: readonly Flag[] = [
@@ -20,10 +20,7 @@ const GLOBAL_FLAGS: readonly Flag[] = [
       type: "duration",
     },
   ),
-  flag("write-out", "simple", "output format: simple, table, json, fields or protobuf", {
-    short: "w",
-    values: FORMATS,
-  }),
+  WRITE_OUT,
 ];
 
 export const ROOT: Command<Context> = {
@@ -102,7 +99,7 @@ async function defrag(context: Context): Promise<undefined> {
 
 async function hashKv(context: Context): Promise<undefined> {
   const path = context.file();
-  context.check(path);
+  await context.check(path);
   const { hashKvOfFile } = await import("#offline");
   const { hash, revision, compactRevision } = hashKvOfFile(path, context.flags.number("rev"));
   const compacted = { json: "compactRevision", field: "Compact revision", header: "compact revision" };

@@ -5,9 +5,9 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { hexId, quoteBytes, quoteText } from "#base";
 import { mvccpb, rpcpb } from "#proto";
 import { field as f, leaseField } from "./go-format.js";
-import { type Output, type Printer, unsupported } from "./output.js";
+import { type Output, type Streams, unsupported } from "./output.js";
 
-export function fieldsPrinter(hex: boolean): Printer {
+export function printFields(output: Output, streams: Streams, hex: boolean): void {
   const header = (message: { header?: rpcpb.ResponseHeader }): string[] => headerFields(message.header, hex);
   const keyValue = (prefix: string, kv: mvccpb.KeyValue | undefined): string[] =>
     kv === undefined
@@ -31,14 +31,13 @@ export function fieldsPrinter(hex: boolean): Printer {
     ...r.prevKvs.flatMap((kv) => keyValue("Prev", kv)),
   ];
   const txn = (r: rpcpb.TxnResponse): string[] => {
-    const lines = [...header(r), f("Succeeded", r.succeeded)];
-    for (const { response } of r.responses) {
-      if (response.case === "responseDeleteRange") lines.push(...del(response.value));
-      else if (response.case === "responsePut") lines.push(...put(response.value));
-      else if (response.case === "responseRange") lines.push(...get(response.value));
-      else lines.push(f("Unknown", quoteText(String(response.case))));
-    }
-    return lines;
+    const results = r.responses.flatMap(({ response }) => {
+      if (response.case === "responseDeleteRange") return del(response.value);
+      if (response.case === "responsePut") return put(response.value);
+      if (response.case === "responseRange") return get(response.value);
+      return [f("Unknown", quoteText(String(response.case)))];
+    });
+    return [...header(r), f("Succeeded", r.succeeded), ...results];
   };
   const watch = (r: rpcpb.WatchResponse): string[] => [
     ...header(r),
@@ -48,7 +47,7 @@ export function fieldsPrinter(hex: boolean): Printer {
       ...keyValue("", kv),
     ]),
   ];
-  const linesOf = (output: Output): readonly string[] => {
+  const lines = (): readonly string[] => {
     switch (output.kind) {
       case "get":
         return get(fromBinary(rpcpb.RangeResponseSchema, output.bytes));
@@ -67,12 +66,7 @@ export function fieldsPrinter(hex: boolean): Printer {
       }
     }
   };
-  return (output, streams) =>
-    streams.out(
-      linesOf(output)
-        .map((line) => `${line}\n`)
-        .join(""),
-    );
+  streams.out([...lines(), ""].join("\n"));
 }
 
 export function headerFields(header: rpcpb.ResponseHeader | undefined, hex: boolean): string[] {

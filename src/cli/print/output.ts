@@ -46,7 +46,8 @@ export interface Streams {
   drained?(): Promise<void>;
 }
 
-export type Printer = (output: Output, streams: Streams) => void;
+/** @param hex whether keys, values and IDs are shown in hexadecimal */
+export type Printer = (output: Output, streams: Streams, hex: boolean) => void;
 
 /** Creates the error for an output format that a command does not support, with etcd's message. */
 export function unsupported(format: string): ExitError {

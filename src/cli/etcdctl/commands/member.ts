@@ -6,7 +6,7 @@ import { badArgs, ExitCode, ExitError, hexId, quoteText, splitAddresses } from "
 import { EtcdError } from "#client";
 import { ErrUnhealthy, isStandby, rpcpb, standbyAddRequest } from "#proto";
 import { type Flag, flag } from "../../flags/index.js";
-import { messageJson, RawJson } from "../../print/go-json.js";
+import { messageJson } from "../../print/go-json.js";
 import { type CustomOutput, field, type Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { CONSISTENCY_FLAG, isSerializable } from "./get.js";
@@ -187,14 +187,8 @@ function changeOf(
 
 /** Builds the output for a response that lists the members. With --hex, the ids in JSON are hexadecimal. */
 function outputOf({ flags }: Context, { output }: DescMethod, message: MembersResponse): CustomOutput {
-  const response: CustomOutput = { kind: "custom", schema: output, message };
-  if (!flags.bool("hex")) return response;
-  const ids = /"(ID|cluster_id|member_id)":(\d+)/g;
-  const inHex = (_: string, name: string, id: string): string => `"${name}":"${hexId(BigInt(id))}"`;
-  return {
-    ...response,
-    json: () => new RawJson(messageJson(output, message).text.replace(ids, inHex)),
-  };
+  const inHex = flags.bool("hex") ? ["ID", "cluster_id", "member_id"] : [];
+  return { kind: "custom", schema: output, message, json: () => messageJson(output, message, inHex) };
 }
 
 function memberId(context: Context): bigint {
