@@ -1,11 +1,10 @@
 // Reads the past that a running cluster still has: keys at old revisions, their changes through a watch, and
 // the times of revisions from a member's timeline. All but the times work on the Go etcd too.
 
-import { ExitCode, ExitError } from "#base";
+import { ExitCode, ExitError, latin1Text } from "#base";
 import { type CallOptions, type Client, EtcdError, OPEN_END, WatchCanceledError } from "#client";
 import { ErrCompacted, type KeyValue, type ResponseHeader, StatusCode, timelinepb } from "#proto";
 import { combinedMarks, type Mark, timeOfChange } from "./marks.js";
-import { mapKeyOf } from "./plan.js";
 import type { Selection } from "./selection.js";
 
 const PAGE_KEYS = 1000;
@@ -127,11 +126,11 @@ export class ClusterHistory {
     const change = { revision, timeMs, user: undefined };
     const remaining = new Set<string>();
     for await (const kv of this.keysAt(revision)) {
-      remaining.add(mapKeyOf(kv.key));
+      remaining.add(latin1Text(kv.key));
       if (kv.modRevision === revision) yield { ...change, key: kv.key, after: kv };
     }
     for await (const { key } of this.keysAt(revision - 1))
-      if (!remaining.has(mapKeyOf(key))) yield { ...change, key, after: undefined };
+      if (!remaining.has(latin1Text(key))) yield { ...change, key, after: undefined };
   }
 
   /** Returns the timeline on which the endpoints agree. The Go etcd has none. */

@@ -1,9 +1,10 @@
 // Tests which deletions belong to a mistake. "-a@5" deletes the key a at second 5, and "+a" writes it at an unknown time.
 
 import { expect, test } from "vitest";
+import { latin1Text } from "#base";
 import { type KeyValue, NO_LEASE } from "#proto";
 import { mistakeOf } from "./mistake.js";
-import { mapKeyOf, planUndo } from "./plan.js";
+import { planUndo } from "./plan.js";
 
 const kvOf = (name: string) => ({ key: Buffer.from(name) as Uint8Array, lease: NO_LEASE }) as KeyValue;
 
@@ -29,6 +30,6 @@ test.each([
   const keys = { atTarget: new Map([..."abc"].map((name) => [name, kvOf(name)])), current: new Map() };
   const mistake = await mistakeOf(changes, keys, 1, given);
   const plan = planUndo({ ...mistake, ...keys, liveLeases: new Set(), overwritesConflicts: false });
-  expect(plan.conflicts.map(({ key }) => mapKeyOf(key)).join("")).toBe(conflicts);
+  expect(plan.conflicts.map(({ key }) => latin1Text(key)).join("")).toBe(conflicts);
   expect(mistake.mayContinue).toBe(mayContinue);
 });

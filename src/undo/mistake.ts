@@ -2,8 +2,9 @@
 // changed the selected keys. A deletion often takes many revisions, so if that revision began one, it continues
 // until the deletions pause. Only their times tell a later decision from a loop or a controller.
 
+import { latin1Text } from "#base";
 import type { Change, Gap } from "./cluster-history.js";
-import { type Facts, mapKeyOf } from "./plan.js";
+import type { Facts } from "./plan.js";
 
 /** Twice the time that Kubernetes gives a pod to stop, by default. */
 const PAUSE_MS = 60_000;
@@ -39,7 +40,7 @@ export async function mistakeOf(
       continue;
     }
     if (until === undefined) [until, lastMs] = [change.revision, change.timeMs];
-    const name = mapKeyOf(change.key);
+    const name = latin1Text(change.key);
     if (!atTarget.has(name)) continue;
     if (change.revision === until) firstKeys.add(name);
     if (change.after !== undefined) {

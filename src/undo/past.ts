@@ -11,6 +11,7 @@ import {
   formatTime,
   hexId,
   isInFuture,
+  latin1Text,
   markAt,
   orExit,
   quoteBytes,
@@ -19,7 +20,7 @@ import type { CallOptions, Client } from "#client";
 import type { KeyValue } from "#proto";
 import { type Change, ClusterHistory, type Gap } from "./cluster-history.js";
 import { timeOfChange } from "./marks.js";
-import { type Keys, mapKeyOf } from "./plan.js";
+import type { Keys } from "./plan.js";
 import { contradiction } from "./same-history.js";
 import type { Selection } from "./selection.js";
 
@@ -269,6 +270,6 @@ export async function* readingBackups<T>(items: AsyncIterable<T>): AsyncGenerato
 
 export async function collect(kvs: AsyncIterable<KeyValue>): Promise<Keys> {
   const keys = new Map<string, KeyValue>();
-  for await (const kv of kvs) keys.set(mapKeyOf(kv.key), kv);
+  for await (const kv of kvs) keys.set(latin1Text(kv.key), kv);
   return keys;
 }

@@ -6,7 +6,7 @@
 import { compareBytes } from "#base";
 import { type KeyValue, NO_LEASE } from "#proto";
 
-/** Keys, indexed by `mapKeyOf`. */
+/** Keys, indexed by `latin1Text`. */
 export type Keys = ReadonlyMap<string, KeyValue>;
 
 export interface Facts {
@@ -85,9 +85,4 @@ function stepFor({ atTarget, current, deletedAt }: Facts, name: string): Step | 
 export function isSame(a: KeyValue | undefined, b: KeyValue | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;
   return a.lease === b.lease && compareBytes(a.value, b.value) === 0;
-}
-
-/** Returns a string with one character for each byte of the key, for use in a Map. */
-export function mapKeyOf(key: Uint8Array): string {
-  return Buffer.from(key).toString("latin1");
 }

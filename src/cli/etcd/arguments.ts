@@ -18,13 +18,13 @@ import { JOURNAL } from "#observability";
 import {
   applyEnvironment,
   CONFLICT_TEXT,
+  type Environment,
   envName,
   FlagError,
-  type FlagValues,
+  FlagValues,
   goFlagReason,
   parseGoFlags,
   UNRECOGNIZED_TEXT,
-  FlagValues as Values,
 } from "../flags/index.js";
 import { applyAutoCompaction } from "./auto-compaction.js";
 import { ConfigFile } from "./config-file.js";
@@ -48,8 +48,6 @@ export type ParsedArguments =
   | { readonly kind: "invalid"; readonly reason: string; readonly notices: readonly Notice[] }
   /** Log the notices, the last of which gives the reason, and exit with code 1. */
   | { readonly kind: "fatal"; readonly notices: readonly Notice[] };
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
  * @param args without the program's name
@@ -125,7 +123,7 @@ function configure(
   const notices: Notice[] = [];
   const file = given.text("config-file") || (env["ETCD_CONFIG_FILE"] ?? "");
   const flags = [...ETCD_FLAGS, ...oldFlags];
-  const values = new Values(ACCEPTED_FLAGS);
+  const values = new FlagValues(ACCEPTED_FLAGS);
   for (const { name } of ACCEPTED_FLAGS)
     if (file === "" && given.has(name)) values.set(name, given.value(name));
   try {

@@ -6,14 +6,13 @@
 import { existsSync, readdirSync } from "node:fs";
 import { errorCode } from "#base";
 import { dataDirOf, type EtcdConfig, walDirOf } from "#embed";
+import type { Environment } from "../flags/index.js";
 
 const VOLUME = "/bitnami/etcd";
 /** Variables that only Bitnami's image and chart define. Setup scripts for any etcd use ETCD_ROOT_PASSWORD. */
 const OWN_VARIABLE =
   /^(BITNAMI_.*|ALLOW_NONE_AUTHENTICATION|ETCD_(ROOT_PASSWORD_FILE|ON_K8S|START_FROM_SNAPSHOT|DISASTER_RECOVERY))$/;
 const ENABLE_AUTH = 'run "etcdctl user add root" and "etcdctl auth enable" after the start';
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface Files {
   readonly exists: (path: string) => boolean;

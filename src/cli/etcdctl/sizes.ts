@@ -3,6 +3,7 @@
 // are stored, so memory grows with the number of prefixes and not with the number of keys.
 
 import { rawText } from "#base";
+import type { KeyValue } from "#client";
 
 export interface Sizes {
   keys: number;
@@ -24,11 +25,7 @@ interface Node extends Sizes {
 }
 
 /** The fields of a key that are counted. */
-interface Counted {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-  readonly version: number;
-}
+type Counted = Pick<KeyValue, "key" | "value" | "version">;
 
 export class KeySizes {
   private readonly root: Node;

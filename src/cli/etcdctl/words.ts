@@ -5,6 +5,9 @@ import { ExitCode, ExitError, rawBytes, rawText, SHORT_ESCAPES, utf8 } from "#ba
 
 /** Only ASCII whitespace separates words. */
 const WORD = /"(?:\\.|[^"\\])*"|'[^']*'|[^\t\n\f\r '"][^\t\n\f\r ]*/g;
+/** Text without escapes, a valid escape, or the backslash of an invalid one. */
+const PART =
+  /([^\\]+)|\\(?:x([0-9a-fA-F]{2})|([0-3][0-7]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([abfnrtv\\"]))?/g;
 /** The single-letter escapes, keyed by the letter after the backslash. */
 const SIMPLE = new Map(Object.entries(SHORT_ESCAPES).map(([character, written]) => [written[1], character]));
 
@@ -24,30 +27,17 @@ export function splitWords(line: string): string[] {
 /** Decodes a Go string literal in double quotes or backquotes. Returns undefined for an invalid escape. */
 export function unquote(quoted: string): string | undefined {
   if (quoted[0] === "`") return quoted.slice(1, -1);
-  const bytes: number[] = [];
-  const body = quoted.slice(1, -1);
-  for (let at = 0; at < body.length; ) {
-    if (body[at] !== "\\") {
-      const character = String.fromCodePoint(body.codePointAt(at) ?? 0);
-      bytes.push(...rawBytes(character));
-      at += character.length;
-      continue;
-    }
-    const found =
-      /^\\(?:x([0-9a-fA-F]{2})|([0-3][0-7]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([abfnrtv\\"]))/.exec(
-        body.slice(at),
-      );
-    if (found === null) return undefined;
-    const [all, hex, octal, short, long, simple] = found;
-    if (hex !== undefined) bytes.push(Number.parseInt(hex, 16));
-    else if (octal !== undefined) bytes.push(Number.parseInt(octal, 8));
-    else if (simple !== undefined) bytes.push(...utf8(SIMPLE.get(simple)!));
+  const parts: Uint8Array[] = [];
+  for (const [, plain, hex, octal, short, long, letter] of quoted.slice(1, -1).matchAll(PART)) {
+    if (plain !== undefined) parts.push(rawBytes(plain));
+    else if (hex !== undefined) parts.push(Uint8Array.of(Number.parseInt(hex, 16)));
+    else if (octal !== undefined) parts.push(Uint8Array.of(Number.parseInt(octal, 8)));
+    else if (letter !== undefined) parts.push(utf8(SIMPLE.get(letter)!));
     else {
       const code = Number.parseInt(short ?? long, 16);
-      if (code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) return undefined;
-      bytes.push(...utf8(String.fromCodePoint(code)));
+      if (Number.isNaN(code) || code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) return undefined;
+      parts.push(utf8(String.fromCodePoint(code)));
     }
-    at += all.length;
   }
-  return rawText(Uint8Array.from(bytes));
+  return rawText(Buffer.concat(parts));
 }

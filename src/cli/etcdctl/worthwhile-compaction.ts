@@ -2,7 +2,7 @@
 // the history for good, and frees nothing if live keys fill the database. No etcd reports their size, so this
 // reads them.
 
-import { ExitCode, ExitError } from "#base";
+import { ExitCode, ExitError, OPEN_END } from "#base";
 import { type CallOptions, type Client, EtcdError } from "#client";
 import { ErrCompacted } from "#proto";
 import { size } from "#text";
@@ -18,7 +18,6 @@ const RESPONSE_BYTES = 4 << 20;
 const RESPONSE_KEYS_MAX = 2000;
 /** Deleting the history of a full database takes far longer than the default --command-timeout. */
 const COMPACTION_TIMEOUT_MS = 600_000;
-const ZERO = Uint8Array.of(0);
 
 /**
  * Resolves to a line that says what was done, once a defragmentation can return the space.
@@ -47,12 +46,12 @@ export async function compactIfWorthwhile(context: Context, revision: number): P
 /** Each request is sized by the previous response, because a full database often has large values. */
 async function liveBytes(client: Client, revision: number, options: CallOptions): Promise<number> {
   let [total, limit] = [0, 1];
-  for (let key: Uint8Array = ZERO; ; ) {
-    const { kvs, more } = await client.kv.get(key, { ...options, rangeEnd: ZERO, limit, revision });
+  for (let key: Uint8Array = OPEN_END; ; ) {
+    const { kvs, more } = await client.kv.get(key, { ...options, rangeEnd: OPEN_END, limit, revision });
     const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length + RECORD_OVERHEAD_BYTES, 0);
     total += bytes;
     if (!more) return total;
-    key = Buffer.concat([kvs[kvs.length - 1].key, ZERO]);
+    key = Buffer.concat([kvs[kvs.length - 1].key, OPEN_END]);
     limit = Math.min(2 * limit, Math.ceil((limit * RESPONSE_BYTES) / bytes), RESPONSE_KEYS_MAX);
   }
 }

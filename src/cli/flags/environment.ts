@@ -8,6 +8,8 @@ export const CONFLICT_TEXT =
   "conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag))";
 export const UNRECOGNIZED_TEXT = "unrecognized environment variable";
 
+export type Environment = Readonly<Record<string, string | undefined>>;
+
 export interface EnvironmentReport {
   /** The variables that set a flag, with their values. */
   readonly used: { name: string; value: string }[];
@@ -32,7 +34,7 @@ export interface EnvironmentOptions {
 export function applyEnvironment(
   values: FlagValues,
   prefix: string,
-  env: Readonly<Record<string, string | undefined>>,
+  env: Environment,
   { flags = values.flags, known = [], reason = (_, error) => error.message }: EnvironmentOptions = {},
 ): EnvironmentReport {
   const used: { name: string; value: string }[] = [];

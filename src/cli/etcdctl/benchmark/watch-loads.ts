@@ -3,7 +3,7 @@
 // requested number of streams.
 
 import { randomBytes } from "node:crypto";
-import type { Watcher, WatchOptions } from "#client";
+import type { Watcher, WatchOptions, WatchResponse } from "#client";
 import { type Bench, dueAt, flood, keyOf, type Load } from "./bench.js";
 import { Samples } from "./samples.js";
 
@@ -50,10 +50,7 @@ export const watch: Load = async (bench) => {
     sentAt[i] = performance.now();
     await kv.put(keyOf(flags.number("key-size"), numbers[i]), String(i));
   });
-  const follow = async (
-    one: AsyncIterator<{ events: readonly { kv: { value: Uint8Array } }[] }>,
-    i: number,
-  ) => {
+  const follow = async (one: AsyncIterator<WatchResponse>, i: number): Promise<void> => {
     let missing = numbers.filter((number) => number === i % watched).length;
     while (missing > 0) {
       const { value, done } = await one.next();

@@ -4,7 +4,6 @@
 
 import { existsSync } from "node:fs";
 import {
-  type Backup,
   backupOf,
   fetchBackup,
   inventoryOf,
@@ -66,12 +65,12 @@ async function list({ args, flags, host, streams }: Context): Promise<Output> {
     kind: "custom",
     table: {
       header: ["name", "time", "size", "cluster id"],
-      rows: backups.map((one) => [one.name, timeOf(one), String(one.bytes), one.clusterId]),
+      rows: backups.map((one) => [one.name, formatTime(one.madeAt), String(one.bytes), one.clusterId]),
     },
     json: () =>
       backups.map((one) => ({
         ...one,
-        madeAt: timeOf(one),
+        madeAt: formatTime(one.madeAt),
         historyId: lineageOfBackup(inventory.labels, one.name)?.id,
       })),
   };
@@ -118,8 +117,4 @@ async function get({ args, flags, host, streams }: Context): Promise<undefined> 
 function locationOf(args: readonly string[], { env }: Host): string | undefined {
   const location = args[0] ?? (env["ETCD_BACKUP_DIR"] || env["ETCD_BACKUP_URL"] || "");
   return args.length > 1 || location === "" ? undefined : location;
-}
-
-function timeOf({ madeAt }: Backup): string {
-  return new Date(madeAt).toISOString().replace(".000", "");
 }

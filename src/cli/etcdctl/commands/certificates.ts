@@ -2,7 +2,7 @@
 // as files in a directory. It never contacts a member. This file defines the subcommands, and
 // ca/directory.ts implements them.
 
-import { badArgs, ExitCode, ExitError } from "#base";
+import { badArgs } from "#base";
 import { AUTHORITY_DAYS, CERTIFICATE_DAYS, CertificateDirectory, type Found, hostsOf } from "#ca";
 import type { Holder } from "#certificates";
 import { type Flag, flag } from "../../flags/index.js";
@@ -145,7 +145,7 @@ function directoryOf({ flags, streams }: Context): CertificateDirectory {
 function daysOf({ flags }: Context): number {
   const days = flags.number("days");
   if (days >= 1 && days <= DAYS_MAX) return days;
-  throw new ExitError(ExitCode.BadArgs, `--days must be between 1 and ${DAYS_MAX}, not ${days}`);
+  throw badArgs(`--days must be between 1 and ${DAYS_MAX}, not ${days}`);
 }
 
 function outputOf(found: readonly Found[]): Output {

@@ -2,7 +2,7 @@
 // roles of RBAC. A role has read or write permissions on key ranges, and user.ts grants roles to users.
 
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
-import { badArgs, quoteBytes, quoteText, rawBytes, utf8, utf8Text } from "#base";
+import { badArgs, EMPTY_BYTES, OPEN_END, quoteBytes, quoteText, rawBytes, utf8, utf8Text } from "#base";
 import { type Client, prefixEnd, type UnaryMethod } from "#client";
 import { authpb, rpcpb } from "#proto";
 import { flag } from "../../flags/index.js";
@@ -11,9 +11,6 @@ import type { Context, CtlCommand } from "../context.js";
 
 const METHOD = rpcpb.Auth.method;
 const TYPE = authpb.Permission_Type;
-/** One zero byte. As a key it is the smallest one, and as the end of a range it makes the range unbounded. */
-const ZERO = Uint8Array.of(0);
-const NOTHING = new Uint8Array(0);
 
 const RANGE_FLAGS: CtlCommand["flags"] = [
   flag("prefix", false, "the permission covers every key that starts with <key>"),
@@ -110,7 +107,7 @@ function roleText(role: string, permissions: readonly authpb.Permission[]): Uint
 /** Formats one line as bytes, because keys may be binary. */
 function rangeText(key: Uint8Array, end: Uint8Array): Uint8Array {
   if (end.length === 0) return Buffer.concat([utf8("\t"), key, utf8("\n")]);
-  const isOpen = Buffer.compare(end, ZERO) === 0;
+  const isOpen = Buffer.compare(end, OPEN_END) === 0;
   const tail = isOpen ? [utf8(", <open ended>")] : [utf8(", "), end, utf8(")")];
   const isPrefix = key.length > 0 && Buffer.compare(prefixEnd(key), end) === 0;
   const note = isPrefix ? [utf8(" (prefix "), key, utf8(")")] : [];
@@ -148,7 +145,7 @@ async function revokePermission(context: Context): Promise<Output> {
 
 function revokedText(role: string, key: string, end: Uint8Array): string {
   if (end.length === 0) return `Permission of key ${key} is revoked from role ${role}\n`;
-  const tail = Buffer.compare(end, ZERO) === 0 ? "<open ended>" : `${utf8Text(end)})`;
+  const tail = Buffer.compare(end, OPEN_END) === 0 ? "<open ended>" : `${utf8Text(end)})`;
   return `Permission of range [${key}, ${tail} is revoked from role ${role}\n`;
 }
 
@@ -159,8 +156,8 @@ function permissionRange({ flags }: Context, args: string[]): { key: Uint8Array;
   if (prefix && fromKey && (key.length === 0 || args.length === 1)) {
     throw badArgs("--from-key and --prefix flags are mutually exclusive");
   }
-  if (key.length === 0) return { key: ZERO, rangeEnd: prefix || fromKey ? ZERO : NOTHING };
-  if (args.length === 1) return { key, rangeEnd: prefix ? prefixEnd(key) : fromKey ? ZERO : NOTHING };
+  if (key.length === 0) return { key: OPEN_END, rangeEnd: prefix || fromKey ? OPEN_END : EMPTY_BYTES };
+  if (args.length === 1) return { key, rangeEnd: prefix ? prefixEnd(key) : fromKey ? OPEN_END : EMPTY_BYTES };
   if (prefix) throw badArgs("unexpected endkey argument with --prefix flag");
   if (fromKey) throw badArgs("unexpected endkey argument with --from-key flag");
   return { key, rangeEnd: rawBytes(args[1]) };

@@ -2,14 +2,14 @@
 // commands that install them. It contacts no machine.
 
 import { randomBytes } from "node:crypto";
-import { badArgs } from "#base";
+import { badArgs, bracketed } from "#base";
 import { shellWord } from "#text";
 import type { CommandBody } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import type { Context } from "../context.js";
 import { CLIENT_VARIABLES, ROOT_PASSWORD, SetupDirectory } from "./directory.js";
 import { backupVariables, extraVariables, machinesOf } from "./request.js";
-import { inUrl, type Member, peerUrlsIn, planMembers } from "./settings.js";
+import { type Member, peerUrlsIn, planMembers } from "./settings.js";
 
 /** For a flag that may be repeated, and whose values may contain commas. */
 const UNSPLIT = { parse: (text: string): string[] => [text] };
@@ -70,7 +70,7 @@ async function setup({ args, flags, streams }: Context): Promise<undefined> {
 function stepsOf(directory: SetupDirectory, changed: readonly Member[], isNewCluster: boolean): string {
   const path = (file: string): string => shellWord(directory.path(file));
   const install = ({ name, hosts: [host] }: Member): string[] => [
-    `scp -r ${path(name)} ${shellWord(`root@${inUrl(host)}:`)}`,
+    `scp -r ${path(name)} ${shellWord(`root@${bracketed(host)}:`)}`,
     `ssh root@${host} sh ${name}/install.sh`,
   ];
   const added = changed.filter(({ isNew }) => isNew);

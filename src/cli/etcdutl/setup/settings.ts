@@ -3,7 +3,7 @@
 // A new member inherits whatever the existing ones have in common, such as the token or the credentials for S3.
 
 import { isIP } from "node:net";
-import { badArgs } from "#base";
+import { badArgs, bracketed } from "#base";
 import { parseArguments } from "../../etcd/arguments.js";
 import { environmentFile, type Variables } from "../../etcdctl/takeover/unit-syntax.js";
 import type { Machine } from "./request.js";
@@ -70,7 +70,7 @@ export function planMembers(request: Request, existing: ReadonlyMap<string, stri
 }
 
 function template({ name, hosts: [host], isStandby }: Machine): string {
-  const address = inUrl(host);
+  const address = bracketed(host);
   // A member cannot listen on a host name. The wildcard covers IPv6 too.
   const listen = isIP(host) === 0 ? "0.0.0.0" : address;
   const joining = isStandby
@@ -135,7 +135,7 @@ function requireConsistent(
       `${name}/etcd.env ${what}. Correct the command or that file${isOnlyFile ? "" : ", or delete the file to get a new one"}`,
     );
   if (old["ETCD_NAME"] !== name) throw conflict(`does not set ETCD_NAME=${name}`);
-  if (!peerUrlsIn(old).some((url) => url.includes(`//${inUrl(hosts[0])}:`)))
+  if (!peerUrlsIn(old).some((url) => url.includes(`//${bracketed(hosts[0])}:`)))
     throw conflict(`has another address than ${hosts[0]}`);
   if (isStandby && !isOfStandby(old)) throw conflict("is that of a voter");
   // While the main site has settings, the operator may only have forgotten the flag.
@@ -150,10 +150,6 @@ function requireConsistent(
 
 export function peerUrlsIn(variables: Variables): string[] {
   return variables["ETCD_INITIAL_ADVERTISE_PEER_URLS"]?.split(/\s*,\s*/) ?? [];
-}
-
-export function inUrl(host: string): string {
-  return isIP(host) === 6 ? `[${host}]` : host;
 }
 
 function inCommon([first = {}, ...others]: readonly Variables[]): Variables {
