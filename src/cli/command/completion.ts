@@ -51,28 +51,14 @@ export async function candidates<C>(root: Command<C>, words: readonly string[]):
   const last = before[before.length - 1] ?? "";
   if (last.startsWith("-") && last !== "--" && takesNext(flags, last)) {
     const flag = flags.find(({ name, short }) => last === `--${name}` || last === `-${short}`);
-    return lines(
-      "",
-      (flag?.values ?? []).map((value) => [value, ""]),
-    );
+    return (flag?.values ?? []).map((value) => `${value}\t\n`).join("");
   }
-  if (begun.startsWith("-"))
-    return lines(
-      begun,
-      flags.map(({ name, help }) => [`--${name}`, help]),
-    );
+  const lineFor = (word: string, about: string): string =>
+    word.startsWith(begun) ? `${word}\t${about}\n` : "";
+  if (begun.startsWith("-")) return flags.map(({ name, help }) => lineFor(`--${name}`, help)).join("");
   if (rest.some((word) => !word.startsWith("-"))) return "";
   const children = (command.children ?? []).filter(({ hidden }) => hidden !== true);
-  return lines(
-    begun,
-    children.map(({ name, short }) => [name, short]),
-  );
-}
-
-/** @param begun the prefix that the candidates must have */
-function lines(begun: string, rows: readonly (readonly [candidate: string, about: string])[]): string {
-  const matching = rows.filter(([candidate]) => candidate.startsWith(begun));
-  return matching.map(([candidate, about]) => `${candidate}\t${about}\n`).join("");
+  return children.map(({ name, short }) => lineFor(name, short)).join("");
 }
 
 const SCRIPTS: Readonly<Record<string, (name: string) => string>> = {

@@ -5,16 +5,8 @@ import { type Flag, type FlagType, formatValue, isZero } from "../flags/index.js
 import type { Command } from "./command.js";
 import { HELP_FLAG, type Path } from "./find.js";
 
-const TYPE_NAMES: Readonly<Record<FlagType, string>> = {
-  string: "string",
-  bool: "",
-  int: "int",
-  uint: "uint",
-  uint32: "uint32",
-  duration: "duration",
-  list: "strings",
-  enum: "string",
-};
+/** The types that the help does not show under their own name. */
+const TYPE_NAMES: Readonly<Partial<Record<FlagType, string>>> = { bool: "", list: "strings", enum: "string" };
 
 /** What `--help` prints. */
 export function helpText<C>(path: Path<C>): string {
@@ -73,7 +65,7 @@ export function flagsText(flags: readonly Flag[]): string {
   const sorted = [...flags].sort((a, b) => (a.name < b.name ? -1 : 1));
   const names = sorted.map((flag) => {
     const short = flag.short === undefined ? "    " : `-${flag.short}, `;
-    return `  ${short}--${flag.name} ${TYPE_NAMES[flag.type]}`.trimEnd();
+    return `  ${short}--${flag.name} ${TYPE_NAMES[flag.type] ?? flag.type}`.trimEnd();
   });
   const width = Math.max(...names.map((name) => name.length));
   return sorted.map((flag, i) => `${names[i].padEnd(width)}   ${flag.help}${defaultText(flag)}\n`).join("");

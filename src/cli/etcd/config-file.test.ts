@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
@@ -175,7 +175,7 @@ socket-options:
 `,
     );
     const values = new FlagValues(ETCD_FLAGS);
-    expect(new ConfigFile(path).applyTo(values, ETCD_FLAGS)).toEqual([]);
+    expect(new ConfigFile(path, readFileSync).applyTo(values, ETCD_FLAGS)).toEqual([]);
     const given = ETCD_FLAGS.filter(({ name }) => values.has(name));
     expect(Object.fromEntries(given.map(({ name }) => [name, values.value(name)]))).toEqual({
       "discovery-token": "t",

@@ -57,7 +57,7 @@ export class ConfigFile {
   /** @throws ConfigError */
   constructor(
     readonly path: string,
-    read?: ReadFile,
+    read: ReadFile,
   ) {
     for (const [key, entry] of readYamlFile(path, read)) this.add(key, entry);
   }

@@ -3,10 +3,11 @@
 // the parser, the environment variables, the configuration file, the help and docs/configuration.md.
 
 import { type EtcdConfig, type Extras, isRow, type Kind, type Row, type Rows } from "#config";
-import type { Flag, FlagType, FlagValue } from "../flags/index.js";
+import { type Flag, type FlagType, type FlagValue, flag } from "../flags/index.js";
 import * as values from "./flag-values.js";
 
 export interface EtcdFlag extends Flag, Pick<Extras, "inFile" | "isFileList"> {
+  /** The heading under which the help lists the flag. */
   readonly group: string;
   /**
    * The configuration field that the flag sets, such as `name` or `clientTls.certFile`. It is absent if the
@@ -84,6 +85,11 @@ function flagOf(group: string, row: Row, setting: string | undefined): EtcdFlag 
       return typeof field === "number" && min > 0 ? Math.max(min, field) : field;
     },
   };
+}
+
+/** Declares a flag that has no row in the settings. */
+export function plainFlag(group: string, name: string, fallback: FlagValue, help = ""): EtcdFlag {
+  return { ...flag(name, fallback, help), group, read: copyOf };
 }
 
 function copyOf(value: unknown): unknown {

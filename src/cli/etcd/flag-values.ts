@@ -71,10 +71,7 @@ export function parseGates(text: string): FlagValue {
 
 export function readGates(value: FlagValue): Record<string, boolean> {
   const gates: Record<string, boolean> = {};
-  for (const part of String(value)
-    .split(",")
-    .map((one) => one.trim())) {
-    if (part === "") continue;
+  for (const part of tidyList(String(value).split(","))) {
     const at = part.indexOf("=");
     const gate = at < 0 ? part : part.slice(0, at).trim();
     if (at < 0) throw new ValueError(`missing bool value for ${gate}`);

@@ -1,19 +1,10 @@
 // The complete list of the `etcd` command's flags: one for each setting in #config, plus --config-file,
 // --version, and the obsolete flags that etcd accepts and ignores.
 
-import { type Rows, SETTINGS } from "#config";
-import { type EtcdFlag, flagsOf } from "./flag-row.js";
+import { SETTINGS } from "#config";
+import { type EtcdFlag, flagsOf, plainFlag } from "./flag-row.js";
 
-const META: Rows = {
-  "--config-file": [
-    "config-file",
-    "string",
-    "",
-    "Reads the configuration from this file, ignoring other flags and environment variables.",
-    { inFile: "" },
-  ],
-  "--version": ["version", "bool", false, "Prints the version and exits.", { inFile: "" }],
-};
+const FILE_HELP = "Reads the configuration from this file, ignoring other flags and environment variables.";
 
 /** Flags of old releases that etcd still accepts with any value. */
 const IGNORED = [
@@ -32,10 +23,11 @@ const IGNORED = [
   "vv",
   "test.coverprofile",
   "test.outputdir",
-].map((name) => [`--${name}`, [name, "bool", false, "", { inFile: "" }]] as const);
+];
 
 export const ETCD_FLAGS: readonly EtcdFlag[] = [
   ...Object.entries(SETTINGS).flatMap(([group, rows]) => flagsOf(group, rows)),
-  ...flagsOf("Meta", META),
-  ...flagsOf("Ignored", Object.fromEntries(IGNORED)).map((flag) => ({ ...flag, parse: () => true })),
+  { ...plainFlag("Meta", "config-file", "", FILE_HELP), inFile: "" },
+  { ...plainFlag("Meta", "version", false, "Prints the version and exits."), inFile: "" },
+  ...IGNORED.map((name) => ({ ...plainFlag("Ignored", name, false), inFile: "", parse: () => true })),
 ];

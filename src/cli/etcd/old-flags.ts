@@ -3,8 +3,8 @@
 // successor, with a warning that names it.
 
 import { ConfigError } from "#embed";
-import { type FlagValue, type FlagValues, flag } from "../flags/index.js";
-import type { EtcdFlag } from "./flag-row.js";
+import type { FlagValue, FlagValues } from "../flags/index.js";
+import { type EtcdFlag, plainFlag } from "./flag-row.js";
 import { readGates } from "./flag-values.js";
 import { ETCD_FLAGS } from "./flags.js";
 
@@ -59,17 +59,13 @@ const OTHERS: Readonly<Record<string, FlagValue>> = {
   "proxy-write-timeout": 0,
 };
 
-function oldFlag(name: string, fallback: FlagValue): EtcdFlag {
-  return { ...flag(name, fallback, ""), group: "Old", read: (value) => value };
-}
-
 export const OLD_FLAGS: readonly EtcdFlag[] = [
   ...[...RENAMED].map(([name, successor]) => {
     const row = ETCD_FLAGS.find((candidate) => candidate.name === successor)!;
     return { ...row, name, inFile: name, setting: undefined };
   }),
-  ...[...GATES.keys()].map((name) => oldFlag(name, false)),
-  ...Object.entries(OTHERS).map(([name, fallback]) => oldFlag(name, fallback)),
+  ...[...GATES.keys()].map((name) => plainFlag("Old", name, false)),
+  ...Object.entries(OTHERS).map(([name, fallback]) => plainFlag("Old", name, fallback)),
 ];
 
 /** What the command line, the environment and the configuration file may contain. */

@@ -3,7 +3,6 @@
 // Like etcd, it uses YAML 1.1, where `yes` is true, `0100` is octal and `<<` merges. Dates and sexagesimal
 // numbers stay strings. Unlike etcd, it rejects duplicate keys and any document after the first.
 
-import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import type { DocumentOptions, LineCounter, ParseOptions, SchemaOptions } from "yaml";
 import { errorText, isRaw, rawText, utf8Text, utf16Text } from "#base";
@@ -26,7 +25,7 @@ type Yaml = typeof import("yaml");
  * Returns the entries by lowercase key, because keys are case-insensitive, as in etcd.
  * @throws ConfigError with the path, line and reason
  */
-export function readYamlFile(path: string, read: ReadFile = readFileSync): Map<string, YamlEntry> {
+export function readYamlFile(path: string, read: ReadFile): Map<string, YamlEntry> {
   const text = readText(path, read);
   // Loading the parser takes tens of milliseconds, and most members start without a file.
   const yaml = createRequire(import.meta.url)("yaml") as Yaml;

@@ -3,13 +3,18 @@
 
 import { randomInt } from "node:crypto";
 import { resolve } from "node:path";
+import { listForRecovery, loadIdentities, openStore, recoverMember, withPeerClient } from "#backup";
 import { badArgs, DiskError, ExitCode, ExitError, errorText, NODE_CLOCK, SeededRandom } from "#base";
+import { withoutUrlPassword } from "#config";
+import { onceUnlocked } from "#offline";
 import type { DialOptions } from "#rpc";
+import { NodeDisk } from "#storage";
 import type { CommandBody } from "../command/command.js";
 import { asOwnerOf } from "../command/privileges.js";
 import { flag, IDENTITY } from "../flags/index.js";
 import { CONFIG_FILE, type Context } from "./context.js";
-import type { MemberSettings } from "./member-settings.js";
+import { MemberSettings } from "./member-settings.js";
+import { peerTlsOf } from "./peer-tls.js";
 import { reportOf } from "./recover-report.js";
 
 export const RECOVER: CommandBody<Context> = {
@@ -42,13 +47,6 @@ async function recover(context: Context): Promise<undefined> {
   const { args, flags, streams } = context;
   if (args.length > 0)
     throw badArgs("recover takes no arguments: use --config-file, or --data-dir and --from");
-  const { listForRecovery, loadIdentities, openStore, recoverMember, withPeerClient } = await import(
-    "#backup"
-  );
-  const { onceUnlocked } = await import("#offline");
-  const { withoutUrlPassword } = await import("#config");
-  const { NodeDisk } = await import("#storage");
-  const { MemberSettings } = await import("./member-settings.js");
   const settings = flags.has("config-file") ? new MemberSettings(flags.text("config-file")) : undefined;
   const directory = flags.text("data-dir") || (settings?.dataDir ?? "");
   const walDir = flags.has("wal-dir") ? flags.text("wal-dir") : (settings?.walDir ?? "");
@@ -65,7 +63,7 @@ async function recover(context: Context): Promise<undefined> {
       ? flags.bool("discard-v2-keys")
       : settings?.config.discardV2Keys === true,
   };
-  const [tls, logger] = [await tlsOf(context, settings), await context.logger("warn")];
+  const [tls, logger] = [tlsOf(context, settings), await context.logger("warn")];
   const store = from === "" ? undefined : openStore(from.startsWith("s3://") ? from : resolve(from));
   try {
     const explain = (error: unknown): never => {
@@ -117,8 +115,8 @@ function backupsOf({ flags }: Context, settings: MemberSettings | undefined): st
   throw badArgs("--from is empty: give the location of the backups, or omit the flag if there are none");
 }
 
-async function tlsOf({ flags }: Context, settings: MemberSettings | undefined): Promise<DialOptions> {
+function tlsOf({ flags }: Context, settings: MemberSettings | undefined): DialOptions {
   const [ca, cert, key] = ["cacert", "cert", "key"].map((name) => flags.text(name));
   if ((cert === "") !== (key === "")) throw badArgs("--cert and --key must be given together");
-  return (await import("./peer-tls.js")).peerTlsOf(settings, { ca, cert, key });
+  return peerTlsOf(settings, { ca, cert, key });
 }

@@ -196,8 +196,5 @@ function commandForOthers(
     flags.list("identity").flatMap((file) => ["--identity", file]),
     ["--config-file", flags.text("config-file")],
   ];
-  return `etcdutl snapshot restore ${words
-    .flat()
-    .map((word) => shellWord(word))
-    .join(" ")}`;
+  return `etcdutl snapshot restore ${words.flat().map(shellWord).join(" ")}`;
 }

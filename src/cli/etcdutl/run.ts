@@ -15,11 +15,9 @@ export function runEtcdutl(args: readonly string[], streams: Streams): Promise<n
 
 async function run({ path, args, flags }: Found<Context>, streams: Streams): Promise<void> {
   const command = path[path.length - 1];
-  const missing = (command.flags ?? []).filter(
-    ({ name }) => REQUIRED[command.name]?.includes(name) && !flags.has(name),
-  );
+  const missing = (REQUIRED[command.name] ?? []).filter((name) => !flags.has(name));
   if (missing.length > 0 && !flags.has("config-file")) {
-    const names = missing.map(({ name }) => `"${name}"`).join(", ");
+    const names = missing.map((name) => `"${name}"`).join(", ");
     throw new CommandLineError(`required flag(s) ${names} not set`, path);
   }
   try {

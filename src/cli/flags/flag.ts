@@ -21,8 +21,6 @@ export interface Flag {
   /** The values of an enum, in lowercase. For other types, the values that shell completion suggests. */
   readonly values?: readonly string[];
   readonly help: string;
-  /** The heading under which the help lists the flag. */
-  readonly group?: string;
   /** Omits the flag from the help of individual commands. */
   readonly hidden?: boolean;
   /** Whether an empty string means the default, as it does for every enum. */
@@ -111,7 +109,6 @@ export class FlagValues {
   readonly replacedLists = new Set<string>();
   private readonly rows = new Map<string, Flag>();
   private readonly values = new Map<string, FlagValue>();
-  private readonly given = new Set<string>();
 
   constructor(flags: readonly Flag[]) {
     for (const flag of flags) this.rows.set(flag.name, flag);
@@ -123,12 +120,11 @@ export class FlagValues {
 
   set(name: string, value: FlagValue): void {
     this.values.set(name, value);
-    this.given.add(name);
   }
 
   /** Whether the value was given, rather than being the default. */
   has(name: string): boolean {
-    return this.given.has(name);
+    return this.values.has(name);
   }
 
   flag(name: string): Flag {

@@ -7,13 +7,7 @@ import { startGateway } from "#proxy";
 import { readPem } from "../../command/client-certificates.js";
 import type { CommandBody } from "../../command/command.js";
 import { type Flag, type FlagValues, flag, parseEndpoints, SECOND } from "../../flags/index.js";
-import type { Streams } from "../../print/index.js";
 import { createProcessLogger } from "../process-logger.js";
-
-export interface ProxyContext {
-  readonly flags: FlagValues;
-  readonly streams: Streams;
-}
 
 /** The flags that both proxies have: where to listen, and how to find the cluster. */
 export const COMMON_FLAGS: readonly Flag[] = [
@@ -33,14 +27,14 @@ export const COMMON_FLAGS: readonly Flag[] = [
   ),
 ];
 
-export const GATEWAY: CommandBody<ProxyContext> = {
+export const GATEWAY: CommandBody<FlagValues> = {
   // biome-ignore format: a table, one flag a line
   flags: [
     ...COMMON_FLAGS,
     flag("trusted-ca-file", "", "file with the CAs that sign the certificates of the endpoints that --discovery-srv finds"),
     flag("retry-delay", 60 * SECOND, "time between attempts to reach the members that did not accept a connection", { type: "duration" }),
   ],
-  run: async ({ flags }): Promise<undefined> => {
+  run: async (flags): Promise<undefined> => {
     await orExit(ExitCode.Error, async () =>
       startGateway({
         listenAddress: flags.text("listen-addr"),

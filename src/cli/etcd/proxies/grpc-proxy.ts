@@ -12,7 +12,7 @@ import { renewedCertificates } from "../../command/client-certificates.js";
 import type { CommandBody } from "../../command/command.js";
 import { type Flag, type FlagValues, flag, SECOND } from "../../flags/index.js";
 import { createProcessLogger } from "../process-logger.js";
-import { COMMON_FLAGS, type ProxyContext } from "./gateway.js";
+import { COMMON_FLAGS } from "./gateway.js";
 
 const CONNECT_MS = 5000;
 
@@ -59,9 +59,9 @@ const UNSUPPORTED = ["experimental-leasing-prefix", "experimental-serializable-o
 /** Flags that are accepted with a warning, because clients cannot notice that they have no effect. */
 const WITHOUT_EFFECT = ["enable-pprof", "experimental-enable-grpc-logging", "permit-without-stream"];
 
-export const GRPC_PROXY: CommandBody<ProxyContext> = {
+export const GRPC_PROXY: CommandBody<FlagValues> = {
   flags: [...COMMON_FLAGS, ...FLAGS],
-  run: async ({ flags }): Promise<undefined> => {
+  run: async (flags): Promise<undefined> => {
     const isSet = (name: string): boolean => flags.value(name) !== flags.flag(name).default;
     const rejected = UNSUPPORTED.find(isSet);
     if (rejected !== undefined) {

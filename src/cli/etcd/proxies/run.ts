@@ -6,11 +6,11 @@ import { defaultConfig } from "#embed";
 import type { Command, CommandBody } from "../../command/command.js";
 import { execute } from "../../command/execute.js";
 import { exit, PROCESS_STREAMS } from "../../command/process.js";
+import type { FlagValues } from "../../flags/index.js";
 import { notifyReady } from "../notify.js";
 import { createProcessLogger } from "../process-logger.js";
-import type { ProxyContext } from "./gateway.js";
 
-export const PROXIES: Command<ProxyContext> = {
+export const PROXIES: Command<FlagValues> = {
   name: "etcd",
   short: "Starts etcd, or a proxy of it.",
   children: [
@@ -27,7 +27,7 @@ export const PROXIES: Command<ProxyContext> = {
   ],
 };
 
-function proxy(name: string, short: string, load: () => Promise<CommandBody<ProxyContext>>) {
+function proxy(name: string, short: string, load: () => Promise<CommandBody<FlagValues>>) {
   return {
     name,
     short,
@@ -42,7 +42,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
     {
       root: PROXIES,
       run: async ({ path, flags }) => {
-        await path[path.length - 1].run?.({ flags, streams: PROCESS_STREAMS });
+        await path[path.length - 1].run?.(flags);
         isServing = true;
       },
     },

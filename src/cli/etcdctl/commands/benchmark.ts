@@ -32,107 +32,106 @@ const SHARED: readonly Flag[] = [
   flag("compare-with", "", "HTML report of an earlier run to compare with in the new report"),
 ];
 
-const LOADS: readonly (Omit<Command<Context>, "run"> & { readonly load?: never; readonly measure: Load })[] =
-  [
-    {
-      name: "put",
-      short: "Puts keys",
-      flags: [
-        KEY_SIZE,
-        VAL_SIZE,
-        RATE,
-        TOTAL,
-        KEY_SPACE_SIZE,
-        SEQUENTIAL,
-        flag("compact-interval", 0, "time between compactions (0: none)", { type: "duration" }),
-        flag("compact-index-delta", 1000, "revisions that a compaction keeps"),
-      ],
-      measure: put,
-    },
-    {
-      name: "range",
-      args: "key [end-range]",
-      short: "Reads a key or a range",
-      flags: [RATE, TOTAL, CONSISTENCY, flag("limit", 0, "maximum number of keys per response (0: all)")],
-      measure: range,
-    },
-    {
-      name: "txn-put",
-      short: "Puts keys in transactions",
-      flags: [KEY_SIZE, VAL_SIZE, flag("txn-ops", 1, "puts per transaction"), RATE, TOTAL, KEY_SPACE_SIZE],
-      measure: txnPut,
-    },
-    {
-      name: "txn-mixed",
-      short: "Reads ranges and puts keys in transactions",
-      flags: [
-        KEY_SIZE,
-        VAL_SIZE,
-        RATE,
-        TOTAL,
-        KEY_SPACE_SIZE,
-        CONSISTENCY,
-        flag("end-key", "", "end of the range to read (default: all keys)"),
-        flag("limit", 1000, "maximum number of keys per response"),
-        flag("rw-ratio", "1", "ratio of reads to writes"),
-      ],
-      measure: txnMixed,
-    },
-    {
-      name: "watch",
-      short: "Creates watches, and puts the keys that they watch",
-      flags: [
-        STREAMS,
-        flag("watch-per-stream", 100, "watches per stream"),
-        flag("watched-key-total", 1, "number of keys that are watched"),
-        flag("put-rate", 0, "maximum puts per second (0: no limit)"),
-        flag("put-total", 1000, "number of puts"),
-        { ...KEY_SIZE, default: 32 },
-        KEY_SPACE_SIZE,
-        SEQUENTIAL,
-      ],
-      measure: watch,
-    },
-    {
-      name: "watch-latency",
-      short: "Measures the time from a put until its event arrives",
-      flags: [
-        STREAMS,
-        flag("watchers-per-stream", 10, "watches per stream"),
-        { ...TOTAL, help: "number of puts" },
-        flag("put-rate", 100, "maximum puts per second (0: no limit)"),
-        flag("key-size", 32, "key size in bytes"),
-        { ...VAL_SIZE, default: 32 },
-        flag("prevkv", false, "include the previous value in each event"),
-      ],
-      measure: watchLatency,
-    },
-    {
-      name: "watch-get",
-      short: "Reads a key while many watches catch up",
-      flags: [
-        flag("watchers", 10_000, "number of watches"),
-        { ...STREAMS, default: 1 },
-        flag("events", 8, "events per watch"),
-      ],
-      measure: watchGet,
-    },
-    { name: "lease-keepalive", short: "Renews leases", flags: [TOTAL], measure: leaseKeepalive },
-    {
-      name: "stm",
-      short: "Runs optimistic read-modify-write transactions (STM) that retry on conflict",
-      flags: [
-        flag("keys", 1, "number of distinct keys"),
-        flag("keys-per-txn", 1, "keys that a transaction reads"),
-        flag("txn-wr-percent", 50, "percentage of these keys that it writes"),
-        flag("stm-locker", "stm", "stm, or lock-client to take a lock around each transaction"),
-        VAL_SIZE,
-        RATE,
-        TOTAL,
-      ],
-      measure: stm,
-    },
-  ];
+const LOADS: readonly (Command<Context> & { readonly measure: Load })[] = [
+  {
+    name: "put",
+    short: "Puts keys",
+    flags: [
+      KEY_SIZE,
+      VAL_SIZE,
+      RATE,
+      TOTAL,
+      KEY_SPACE_SIZE,
+      SEQUENTIAL,
+      flag("compact-interval", 0, "time between compactions (0: none)", { type: "duration" }),
+      flag("compact-index-delta", 1000, "revisions that a compaction keeps"),
+    ],
+    measure: put,
+  },
+  {
+    name: "range",
+    args: "key [end-range]",
+    short: "Reads a key or a range",
+    flags: [RATE, TOTAL, CONSISTENCY, flag("limit", 0, "maximum number of keys per response (0: all)")],
+    measure: range,
+  },
+  {
+    name: "txn-put",
+    short: "Puts keys in transactions",
+    flags: [KEY_SIZE, VAL_SIZE, flag("txn-ops", 1, "puts per transaction"), RATE, TOTAL, KEY_SPACE_SIZE],
+    measure: txnPut,
+  },
+  {
+    name: "txn-mixed",
+    short: "Reads ranges and puts keys in transactions",
+    flags: [
+      KEY_SIZE,
+      VAL_SIZE,
+      RATE,
+      TOTAL,
+      KEY_SPACE_SIZE,
+      CONSISTENCY,
+      flag("end-key", "", "end of the range to read (default: all keys)"),
+      flag("limit", 1000, "maximum number of keys per response"),
+      flag("rw-ratio", "1", "ratio of reads to writes"),
+    ],
+    measure: txnMixed,
+  },
+  {
+    name: "watch",
+    short: "Creates watches, and puts the keys that they watch",
+    flags: [
+      STREAMS,
+      flag("watch-per-stream", 100, "watches per stream"),
+      flag("watched-key-total", 1, "number of keys that are watched"),
+      flag("put-rate", 0, "maximum puts per second (0: no limit)"),
+      flag("put-total", 1000, "number of puts"),
+      { ...KEY_SIZE, default: 32 },
+      KEY_SPACE_SIZE,
+      SEQUENTIAL,
+    ],
+    measure: watch,
+  },
+  {
+    name: "watch-latency",
+    short: "Measures the time from a put until its event arrives",
+    flags: [
+      STREAMS,
+      flag("watchers-per-stream", 10, "watches per stream"),
+      { ...TOTAL, help: "number of puts" },
+      flag("put-rate", 100, "maximum puts per second (0: no limit)"),
+      flag("key-size", 32, "key size in bytes"),
+      { ...VAL_SIZE, default: 32 },
+      flag("prevkv", false, "include the previous value in each event"),
+    ],
+    measure: watchLatency,
+  },
+  {
+    name: "watch-get",
+    short: "Reads a key while many watches catch up",
+    flags: [
+      flag("watchers", 10_000, "number of watches"),
+      { ...STREAMS, default: 1 },
+      flag("events", 8, "events per watch"),
+    ],
+    measure: watchGet,
+  },
+  { name: "lease-keepalive", short: "Renews leases", flags: [TOTAL], measure: leaseKeepalive },
+  {
+    name: "stm",
+    short: "Runs optimistic read-modify-write transactions (STM) that retry on conflict",
+    flags: [
+      flag("keys", 1, "number of distinct keys"),
+      flag("keys-per-txn", 1, "keys that a transaction reads"),
+      flag("txn-wr-percent", 50, "percentage of these keys that it writes"),
+      flag("stm-locker", "stm", "stm, or lock-client to take a lock around each transaction"),
+      VAL_SIZE,
+      RATE,
+      TOTAL,
+    ],
+    measure: stm,
+  },
+];
 
 export const BENCHMARK: CtlCommand = {
   args: "<subcommand>",
@@ -148,8 +147,7 @@ $ etcdctl benchmark put --clients 100 --conns 10 --total 100000 --report after.h
       ...command,
       run: (context: Context) =>
         run(context, command, async () => {
-          if (command.args === undefined && context.args.length > 0)
-            throw badArgs(`${command.name} takes no arguments`);
+          if (command.args === undefined) context.exactly(0, `${command.name} takes no arguments`);
           return measure(await benchOf(context));
         }),
     })),

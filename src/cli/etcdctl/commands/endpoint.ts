@@ -166,7 +166,6 @@ async function status(context: Context): Promise<undefined> {
   const { responses, failure } = await forEach(context, "status", (client, options) =>
     client.call(METHOD.status, {}, options),
   );
-  await context.printer(); // The environment may set the format.
   const isJson = context.flags.text("write-out") === "json";
   const builds = isJson ? await Promise.all(responses.map(({ endpoint }) => buildAt(endpoint, context))) : [];
   await context.print({

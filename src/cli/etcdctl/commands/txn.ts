@@ -2,7 +2,7 @@
 // terminated by an empty line: the conditions, the operations to run if all are true, and the operations to
 // run otherwise.
 
-import { ExitCode, ExitError, quoteText, rawBytes } from "#base";
+import { EMPTY_BYTES, ExitCode, ExitError, quoteText, rawBytes } from "#base";
 import { type CompareOperator, compare, encodeTxn, type TxnOp, txnRequest } from "#client";
 import type { Compare } from "#proto";
 import type { Invocation } from "../../command/command.js";
@@ -74,40 +74,22 @@ function badInput(message: string): ExitError {
   return new ExitError(ExitCode.InvalidInput, message);
 }
 
-interface Operation {
-  readonly name: string;
-  readonly flags: CtlCommand["flags"];
-  readonly request: (invocation: Invocation, context: Context) => TxnOp | Promise<TxnOp>;
-}
-
-const OPERATIONS: readonly Operation[] = [
-  // Standard input holds the transaction, so the value of a put cannot come from there.
-  {
-    name: "put",
-    flags: PUT.flags,
-    request: (call) => putRequestOf(call, () => Promise.resolve(new Uint8Array(0))),
-  },
-  { name: "get", flags: GET.flags, request: getRequest },
-  {
-    name: "del",
-    flags: DEL.flags,
-    request: (call, context) => delRequest(call, (text) => context.streams.err(text)),
-  },
-];
-
-async function parseOperation(context: Context, line: string): Promise<TxnOp> {
-  const words = splitWords(line);
-  if (words.length < 2) throw badInput(`invalid txn compare request: ${line}`);
-  const operation = OPERATIONS.find(({ name }) => name.startsWith(words[0]));
-  if (operation === undefined) throw badInput(`invalid txn request: ${line}`);
+async function parseOperation({ streams }: Context, line: string): Promise<TxnOp> {
+  const [name, ...words] = splitWords(line);
+  if (words.length === 0) throw badInput(`invalid txn compare request: ${line}`);
+  const callOf = (command: CtlCommand): Invocation => {
+    const flags = new FlagValues(command.flags ?? []);
+    return { args: parseFlags(flags, words), flags };
+  };
   try {
-    const flags = new FlagValues(operation.flags ?? []);
-    const args = parseFlags(flags, words.slice(1));
-    return await operation.request({ args, flags }, context);
+    // Standard input holds the transaction, so the value of a put cannot come from there.
+    if ("put".startsWith(name)) return await putRequestOf(callOf(PUT), async () => EMPTY_BYTES);
+    if ("get".startsWith(name)) return getRequest(callOf(GET));
+    if ("del".startsWith(name)) return await delRequest(callOf(DEL), (text) => streams.err(text));
   } catch (error) {
     if (!(error instanceof FlagError)) throw error;
-    throw badInput(`invalid txn request: ${line}`);
   }
+  throw badInput(`invalid txn request: ${line}`);
 }
 
 /** Parses `target("key") op "value"`. */

@@ -5,7 +5,7 @@
 // pass for a healthy cluster.
 
 import { ExitError, errorText } from "#base";
-import { type Client, type ClientConfig, EtcdError, rpcConnector } from "#client";
+import { type CallOptions, type Client, type ClientConfig, EtcdError, rpcConnector } from "#client";
 import {
   type ClusterFacts,
   type EndpointResponse,
@@ -89,12 +89,6 @@ export async function examine(
   return { facts, gaps, client };
 }
 
-interface Call {
-  /** Undefined lets the client choose. */
-  readonly endpoint: string | undefined;
-  readonly timeoutMs: number;
-}
-
 /**
  * The doctor reports failed attempts as findings and gaps, so its clients must not log them to stderr as
  * well.
@@ -137,7 +131,7 @@ async function logIn(
   }
 }
 
-async function listMembers(client: Client, call: Call, gaps: Gap[]): Promise<Listed[] | undefined> {
+async function listMembers(client: Client, call: CallOptions, gaps: Gap[]): Promise<Listed[] | undefined> {
   try {
     const { members } = await client.cluster.list({ ...call, serializable: true });
     return members.map((one) => ({ ...one, id: one.id.toString(16) }));
@@ -199,7 +193,7 @@ async function withMetricsFrom(
 async function withAlarms(
   members: MemberFacts[],
   client: Client,
-  call: Call,
+  call: CallOptions,
   gaps: Gap[],
 ): Promise<MemberFacts[]> {
   const responding = members.filter(({ failure }) => failure === "");
