@@ -134,7 +134,7 @@ export async function isUserWanted(signal: AbortSignal): Promise<boolean> {
 
 /** Sends a request without a token. @returns the error, or undefined if it succeeded */
 async function ask(method: string, request: object, signal: AbortSignal): Promise<ApiError | undefined> {
-  const response = await post(method, request, {}, signal, SHORT_TIMEOUT_SECONDS);
+  const response = await post(method, request, undefined, signal, SHORT_TIMEOUT_SECONDS);
   return response.ok ? undefined : failureOf(await response.text());
 }
 
@@ -163,6 +163,15 @@ export async function call<T>(
 export function change<T>(method: string, request: object): Promise<T> {
   if (!isEditing) throw new Error("Enable editing first.");
   return call<T>(method, request);
+}
+
+/** Calls `refresh` at intervals until `signal` is aborted. If a request fails, the view stays as it is. */
+export function repeat(intervalMs: number, signal: AbortSignal, refresh: () => Promise<void>): void {
+  const onError = (error: unknown): void => {
+    if (!signal.aborted && !(error instanceof ApiError)) throw error;
+  };
+  const timer = setInterval(() => refresh().catch(onError), intervalMs);
+  signal.addEventListener("abort", () => clearInterval(timer));
 }
 
 /** A range of keys to watch, or a single key if `range_end` is absent. */
@@ -256,20 +265,11 @@ async function send(
   timeoutSeconds?: number,
 ): Promise<Response> {
   const token = session?.token;
-  let response: Response;
-  try {
-    response = await post(
-      method,
-      request,
-      token === undefined ? {} : { Authorization: token },
-      signal,
-      timeoutSeconds,
-    );
-  } catch (error) {
+  const response = await post(method, request, token, signal, timeoutSeconds).catch((error: unknown) => {
     if (signal?.aborted) throw error;
     events.dispatchEvent(new Event("lost"));
     throw new ApiError(UNAVAILABLE, `No connection to ${location.host}.`);
-  }
+  });
   if (response.ok) return response;
   const failure = failureOf(await response.text());
   // The page asks this when a session has ended, so it must not report the end of another one.
@@ -284,7 +284,7 @@ async function send(
 function post(
   method: string,
   request: object,
-  headers: Readonly<Record<string, string>>,
+  token: string | undefined,
   signal?: AbortSignal,
   timeoutSeconds?: number,
 ): Promise<Response> {
@@ -296,7 +296,7 @@ function post(
     headers: {
       "Content-Type": "application/json",
       ...(isUnary && { "Grpc-Timeout": `${timeoutSeconds}S` }),
-      ...headers,
+      ...(token !== undefined && { Authorization: token }),
     },
     body: messages.join("\n"),
     signal: AbortSignal.any(signal === undefined ? deadline : [signal, ...deadline]),

@@ -66,6 +66,11 @@ export function common(a: Range, b: Range): Range {
   return { start: [a.start, b.start].sort()[1], end: [a.end, b.end].sort()[0] };
 }
 
+/** The parts of the ranges that have a prefix. */
+export function within(prefix: Bytes, ranges: readonly Range[]): Range[] {
+  return ranges.map((one) => common(one, prefixed(prefix))).filter(({ start, end }) => start < end);
+}
+
 /** Encodes a range as the fields of a request. */
 export function rangeFields({ start, end }: Range): { key: string; range_end: string } {
   return { key: btoa(start), range_end: btoa(end === LAST ? "\0" : end) };

@@ -3,9 +3,10 @@
 // latest report of each.
 
 import { size } from "#text";
-import { ApiError, call, session } from "./api.js";
+import { call, repeat, session } from "./api.js";
 import { cluster } from "./cluster.js";
 import { type Child, fill, h, plural, table, timeText } from "./dom.js";
+import { listMembers } from "./members.js";
 import { addressOfSizes, historyLink, printableKey, shownName } from "./names.js";
 
 const CLIENTS_SHOWN = 50;
@@ -67,35 +68,24 @@ const QUOTA_HEAD = ["Prefix", "Used, with history", "Limit", "Share", "Rejected 
 
 export async function clientsView(root: HTMLElement, signal: AbortSignal): Promise<undefined> {
   const reports = new Map<string, { readonly report: Report; readonly atMs: number }>();
-  const names = await memberNames(signal);
+  const members = await listMembers(signal);
   const draw = async (): Promise<void> => {
     const report = await call<Report>(
       "clients/top",
       { limit: CLIENTS_SHOWN, quota_limit: QUOTAS_SHOWN },
       signal,
     );
-    const id = report.header.member_id;
-    reports.set(names.get(id) ?? BigInt(id).toString(16), { report, atMs: Date.now() });
+    const id = BigInt(report.header.member_id).toString(16);
+    reports.set(members.find((one) => one.id === id)?.name || id, { report, atMs: Date.now() });
     const fresh = [...reports].filter(([, { atMs }]) => Date.now() - atMs < STALE_MS);
     fresh.sort(([a], [b]) => a.localeCompare(b));
     fill(root, ...fresh.flatMap(([name, one]) => sectionOf(name, one.report)), footnote(fresh.length));
   };
   await draw();
-  const timer = setInterval(() => {
-    // Text that the user has selected, in order to copy an address, stays.
-    if (getSelection()?.isCollapsed === false) return;
-    draw().catch((error: unknown) => {
-      if (!signal.aborted && !(error instanceof ApiError)) throw error;
-    });
-  }, REFRESH_MS);
-  signal.addEventListener("abort", () => clearInterval(timer));
-}
-
-/** The names of the members, by their ids in decimal. */
-async function memberNames(signal: AbortSignal): Promise<Map<string, string | undefined>> {
-  type List = { readonly members: readonly { readonly ID: string; readonly name?: string }[] };
-  const { members } = await call<List>("cluster/member/list", {}, signal);
-  return new Map(members.map(({ ID, name }) => [ID, name]));
+  // Text that the user has selected, in order to copy an address, stays.
+  repeat(REFRESH_MS, signal, async () => {
+    if (getSelection()?.isCollapsed !== false) await draw();
+  });
 }
 
 function sectionOf(member: string, { clients = [], count = 0, limits = [], quotas = [] }: Report): Child[] {

@@ -95,6 +95,7 @@ export function rates(
 /** No rate is computed across a longer gap between samples. */
 const GAP_MS = 35_000;
 
+export const readsOf = ({ reads }: Sample): number | null => reads;
 export const writesOf = ({ puts, deletes }: Sample): number | null =>
   puts === null ? null : puts + (deletes ?? 0);
 

@@ -20,11 +20,10 @@ export function diffLines(before: string, after: string): DiffLine[] {
   let tail = 0;
   while (tail < a.length - head && tail < b.length - head && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
   const middle = changes(a.slice(head, a.length - tail), b.slice(head, b.length - tail));
-  const same = (lines: readonly string[]): DiffLine[] => lines.map((text) => ({ sign: " ", text }));
   return [
-    ...same(a.slice(Math.max(0, head - CONTEXT), head)),
+    ...signed(" ", a.slice(Math.max(0, head - CONTEXT), head)),
     ...middle,
-    ...same(a.slice(a.length - tail, a.length - tail + CONTEXT)),
+    ...signed(" ", a.slice(a.length - tail, a.length - tail + CONTEXT)),
   ];
 }
 

@@ -62,8 +62,8 @@ function versionView(key: Bytes, kv: KeyValue, before: KeyValue | undefined): HT
   const now = readable(atob(kv.value ?? ""));
   const lines =
     before === undefined
-      ? now.text.split("\n").map((text) => ({ sign: "+" as const, text }))
-      : diffLines(readable(atob(before.value ?? "")).text, now.text);
+      ? now.split("\n").map((text) => ({ sign: "+" as const, text }))
+      : diffLines(readable(atob(before.value ?? "")), now);
   const name = kv.version === "1" ? "created" : `version ${kv.version}`;
   const classes = { "+": "came", "-": "went", " ": "same" };
   const shown = lines.map(({ sign, text }) =>

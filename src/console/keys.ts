@@ -3,7 +3,7 @@
 // directory uses.
 
 import { readableRanges, rightsText } from "./access.js";
-import { type Bytes, bytesOf, common, prefixed, type Range } from "./bytes.js";
+import { type Bytes, bytesOf, prefixed, type Range, within } from "./bytes.js";
 import { getCommand } from "./command.js";
 import { fill, h, keyForm } from "./dom.js";
 import { showKey } from "./key.js";
@@ -69,10 +69,7 @@ async function showFolder(root: HTMLElement, prefix: Bytes, ranges: readonly Ran
   const links = h("p", { class: "links" }, sizes, " ", historyLink(prefix));
   const command = getCommand(prefix, ["--prefix", "--keys-only"]);
   fill(root, back, h("h1", { class: "name" }, shownName(printableKey(prefix))), links, tree, command);
-  for (const allowed of ranges) {
-    const keys = common(prefixed(prefix), allowed);
-    if (keys.start < keys.end) await addPage(tree, keys, prefix, signal);
-  }
+  for (const keys of within(prefix, ranges)) await addPage(tree, keys, prefix, signal);
   if (!signal.aborted && tree.childElementCount === 0)
     fill(tree, h("li", { class: "quiet" }, "There are no keys with this prefix that you may read."));
 }

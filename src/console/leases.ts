@@ -1,8 +1,8 @@
 // The Leases view of the web console, which lists each lease with its remaining TTL and its attached keys.
 
-import { ApiError, call, change } from "./api.js";
+import { ApiError, call, change, repeat } from "./api.js";
 import { button, fill, h, plural, sureButton, table } from "./dom.js";
-import { addressOf, printableKey, shownName } from "./names.js";
+import { keyLink } from "./names.js";
 
 /** The number of leases loaded at a time. Each takes a request of its own. */
 const PAGE = 50;
@@ -37,14 +37,10 @@ export async function leasesView(root: HTMLElement, signal: AbortSignal): Promis
     );
   };
   await draw();
-  const timer = setInterval(() => {
-    // Do not redraw a row while it has the focus or is asking for confirmation.
-    if (root.contains(document.activeElement)) return;
-    draw().catch((error: unknown) => {
-      if (!signal.aborted && !(error instanceof ApiError)) throw error;
-    });
-  }, REFRESH_MS);
-  signal.addEventListener("abort", () => clearInterval(timer));
+  // Do not redraw a row while it has the focus or is asking for confirmation.
+  repeat(REFRESH_MS, signal, async () => {
+    if (!root.contains(document.activeElement)) await draw();
+  });
 }
 
 /** A user may see that a lease exists without being allowed to read its keys. */
@@ -62,9 +58,7 @@ function rowOf({ ID, TTL = "0", grantedTTL = "0", keys = [] }: Lease, redraw: ()
     await change("lease/revoke", { ID });
     await redraw();
   };
-  const links = keys
-    .slice(0, KEYS_SHOWN)
-    .map((key) => h("a", { href: addressOf(atob(key)) }, shownName(printableKey(atob(key)))));
+  const links = keys.slice(0, KEYS_SHOWN).map((key) => keyLink(atob(key)));
   const more = keys.length - links.length;
   const question = keys.length === 0 ? "Really revoke" : `Revoke, and delete ${plural(keys.length, "key")}`;
   return h(

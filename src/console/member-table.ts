@@ -8,10 +8,11 @@ import {
   figureOf,
   labelOf,
   type MemberFacts,
+  quotaShare,
   withoutScheme,
 } from "#diagnosis";
 import { duration, size } from "#text";
-import { rates, syncTimes, writesOf } from "./cluster.js";
+import { rates, readsOf, syncTimes, writesOf } from "./cluster.js";
 import { h, table } from "./dom.js";
 import { COLOURS, type Line } from "./plot.js";
 
@@ -30,21 +31,14 @@ const COLUMNS: Readonly<Record<string, Cell>> = {
     figureOf(facts, "etcd_server_proposals_applied_total") === undefined
       ? undefined
       : String(Math.max(0, behindOf(facts, cluster))),
-  Database: ({ facts }) => formatted(figureOf(facts, DATABASE_BYTES), size),
-  Quota: ({ facts }) => quotaShare(facts),
+  Database: ({ facts }) => formatted(figureOf(facts, "etcd_mvcc_db_total_size_in_bytes"), size),
+  Quota: ({ facts }) => formatted(quotaShare(facts), percent),
   "Writes/s": (row) => latest(row, rates(row.member.samples, writesOf), short),
-  "Reads/s": (row) =>
-    latest(
-      row,
-      rates(row.member.samples, ({ reads }) => reads),
-      short,
-    ),
+  "Reads/s": (row) => latest(row, rates(row.member.samples, readsOf), short),
   "WAL fsync": (row) => latest(row, syncTimes(row.member.samples), millis),
   "Cert expiry": ({ facts }, { nowMs }) => firstExpiry(facts, nowMs),
   Endpoint: ({ facts }) => withoutScheme(facts.endpoint),
 };
-
-const DATABASE_BYTES = "etcd_mvcc_db_total_size_in_bytes";
 
 export function memberTable(rows: readonly Row[], cluster: ClusterFacts): HTMLElement {
   const lines = rows.map((row) => {
@@ -90,14 +84,8 @@ function formatted(value: number | undefined, format: (value: number) => string)
   return value === undefined ? undefined : format(value);
 }
 
-function quotaShare(member: MemberFacts): string | undefined {
-  const [used, quota = 0] = [
-    figureOf(member, DATABASE_BYTES),
-    figureOf(member, "etcd_server_quota_backend_bytes"),
-  ];
-  if (used === undefined || quota <= 0) return undefined;
-  const percent = (100 * used) / quota;
-  return `${percent.toFixed(percent < 10 ? 1 : 0)} %`;
+function percent(share: number): string {
+  return `${(100 * share).toFixed(share < 0.1 ? 1 : 0)} %`;
 }
 
 /** The time until the first of a member's certificates and CAs expires. */

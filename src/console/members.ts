@@ -4,7 +4,7 @@
 import { figureOf, gapTexts, type Health, type Listed, noResponse } from "#diagnosis";
 import { duration, size } from "#text";
 import { ApiError, call } from "./api.js";
-import { cluster, rates, type Sampled, syncTimes, writesOf } from "./cluster.js";
+import { cluster, rates, readsOf, type Sampled, syncTimes, writesOf } from "./cluster.js";
 import { fill, h, timeText, zoneText } from "./dom.js";
 import { type Diagnosis, diagnoseNow, FindingsList, headingOf } from "./findings.js";
 import { memberTable, millis, type Row, short } from "./member-table.js";
@@ -34,7 +34,7 @@ export async function membersView(root: HTMLElement, signal: AbortSignal): Promi
   const list = new FindingsList();
   const plots = [
     new Plot("Writes per second", short, ({ samples }) => rates(samples, writesOf), signal),
-    new Plot("Reads per second", short, ({ samples }) => rates(samples, ({ reads }) => reads), signal),
+    new Plot("Reads per second", short, ({ samples }) => rates(samples, readsOf), signal),
     new Plot("WAL fsync latency", millis, ({ samples }) => syncTimes(samples), signal),
     new Plot("Database size", size, ({ samples }) => samples.map((one) => one.size), signal),
   ];
@@ -68,7 +68,7 @@ export async function membersView(root: HTMLElement, signal: AbortSignal): Promi
   cluster.addEventListener("change", () => void update(), { signal });
 }
 
-async function listMembers(signal: AbortSignal): Promise<Listed[]> {
+export async function listMembers(signal: AbortSignal): Promise<Listed[]> {
   const { members } = await call<{ members: readonly Member[] }>("cluster/member/list", {}, signal);
   return members.map(({ ID, name = "", clientURLs = [], peerURLs = [], isLearner = false }) => {
     return { id: BigInt(ID).toString(16), name, clientUrls: clientURLs, peerUrls: peerURLs, isLearner };

@@ -76,6 +76,11 @@ export function addressOfSizes(prefix: Bytes): string {
   return `#/keys/?sizes=${encodeURIComponent(prefix)}`;
 }
 
+/** A link to a key. @param revision the revision to show; undefined means the current one */
+export function keyLink(key: Bytes, revision?: number): HTMLElement {
+  return h("a", { href: addressOf(key, revision) }, shownName(printableKey(key)));
+}
+
 /** A link to the history of a prefix. Its label names the prefix, because a page can have many of them. */
 export function historyLink(prefix: Bytes): HTMLElement {
   const label = `History of ${printableKey(prefix) || "all keys"}`;

@@ -37,12 +37,9 @@ export class Plot {
       this.plot?.setSize({ width: this.box.clientWidth, height: HEIGHT }),
     );
     resize.observe(this.box);
-    const redraw = (): void => this.create();
-    const dark = matchMedia("(prefers-color-scheme: dark)");
-    dark.addEventListener("change", redraw);
+    matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => this.create(), { signal });
     signal.addEventListener("abort", () => {
       resize.disconnect();
-      dark.removeEventListener("change", redraw);
       this.plot?.destroy();
     });
   }

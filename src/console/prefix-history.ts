@@ -2,7 +2,7 @@
 // the `etcdctl undo` command that goes back to the state before it. The page itself undoes nothing.
 
 import { call, follow, type WatchEvent } from "./api.js";
-import { type Bytes, common, prefixed, type Range, rangeFields } from "./bytes.js";
+import { type Bytes, type Range, rangeFields, within } from "./bytes.js";
 import { undoCommand } from "./command.js";
 import { fill, h, messageOf, plural, timeText } from "./dom.js";
 import { addressOf, addressOfHistory, addressOfPrefix, printableKey, shownName } from "./names.js";
@@ -32,7 +32,7 @@ export async function showHistory(
   const list = h("section", { class: "history", "aria-label": "History" });
   const end = h("p", { class: "quiet", role: "status" }, "Loading…");
   fill(root, back, title, list, end);
-  const ranges = readable.map((one) => common(one, prefixed(prefix))).filter(({ start, end }) => start < end);
+  const ranges = within(prefix, readable);
   if (ranges.length === 0) return fill(end, "You are not allowed to read any keys with this prefix.");
   try {
     const { header } = await range(ranges[0], { limit: 1, keys_only: true }, signal);

@@ -4,7 +4,7 @@
 import type { KeyValue } from "./api.js";
 import { type Bytes, bytesOf, type Range } from "./bytes.js";
 import { fill, h } from "./dom.js";
-import { addressOf, printableKey, shownName } from "./names.js";
+import { keyLink } from "./names.js";
 import { scanView } from "./scan.js";
 
 const FOUND_MAX = 500;
@@ -19,9 +19,7 @@ export function showSearch(
   const list = h("ul", { class: "found" });
   const onPage = (keys: readonly KeyValue[]): string | undefined => {
     const found = keys.map(({ key }) => atob(key)).filter((key) => lowerCase(key).includes(wanted));
-    list.append(
-      ...found.map((key) => h("li", {}, h("a", { href: addressOf(key) }, shownName(printableKey(key))))),
-    );
+    list.append(...found.map((key) => h("li", {}, keyLink(key))));
     return list.childElementCount < FOUND_MAX ? undefined : "Stopped: too many keys have this text.";
   };
   const back = h("a", { class: "back", href: "#/keys/" }, "‹ All keys");

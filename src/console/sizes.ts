@@ -3,7 +3,7 @@
 
 import { size } from "#text";
 import type { KeyValue } from "./api.js";
-import { type Bytes, common, folderOf, prefixed, type Range } from "./bytes.js";
+import { type Bytes, folderOf, type Range, within } from "./bytes.js";
 import { type Child, fill, h, table } from "./dom.js";
 import { addressOfSizes, historyLink, printableKey, shownName } from "./names.js";
 import { scanView, sizeOf } from "./scan.js";
@@ -37,14 +37,13 @@ export function showSizes(
     }
     fill(result, tableOf(sums, prefix));
   };
-  const wanted = ranges.map((one) => common(one, prefixed(prefix))).filter(({ start, end }) => start < end);
   const name = prefix === "" ? "all keys" : printableKey(prefix);
   fill(
     root,
     h("a", { class: "back", href: "#/keys/" }, "‹ All keys"),
     h("h1", { class: "name" }, "Sizes: ", shownName(name)),
     h("p", { class: "links" }, historyLink(prefix)),
-    scanView({ ranges: wanted, hasValues: true, onPage }, signal),
+    scanView({ ranges: within(prefix, ranges), hasValues: true, onPage }, signal),
     result,
     h(
       "p",

@@ -10,16 +10,10 @@ import { shownText } from "./names.js";
 const SHOWN_MAX = 64 * 1024;
 const DUMPED_MAX = 4096;
 
-interface Readable {
-  readonly kind: "JSON" | "text" | "binary";
-  readonly text: string;
-}
-
-export function readable(value: Bytes): Readable {
+/** The text of a value that a diff compares. */
+export function readable(value: Bytes): string {
   const text = textOf(value);
-  if (text === undefined) return { kind: "binary", text: hexDump(value) };
-  const json = indentedJson(text);
-  return json === undefined ? { kind: "text", text } : { kind: "JSON", text: json };
+  return text === undefined ? hexDump(value) : (indentedJson(text) ?? text);
 }
 
 export function valueView(value: Bytes): HTMLElement {

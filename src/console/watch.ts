@@ -3,9 +3,9 @@
 
 import { readableRanges } from "./access.js";
 import { follow, type WatchEvent } from "./api.js";
-import { bytesOf, common, prefixed, type Range, rangeFields, textOf } from "./bytes.js";
+import { bytesOf, EVERYTHING, type Range, rangeFields, textOf, within } from "./bytes.js";
 import { fill, h, keyForm, messageOf, table } from "./dom.js";
-import { addressOf, historyLink, printableKey, shownName, shownText } from "./names.js";
+import { historyLink, keyLink, shownText } from "./names.js";
 import { range } from "./reads.js";
 
 /** The number of changes shown. Older ones are dropped. */
@@ -34,8 +34,7 @@ export async function watchView(root: HTMLElement, signal: AbortSignal): Promise
     search.querySelector("input")!.value = prefix;
     fill(body);
     fill(links, historyLink(bytesOf(prefix)));
-    const all = prefixed(bytesOf(prefix));
-    const wanted = (known ?? [all]).map((one) => common(one, all)).filter(({ start, end }) => start < end);
+    const wanted = within(bytesOf(prefix), known ?? [EVERYTHING]);
     state.textContent =
       wanted.length === 0 ? "You are not allowed to read any keys with this prefix." : "Connecting…";
     if (wanted.length === 0) return;
@@ -80,7 +79,7 @@ function rowOf({ type, kv }: WatchEvent): HTMLElement {
     {},
     h("td", { class: "number" }, kv.mod_revision),
     h("td", {}, h("span", { class: `badge ${kind}` }, kind)),
-    h("td", { class: "key" }, h("a", { href: addressOf(key, revision) }, shownName(printableKey(key)))),
+    h("td", { class: "key" }, keyLink(key, revision)),
     h("td", { class: "preview" }, ...(type === "DELETE" ? [] : shownText(text.slice(0, PREVIEW_CHARS)))),
   );
 }

@@ -218,6 +218,12 @@ export function behindOf(one: MemberFacts, { members }: ClusterFacts): number {
   return furthest - (figureOf(one, "etcd_server_proposals_applied_total") ?? 0);
 }
 
+/** The fraction of its quota that a member's database uses; undefined if it has no quota. */
+export function quotaShare(member: MemberFacts): number | undefined {
+  const quota = figureOf(member, "etcd_server_quota_backend_bytes") ?? 0;
+  return quota > 0 ? (figureOf(member, "etcd_mvcc_db_total_size_in_bytes") ?? 0) / quota : undefined;
+}
+
 export interface Certificate {
   /**
    * Who sees it: "server" for clients, "peer" for other members, "client" for the member's own connections.

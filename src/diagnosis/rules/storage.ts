@@ -2,7 +2,7 @@
 // space quota, compaction, and whether the members hold the same data.
 
 import { duration, size } from "#text";
-import { figureOf, type MemberFacts, samplesOf } from "../facts.js";
+import { figureOf, type MemberFacts, quotaShare, samplesOf } from "../facts.js";
 import type { Alarm } from "../situation.js";
 import { percent } from "../texts.js";
 import { perMember, type Rules } from "./rule.js";
@@ -125,10 +125,4 @@ function whyLeft(member: MemberFacts | undefined): string {
   if (member === undefined) return "the member was replaced";
   if (quotaShare(member) !== undefined) return "there is enough free space";
   return "the other members are far below their quota (check the disk of this one, which reports nothing)";
-}
-
-/** The fraction of its quota that a member's database uses; undefined if it has no quota. */
-function quotaShare(member: MemberFacts): number | undefined {
-  const quota = figureOf(member, "etcd_server_quota_backend_bytes") ?? 0;
-  return quota > 0 ? (figureOf(member, "etcd_mvcc_db_total_size_in_bytes") ?? 0) / quota : undefined;
 }
