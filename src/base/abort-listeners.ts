@@ -2,39 +2,30 @@
 // is added, which takes quadratic time: about a second for ten thousand concurrent calls. This file registers
 // a single listener per signal and dispatches to a Set of callbacks.
 
-class AbortListeners {
-  private readonly callbacks = new Set<() => void>();
-  private readonly onAbort = (): void => {
+import { getOrCreate } from "./maps.js";
+
+class AbortListener {
+  readonly callbacks = new Set<() => void>();
+  readonly onAbort = (): void => {
     for (const callback of this.callbacks) callback();
   };
-
-  constructor(private readonly signal: AbortSignal) {
-    signal.addEventListener("abort", this.onAbort, { once: true });
-  }
-
-  add(callback: () => void): void {
-    this.callbacks.add(callback);
-  }
-
-  /** Removes a callback. After the last one, it also removes the listener from the signal. */
-  remove(callback: () => void): void {
-    if (!this.callbacks.delete(callback) || this.callbacks.size > 0) return;
-    this.signal.removeEventListener("abort", this.onAbort);
-    LISTENERS.delete(this.signal);
-  }
 }
 
-const LISTENERS = new WeakMap<AbortSignal, AbortListeners>();
+const LISTENERS = new WeakMap<AbortSignal, AbortListener>();
 
 /**
  * Calls `callback` when `signal` is aborted, but not if it has already been aborted. Returns a function that
  * stops listening.
  */
 export function listenForAbort(signal: AbortSignal, callback: () => void): () => void {
-  const listeners = LISTENERS.get(signal) ?? new AbortListeners(signal);
-  LISTENERS.set(signal, listeners);
-  listeners.add(callback);
-  return () => listeners.remove(callback);
+  const { callbacks, onAbort } = getOrCreate(LISTENERS, signal, () => new AbortListener());
+  if (callbacks.size === 0) signal.addEventListener("abort", onAbort, { once: true });
+  callbacks.add(callback);
+  return () => {
+    if (!callbacks.delete(callback) || callbacks.size > 0) return;
+    signal.removeEventListener("abort", onAbort);
+    LISTENERS.delete(signal);
+  };
 }
 
 /**

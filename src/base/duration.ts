@@ -23,23 +23,24 @@ const UNITS: Readonly<Record<string, number>> = {
 
 /** Parses a duration such as `1h30m`, `1.5s`, `-100ms` or `0`, and returns it in nanoseconds. */
 export function parseDuration(text: string): number {
+  const quoted = JSON.stringify(text);
   const sign = /^[+-]/.exec(text)?.[0] ?? "";
   let rest = text.slice(sign.length);
   if (rest === "0") return 0;
-  if (rest === "") throw new ValueError(`time: invalid duration ${quote(text)}`);
+  if (rest === "") throw new ValueError(`time: invalid duration ${quoted}`);
   let total = 0;
   while (rest !== "") {
     const part = /^(\d+\.?\d*|\.\d+)([^\d.]*)/.exec(rest);
-    if (part === null) throw new ValueError(`time: invalid duration ${quote(text)}`);
-    if (part[2] === "") throw new ValueError(`time: missing unit in duration ${quote(text)}`);
+    if (part === null) throw new ValueError(`time: invalid duration ${quoted}`);
+    if (part[2] === "") throw new ValueError(`time: missing unit in duration ${quoted}`);
     const unit = UNITS[part[2]];
     if (unit === undefined) {
-      throw new ValueError(`time: unknown unit ${quote(part[2])} in duration ${quote(text)}`);
+      throw new ValueError(`time: unknown unit ${JSON.stringify(part[2])} in duration ${quoted}`);
     }
     total += Number(part[1]) * unit;
     rest = rest.slice(part[0].length);
   }
-  if (total > DURATION_NS_MAX) throw new ValueError(`time: invalid duration ${quote(text)}`);
+  if (total > DURATION_NS_MAX) throw new ValueError(`time: invalid duration ${quoted}`);
   return Math.round(sign === "-" ? -total : total);
 }
 
@@ -62,8 +63,4 @@ function fraction(ns: number, unit: number): string {
   const rest = String(ns % unit).padStart(Math.round(Math.log10(unit)), "0");
   const digits = rest.replace(/0+$/, "");
   return digits === "" ? String(whole) : `${whole}.${digits}`;
-}
-
-function quote(text: string): string {
-  return JSON.stringify(text);
 }

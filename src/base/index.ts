@@ -14,6 +14,7 @@ export * from "./exit.js";
 export * from "./failure.js";
 export * from "./histogram.js";
 export * from "./limited-log.js";
+export * from "./maps.js";
 export { type Merged, MergingQueue } from "./merging-queue.js";
 export { yieldToConnections } from "./next-iteration.js";
 export * from "./node-clock.js";

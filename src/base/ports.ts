@@ -154,7 +154,8 @@ export interface Disk {
   lock(path: string, guarded?: string): Promise<DiskLock | undefined>;
 }
 
-export type LogLevel = "debug" | "info" | "warn" | "error" | "fatal";
+export const LOG_LEVELS = ["debug", "info", "warn", "error", "fatal"] as const;
+export type LogLevel = (typeof LOG_LEVELS)[number];
 
 /** A structured logger: each line has a fixed message and fields. Messages that tools wait for are etcd's. */
 export interface Logger {

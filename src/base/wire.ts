@@ -231,6 +231,15 @@ export class WireReader {
   }
 }
 
+/** Yields a view of each length-delimited field that has one of these tags. It is not meant for hot paths. */
+export function* delimitedFields(message: Uint8Array, ...tags: readonly number[]): Generator<Uint8Array> {
+  const r = new WireReader(message);
+  for (let tag = r.tag(); tag > 0; tag = r.tag()) {
+    if (tags.includes(tag)) yield r.bytes();
+    else r.skip(tag);
+  }
+}
+
 /** The initial size of the buffer that replaces one that has grown too large. */
 const GROWN_AGAIN_BYTES = 64 * 1024;
 
