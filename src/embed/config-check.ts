@@ -4,7 +4,7 @@
 import { isIP } from "node:net";
 import { resolve } from "node:path";
 import { encodingOf, parseBucketUrl } from "#backup";
-import { errorText, type LogLevel } from "#base";
+import { errorText, LOG_LEVELS } from "#base";
 import {
   ALL_GATES,
   ConfigError,
@@ -124,11 +124,12 @@ function checkTracing({ enabled, address, samplesPerMillion }: Tracing): void {
   parseCollector(address);
 }
 
-const LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error", "fatal"];
-
 function checkLogging(config: EtcdConfig): void {
   const { enableLogRotation, logOutputs, logFormat, logLevel, logRotation } = config;
-  demand(LEVELS.includes(logLevel), `unknown log level: ${logLevel}, supported values ${LEVELS.join(", ")}`);
+  demand(
+    LOG_LEVELS.includes(logLevel),
+    `unknown log level: ${logLevel}, supported values ${LOG_LEVELS.join(", ")}`,
+  );
   demand(
     logOutputs.length <= 1 || !logOutputs.includes("default"),
     'multi logoutput for "default" is not supported yet',

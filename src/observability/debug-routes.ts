@@ -3,7 +3,7 @@
 // at runtime.
 
 import { Session } from "node:inspector/promises";
-import type { LogLevel } from "#base";
+import { BACKGROUND_CLOCK, type LogLevel, sleep } from "#base";
 import { withoutPasswords } from "#config";
 import type { Replica } from "#replica";
 import { type Exchange, type Route, respond, respondWithError } from "#server";
@@ -80,14 +80,15 @@ async function serveProfile({ response, url }: Exchange): Promise<void> {
   if (name !== "profile" && name !== "heap")
     return respondWithError(response, 404, `Unknown profile ${name}`);
   if (!(seconds > 0)) return respondWithError(response, 400, "seconds must be a number above 0");
-  let profile: Profile;
+  const kind = name === "profile" ? "cpu" : "heap";
+  let profile: string;
   try {
-    profile = await recordProfile(name === "profile" ? "cpu" : "heap", seconds);
+    profile = await recordProfile(kind, seconds);
   } catch (error) {
     return respondWithError(response, 500, `Could not record a profile: ${String(error)}`);
   }
-  response.setHeader("Content-Disposition", `attachment; filename="${profile.fileName}"`);
-  respond(response, 200, "application/octet-stream", profile.json);
+  response.setHeader("Content-Disposition", `attachment; filename="etcd.${kind}profile"`);
+  respond(response, 200, "application/octet-stream", profile);
 }
 
 /** Handles PUT {"Level": "DEBUG"}, which etcd supported up to version 3.3. */
@@ -110,24 +111,18 @@ async function setLogLevel({ request, response }: Exchange, logger: ZapShapedLog
   response.end();
 }
 
-/** A profile in a format that Chrome's developer tools and speedscope can open. */
-interface Profile {
-  readonly fileName: string;
-  readonly json: string;
-}
-
 /** The maximum duration of a recording, in seconds. */
 const SECONDS_MAX = 300;
 
 let isRecording = false;
 
 /**
- * Records a profile of this process while the server keeps serving.
+ * Records a profile of this process while the server keeps serving, and returns its JSON.
  * @param kind "cpu" shows where CPU time is spent; "heap" shows which functions allocated the memory that is
  *   still in use at the end
  * @throws Error if another profile is being recorded
  */
-async function recordProfile(kind: "cpu" | "heap", seconds: number): Promise<Profile> {
+async function recordProfile(kind: "cpu" | "heap", seconds: number): Promise<string> {
   if (isRecording) throw new Error("a profile is being recorded already");
   isRecording = true;
   const session = new Session();
@@ -135,12 +130,11 @@ async function recordProfile(kind: "cpu" | "heap", seconds: number): Promise<Pro
   try {
     if (kind === "cpu") await session.post("Profiler.enable");
     await session.post(kind === "cpu" ? "Profiler.start" : "HeapProfiler.startSampling");
-    const ms = Math.min(seconds, SECONDS_MAX) * 1000;
-    await new Promise<void>((resolve) => setTimeout(resolve, ms).unref());
+    await sleep(BACKGROUND_CLOCK, Math.min(seconds, SECONDS_MAX) * 1000);
     const { profile } = await (kind === "cpu"
       ? session.post("Profiler.stop")
       : session.post("HeapProfiler.stopSampling"));
-    return { fileName: `etcd.${kind}profile`, json: JSON.stringify(profile) };
+    return JSON.stringify(profile);
   } finally {
     session.disconnect();
     isRecording = false;

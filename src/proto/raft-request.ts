@@ -12,6 +12,7 @@
 
 import {
   BytePages,
+  delimitedFields,
   EMPTY_BYTES,
   isAlone,
   takeHeadroom,
@@ -229,22 +230,13 @@ const EXTENSION_TAG = 1000 * 8 + 2;
 export function encodeHeaderExtension(content: Uint8Array): Uint8Array {
   const out = new WireWriter(content.length + 8);
   out.varint(EXTENSION_TAG);
-  out.varint(content.length);
-  out.raw(content);
+  out.bytes(content);
   return out.finish();
 }
 
 /** The content of an entry's header extension, if it has one. */
 export function headerExtension(data: Uint8Array): Uint8Array | undefined {
-  const found = fieldOf(data, HEADER_FIELD * 8 + 2);
-  return found === undefined ? undefined : fieldOf(found, EXTENSION_TAG);
-}
-
-function fieldOf(message: Uint8Array, wanted: number): Uint8Array | undefined {
-  const r = new WireReader().reset(message, 0, message.length);
-  for (let tag = r.tag(); tag > 0; tag = r.tag()) {
-    if (tag === wanted) return r.bytes();
-    r.skip(tag);
-  }
-  return undefined;
+  const [found = EMPTY_BYTES] = delimitedFields(data, HEADER_FIELD * 8 + 2);
+  const [extension] = delimitedFields(found, EXTENSION_TAG);
+  return extension;
 }

@@ -6,7 +6,7 @@
 
 import type { DescField, DescMessage } from "@bufbuild/protobuf";
 import { ScalarType } from "@bufbuild/protobuf";
-import { utf8Text, WireError, WireReader, WireWriter } from "#base";
+import { getOrCreate, utf8Text, WireError, WireReader, WireWriter } from "#base";
 
 const VARINT = 0;
 const FIXED64 = 1;
@@ -72,20 +72,12 @@ function isClean(desc: DescMessage, reader: WireReader, depth: number, out?: Wir
       continue;
     }
     const inner = out && new WireWriter();
-    if (!isClean(field.message, nested(reader), depth + 1, inner)) clean = false;
+    if (!isClean(field.message, new WireReader(reader.bytes()), depth + 1, inner)) clean = false;
     if (inner === undefined) continue;
     out?.varint(tag);
     out?.bytes(inner.view());
   }
   return clean;
-}
-
-/** Returns a reader for the sub-message at `reader`, and advances `reader` past it. */
-function nested(reader: WireReader): WireReader {
-  const end = reader.delimited();
-  const inner = new WireReader(reader.buf, reader.pos, end);
-  reader.pos = end;
-  return inner;
 }
 
 function isOwnType(field: DescField, wireType: number): boolean {
@@ -114,10 +106,5 @@ function wireTypeOf(scalar: ScalarType | undefined): number {
 }
 
 function tableOf(desc: DescMessage): Map<number, DescField> {
-  let table = tables.get(desc);
-  if (table === undefined) {
-    table = new Map(desc.fields.map((field) => [field.number, field]));
-    tables.set(desc, table);
-  }
-  return table;
+  return getOrCreate(tables, desc, () => new Map(desc.fields.map((field) => [field.number, field])));
 }

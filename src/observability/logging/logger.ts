@@ -10,7 +10,7 @@
 // systemd/journal writes to standard error, from where systemd collects the lines.
 
 import { existsSync, statSync } from "node:fs";
-import { errorStack, errorText, type Logger, type LogLevel, printable } from "#base";
+import { errorStack, errorText, LOG_LEVELS, type Logger, type LogLevel, printable } from "#base";
 import type { EtcdConfig, LogFormat } from "#config";
 import { readBundleFile } from "#storage";
 import { type AsyncLogSink, BackgroundSink } from "./background-sink.js";
@@ -23,8 +23,6 @@ import { StandardOutput, streamTo } from "./standard-output.js";
  * the member.
  */
 const VALUE_CHARS_MAX = 4096;
-
-const LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error", "fatal"];
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -67,7 +65,7 @@ export class ZapShapedLogger implements Logger {
   }
 
   isEnabled(level: LogLevel): boolean {
-    return LEVELS.indexOf(level) >= LEVELS.indexOf(this.level);
+    return LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf(this.level);
   }
 
   debug(message: string, fields?: Fields): void {

@@ -1,7 +1,7 @@
 // Encodes spans in OTLP, the OpenTelemetry protocol, and decodes the collector's response. Only the few
 // fields that a member needs are implemented, so no OpenTelemetry library is required.
 
-import { utf8, utf8Text, WireReader, WireWriter } from "#base";
+import { delimitedFields, utf8, utf8Text, WireReader, WireWriter } from "#base";
 
 /** The gRPC method that receives spans. */
 export const EXPORT_PATH = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
@@ -87,20 +87,12 @@ export function encodeExport(resource: readonly Uint8Array[], spans: readonly Ui
 /** Reads from an export response how many spans the collector rejected, and why. */
 export function readRejectedSpans(response: Uint8Array): { readonly spans: number; readonly reason: string } {
   const rejected = { spans: 0, reason: "" };
-  const outer = new WireReader(response);
-  while (!outer.done) {
-    const tag = outer.tag();
-    if (tag === 0x0a) readPartialSuccess(new WireReader(outer.bytes()), rejected);
-    else outer.skip(tag);
-  }
-  return rejected;
-}
-
-function readPartialSuccess(r: WireReader, into: { spans: number; reason: string }): void {
-  while (!r.done) {
-    const tag = r.tag();
-    if (tag === 0x08) into.spans = r.int64();
-    else if (tag === 0x12) into.reason = utf8Text(r.bytes());
+  const [partialSuccess] = delimitedFields(response, 0x0a);
+  const r = new WireReader(partialSuccess);
+  for (let tag = r.tag(); tag > 0; tag = r.tag()) {
+    if (tag === 0x08) rejected.spans = r.int64();
+    else if (tag === 0x12) rejected.reason = utf8Text(r.bytes());
     else r.skip(tag);
   }
+  return rejected;
 }
