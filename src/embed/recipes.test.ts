@@ -1,14 +1,19 @@
 import { expect, test } from "vitest";
-import { electionMethods, InProcessClients, lockMethods } from "#proxy";
+import { electionpb, lockpb } from "#proto";
+import { electionHandlers, InProcessClients, lockHandlers } from "#proxy";
 import { RpcServer } from "#rpc";
 import { RECIPES } from "./recipes.js";
 
-test("a member offers every method of Lock and Election", () => {
-  const clients = new InProcessClients(new RpcServer(), "lock");
-  const methods = [...lockMethods(clients.withClient), ...electionMethods(clients.withClient)];
-  clients.close();
-  const offered = Object.entries(RECIPES).flatMap(([service, kinds]) =>
-    Object.entries(kinds).map(([name, kind]) => ({ service, name, kind })),
-  );
-  expect(offered).toEqual(methods.map(({ service, name, kind }) => ({ service, name, kind })));
+test.each([
+  ["v3lockpb.Lock", lockpb.Lock, lockHandlers],
+  ["v3electionpb.Election", electionpb.Election, electionHandlers],
+] as const)("a member offers every method of %s", (service, { typeName, methods }, handlersOf) => {
+  const { withClient } = new InProcessClients(new RpcServer(), "lock");
+  const kinds = methods.map(({ name, methodKind }) => [
+    name,
+    methodKind === "unary" ? "unary" : "serverStream",
+  ]);
+  expect(service).toBe(typeName);
+  expect(Object.entries(RECIPES[service])).toEqual(kinds);
+  expect(Object.keys(handlersOf(withClient))).toEqual(methods.map(({ name }) => name));
 });

@@ -3,7 +3,7 @@
 // is loaded at the first call; loading it eagerly would add a tenth to the startup time.
 
 import { ErrNotSupportedForLearner } from "#proto";
-import { electionMethods, InProcessClients, lockMethods, type ProxyMethod } from "#proxy";
+import { electionHandlers, InProcessClients, lockHandlers } from "#proxy";
 import type { Handler, RpcServer } from "#rpc";
 
 export const RECIPES = {
@@ -19,7 +19,7 @@ export const RECIPES = {
 
 export class Recipes {
   private clients: readonly InProcessClients[] = [];
-  private methods: readonly ProxyMethod[] = [];
+  private handlers: Record<string, Handler> = {};
 
   /**
    * Registers both services on `rpc`.
@@ -49,8 +49,8 @@ export class Recipes {
     if (this.clients.length === 0) {
       this.clients = ["lock", "election"].map((via) => new InProcessClients(this.rpc, via));
       const [lock, election] = this.clients;
-      this.methods = [...lockMethods(lock.withClient), ...electionMethods(election.withClient)];
+      this.handlers = { ...lockHandlers(lock.withClient), ...electionHandlers(election.withClient) };
     }
-    return this.methods.find((method) => method.name === name)!.handler as Handler;
+    return this.handlers[name];
   }
 }

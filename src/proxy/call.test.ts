@@ -6,7 +6,7 @@ import { DeleteRangeRequest, decodeTxnRequest, lockpb, messageBytes, rpcpb } fro
 import { until } from "#testing";
 import { FakeCluster } from "../client/testkit.js";
 import { type ProxyCall, respond } from "./call.js";
-import { lockMethods } from "./concurrency.js";
+import { lockHandlers } from "./concurrency.js";
 
 test("only some of a thousand calls are aborted at once, and the others follow", async () => {
   let aborted = 0;
@@ -29,9 +29,9 @@ test("a cancelled call that wins a lock before it is aborted deletes its key", a
     return toBinary(rpcpb.TxnResponseSchema, create(rpcpb.TxnResponseSchema, won));
   };
   const client = cluster.client();
-  const [lock] = lockMethods((_call, work) => work(client));
+  const { Lock: lock } = lockHandlers((_call, work) => work(client));
   const call = { cancelled: true, reply: vi.fn(), fail: vi.fn(), send: vi.fn(), end: vi.fn() };
-  lock.handler(call, messageBytes(lockpb.LockRequestSchema, { lease: 7n }));
+  lock(call, messageBytes(lockpb.LockRequestSchema, { lease: 7n }));
   await until(() => call.fail.mock.calls.length === 1);
   expect(operations.at(-1)).toBeInstanceOf(DeleteRangeRequest);
   client.close();

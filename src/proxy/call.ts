@@ -6,53 +6,27 @@ import { type DescMessage, fromBinary, type MessageInitShape, type MessageShape 
 import { BACKGROUND_CLOCK, errorText, listenForAbort, NODE_CLOCK, Ring, type Timer, WireError } from "#base";
 import { type Client, EtcdError, type SessionLease, type UnaryMethod } from "#client";
 import { messageBytes, StatusCode } from "#proto";
-import type { CallObserver, CallOrigin, Metadata } from "#rpc";
+import type { CallObserver, Metadata, ServerCall } from "#rpc";
 
-/** A call as its handler sees it. The rpc module's ServerCall implements this. */
-export interface ProxyCall {
-  readonly cancelled: boolean;
-  readonly metadata?: Metadata;
-  /**
-   * The common name in the caller's verified certificate. It is "" if the certificate has none, and undefined
-   * without a certificate.
-   */
-  readonly commonName?: string | undefined;
-  /** The caller's address, and what forwards its call if it has no connection of its own. */
-  readonly remote?: string;
-  readonly origin?: CallOrigin | undefined;
+/** Who has made a call. */
+export interface CallSource extends Partial<Pick<ServerCall, "commonName" | "origin" | "remote">> {
   /** The same object for all calls of one connection. */
   readonly connectionSlot?: object;
-  /**
-   * A unary handler sets this to be notified of cancellation. The transport must then call its `onCancel`.
-   */
-  observer?: CallObserver | undefined;
-  reply(message: Uint8Array): void;
-  fail(code: StatusCode, text: string): void;
 }
 
-/** A call with a stream of responses. */
-export interface ProxyStreamCall extends Omit<ProxyCall, "observer" | "reply"> {
-  /** Returns false if the handler should wait for `onDrain` before sending more. */
-  send(message: Uint8Array): boolean;
-  end(): void;
-}
+/** A unary call as its handler sees it. */
+export type ProxyCall = CallSource &
+  Pick<ServerCall, "cancelled" | "fail" | "reply"> &
+  Partial<Pick<ServerCall, "metadata" | "observer">>;
 
-/** One method of a service, with the handler that a server registers for it. */
-export type ProxyMethod = { readonly service: string; readonly name: string } & (
-  | { readonly kind: "unary"; readonly handler: (call: ProxyCall, message: Uint8Array) => void }
-  | {
-      readonly kind: "serverStream";
-      readonly handler: (call: ProxyStreamCall, message: Uint8Array) => CallObserver;
-    }
-  | { readonly kind: "bidi"; readonly handler: (call: ProxyStreamCall) => CallObserver }
-);
+export type UnaryHandler = (call: ProxyCall, message: Uint8Array) => void;
 
 /**
  * Runs `work` with a client that has the permissions of the caller of `call`.
  * @param lease given if the call competes for a lock or a leadership with this lease
  */
 export type WithClient = <T>(
-  call: Pick<ProxyCall, "commonName" | "connectionSlot" | "origin" | "remote">,
+  call: CallSource,
   work: (client: Client) => Promise<T>,
   lease?: bigint,
 ) => Promise<T>;
@@ -95,10 +69,10 @@ function cancelWaiting(): void {
  * @param work receives a signal that is aborted if the caller cancels or disconnects
  * @param fail fails the call if `work` rejects
  */
-export function respond<C extends ProxyCall>(
-  call: C,
+export function respond(
+  call: ProxyCall,
   work: (signal: AbortSignal) => Promise<Uint8Array>,
-  fail: (call: C, error: unknown) => void = failWith,
+  fail: typeof failWith = failWith,
 ): void {
   const controller = new AbortController();
   call.observer = { onCancel: () => cancelInTurn(() => controller.abort(CALLER_GONE)) };
@@ -109,7 +83,7 @@ export function respond<C extends ProxyCall>(
 }
 
 /** Responds to a call with a stream of messages, respecting the client's backpressure. */
-export class StreamReply<C extends ProxyStreamCall> implements CallObserver {
+export class StreamReply implements CallObserver {
   private readonly controller = new AbortController();
   private wake: (() => void) | undefined;
 
@@ -118,9 +92,9 @@ export class StreamReply<C extends ProxyStreamCall> implements CallObserver {
    * @param fail fails the call if `work` rejects
    */
   constructor(
-    private readonly call: C,
-    work: (response: StreamReply<C>) => Promise<void>,
-    fail: (call: C, error: unknown) => void = failWith,
+    private readonly call: ServerCall,
+    work: (response: StreamReply) => Promise<void>,
+    fail: typeof failWith = failWith,
   ) {
     work(this).catch((error: unknown) => fail(call, error));
   }
@@ -152,14 +126,14 @@ export class StreamReply<C extends ProxyStreamCall> implements CallObserver {
 }
 
 /**
- * Defines a unary method that decodes the request, runs `work` against the cluster, and encodes the response.
+ * Returns a handler that decodes the request, runs `work` against the cluster, and encodes the response.
  */
-export function unaryMethod<I extends DescMessage, O extends DescMessage>(
-  { parent, name, input, output }: UnaryMethod<I, O>,
+export function unaryHandler<I extends DescMessage, O extends DescMessage>(
+  { input, output }: UnaryMethod<I, O>,
   withClient: WithClient,
   work: (request: MessageShape<I>, context: CallContext) => Promise<MessageInitShape<O>>,
-): ProxyMethod {
-  const handler = (call: ProxyCall, message: Uint8Array): void => {
+): UnaryHandler {
+  return (call, message) => {
     const request = decode(input, message);
     const metadata = forwarded(call.metadata);
     const { lease } = request as { lease?: bigint };
@@ -171,7 +145,6 @@ export function unaryMethod<I extends DescMessage, O extends DescMessage>(
       return messageBytes(output, await withClient(call, run, lease));
     });
   };
-  return { service: parent.typeName, name, kind: "unary", handler };
 }
 
 /** A client, and the options for the calls that it makes on behalf of one incoming call. */

@@ -7,7 +7,7 @@ import { lockpb, StatusCode } from "#proto";
 import { Metadata, RpcServer, type ServerCall } from "#rpc";
 import { turns, until } from "#testing";
 import type { ProxyCall } from "./call.js";
-import { lockMethods } from "./concurrency.js";
+import { lockHandlers } from "./concurrency.js";
 import { InProcessClients } from "./in-process.js";
 
 const server = new RpcServer();
@@ -24,8 +24,7 @@ afterEach(() => {
 
 /** Who the member thinks is calling when `caller` unlocks a key. */
 function unlockAs(caller: Pick<ProxyCall, "commonName" | "connectionSlot" | "metadata">): Promise<string> {
-  const unlock = lockMethods(clients.withClient).find(({ name }) => name === "Unlock");
-  if (unlock?.kind !== "unary") throw new Error("Lock.Unlock is a unary method");
+  const unlock = lockHandlers(clients.withClient).Unlock;
   const request = create(lockpb.UnlockRequestSchema, { key: Uint8Array.of(1) });
   return new Promise((resolve, reject) => {
     const call: ProxyCall = {
@@ -34,7 +33,7 @@ function unlockAs(caller: Pick<ProxyCall, "commonName" | "connectionSlot" | "met
       reply: () => reject(new Error("the member should refuse")),
       fail: (_code, text) => resolve(text),
     };
-    unlock.handler(call, toBinary(lockpb.UnlockRequestSchema, request));
+    unlock(call, toBinary(lockpb.UnlockRequestSchema, request));
   });
 }
 
@@ -70,11 +69,10 @@ test("a cancelled lock ends only with its cleanup, which is given up after 30 s"
   const txns: ServerCall[] = [];
   server.register("etcdserverpb.KV", "Txn", "unary", (call) => void txns.push(call));
   const timers = vi.spyOn(BACKGROUND_CLOCK, "setTimer");
-  const lock = lockMethods(clients.withClient).find(({ name }) => name === "Lock");
-  if (lock?.kind !== "unary") throw new Error("Lock.Lock is a unary method");
+  const lock = lockHandlers(clients.withClient).Lock;
   const fail = vi.fn();
   const call: ProxyCall = { cancelled: false, reply: vi.fn(), fail };
-  lock.handler(call, toBinary(lockpb.LockRequestSchema, create(lockpb.LockRequestSchema, { lease: 7n })));
+  lock(call, toBinary(lockpb.LockRequestSchema, create(lockpb.LockRequestSchema, { lease: 7n })));
   await until(() => txns.length > 0, "the transaction");
   call.observer?.onCancel?.();
   await turns(20);

@@ -5,7 +5,7 @@ import type { Timer } from "#base";
 import { BACKGROUND_CLOCK } from "#base";
 import { Client, type Connector, rpcConnector } from "#client";
 import { type CallOrigin, connectInProcess, type RpcServer } from "#rpc";
-import type { WithClient } from "./call.js";
+import type { CallSource, WithClient } from "./call.js";
 
 /** How long a client is kept after its caller's last call, for the next one. */
 const IDLE_MS = 1000;
@@ -77,7 +77,7 @@ export class InProcessClients {
     this.deputies.delete(connection);
   }
 
-  private deputyOf(call: Parameters<WithClient>[0]): Deputy {
+  private deputyOf(call: CallSource): Deputy {
     const { commonName, origin, remote, connectionSlot: connection = call } = call;
     const known = this.deputies.get(connection);
     if (known !== undefined) return known;

@@ -1,8 +1,8 @@
 // The proxy module: services that work by calling a server or a cluster. It contains the Lock and Election
 // services, the JSON gateway, the gRPC proxy and the TCP gateway.
 
-export type { ProxyCall, ProxyMethod, ProxyStreamCall, WithClient } from "./call.js";
-export { electionMethods, lockMethods } from "./concurrency.js";
+export type { WithClient } from "./call.js";
+export { electionHandlers, lockHandlers } from "./concurrency.js";
 export * from "./grpc-proxy/start.js";
 export { InProcessClients, inProcessConnector } from "./in-process.js";
 export { JsonGateway } from "./json/gateway.js";

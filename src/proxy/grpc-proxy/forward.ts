@@ -1,65 +1,81 @@
-// Forwards calls from the gRPC proxy to the cluster unchanged, and passes their responses and error statuses
-// back to the caller.
+// Forwards calls from the gRPC proxy to the cluster, and passes their responses and error statuses back to the
+// caller.
 
-import type { DescService } from "@bufbuild/protobuf";
+import {
+  type DescMessage,
+  type DescMethod,
+  type DescService,
+  type MessageShape,
+  toBinary,
+} from "@bufbuild/protobuf";
 import { type Client, EtcdError, pathOf } from "#client";
-import { rpcpb, STATUS_NAMES, StatusCode } from "#proto";
+import { STATUS_NAMES, StatusCode } from "#proto";
 import type { Handler, RpcServer, ServerCall } from "#rpc";
 import { decode, forwarded, respond, StreamReply } from "../call.js";
 
-const MEMBER_LIST = pathOf(rpcpb.Cluster.method.memberList);
+/** What is special about a unary method. A message is decoded only if a rule needs it. */
+interface Rules<Request, Response> {
+  /** Moves a request into the namespace. */
+  readonly enter?: (request: Request) => void;
+  /** Adapts a response to the namespace, if there is one. */
+  readonly leave?: (response: Response) => void;
+  /** Whether a member serves this request from its local state, even without a leader. */
+  readonly isLocal?: (request: Request) => boolean;
+  /** See `RpcServer.register`. */
+  readonly waitsForOthers?: boolean;
+}
 
-/**
- * Registers a service's methods so that requests and responses are forwarded unchanged.
- * @param others the methods to skip, because they have their own handlers
- * @param waitsForOthers see `RpcServer.register`
- */
-export function forwardService(
-  server: RpcServer,
-  client: Client,
-  { typeName, methods }: DescService,
-  others: readonly string[] = [],
-  waitsForOthers = false,
-): void {
-  for (const { name, methodKind } of methods) {
-    const path = `/${typeName}/${name}`;
-    if (others.includes(name)) continue;
-    const forward: Handler = (call, message) => {
-      const request = Buffer.from(message);
-      // A member without a leader can still list the members, unless the request is linearizable.
-      const isLocal = path === MEMBER_LIST && !decode(rpcpb.MemberListRequestSchema, request).linearizable;
-      reply(call, (signal) => {
-        const terms = {
-          metadata: forwarded(call.metadata),
-          signal,
-          requireLeader: isLocal ? false : undefined,
-        };
-        return client.forward(path, request, terms);
-      });
-    };
-    if (methodKind !== "unary") forwardStream(server, client, typeName, name);
-    else server.register(typeName, name, "unary", forward, waitsForOthers || name === "Authenticate");
+export class Forwarder {
+  constructor(
+    private readonly server: RpcServer,
+    private readonly client: Client,
+    private readonly hasNamespace: boolean,
+  ) {}
+
+  /** Registers all methods of a service that take one request. */
+  service({ methods }: DescService, rules: Rules<unknown, unknown> = {}): void {
+    for (const method of methods) {
+      if (method.methodKind === "unary") this.unary(method, rules);
+      else if (method.methodKind === "server_streaming") this.stream(method);
+    }
   }
-}
 
-/** Forwards a server-streaming call. A caller that does not read exerts backpressure on the cluster. */
-function forwardStream(server: RpcServer, client: Client, service: string, name: string): void {
-  const path = `/${service}/${name}`;
-  server.register(service, name, "serverStream", (call, message) => {
-    const request = Buffer.from(message);
-    const copy = async (reply: StreamReply<ServerCall>): Promise<void> => {
-      const { signal } = reply;
-      const options = { metadata: forwarded(call.metadata), signal };
-      for await (const response of client.forwardStream(path, request, options)) await reply.send(response);
-      if (!signal.aborted) call.end();
+  unary<I extends DescMessage, O extends DescMessage>(
+    method: DescMethod & { readonly input: I; readonly output: O },
+    { enter, leave, isLocal, waitsForOthers }: Rules<MessageShape<I>, MessageShape<O>>,
+  ): void {
+    const handler: Handler = (call, message) => {
+      const request = enter || isLocal ? decode<I>(method.input, message) : undefined;
+      if (request !== undefined) enter?.(request);
+      const bytes = request && enter ? toBinary<I>(method.input, request) : Buffer.from(message);
+      const requireLeader = request && isLocal?.(request) ? false : undefined;
+      const metadata = forwarded(call.metadata);
+      const exchange = async (signal: AbortSignal): Promise<Uint8Array> => {
+        const encoded = await this.client.forward(pathOf(method), bytes, { metadata, requireLeader, signal });
+        if (leave === undefined || !this.hasNamespace) return encoded;
+        const response = decode<O>(method.output, encoded);
+        leave(response);
+        return toBinary<O>(method.output, response);
+      };
+      respond(call, exchange, failAlike);
     };
-    return new StreamReply(call, copy, failAlike);
-  });
-}
+    this.server.register(method.parent.typeName, method.name, "unary", handler, waitsForOthers);
+  }
 
-/** Responds to a unary call with the result of `work`, or with the error status that the cluster returned. */
-export function reply(call: ServerCall, work: (signal: AbortSignal) => Promise<Uint8Array>): void {
-  respond(call, work, failAlike);
+  /** A caller that does not read exerts backpressure on the cluster. */
+  private stream(method: DescMethod): void {
+    this.server.register(method.parent.typeName, method.name, "serverStream", (call, message) => {
+      const request = Buffer.from(message);
+      const copy = async (reply: StreamReply): Promise<void> => {
+        const { signal } = reply;
+        const options = { metadata: forwarded(call.metadata), signal };
+        for await (const response of this.client.forwardStream(pathOf(method), request, options))
+          await reply.send(response);
+        if (!signal.aborted) call.end();
+      };
+      return new StreamReply(call, copy, failAlike);
+    });
+  }
 }
 
 /** Fails a call with the same status as the upstream call. */

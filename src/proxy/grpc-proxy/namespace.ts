@@ -2,13 +2,8 @@
 // without it. The `enter` methods add the prefix to a request's keys, and the `leave` methods remove it from
 // a response's.
 
-import { prefixEnd } from "#client";
+import { equalBytes, OPEN_END, prefixEnd } from "#base";
 import type { mvccpb, rpcpb } from "#proto";
-
-interface Range {
-  key: Uint8Array;
-  rangeEnd: Uint8Array;
-}
 
 export class Namespace {
   private readonly prefix: Uint8Array;
@@ -21,27 +16,22 @@ export class Namespace {
     return this.prefix.length === 0;
   }
 
-  /** Adds the prefix to a key. An empty key stays empty, so that the cluster rejects it. */
-  key(key: Uint8Array): Uint8Array {
-    return key.length === 0 ? key : Buffer.concat([this.prefix, key]);
+  /** An empty key stays empty, so that the cluster rejects it. */
+  enterKey(request: { key: Uint8Array }): void {
+    if (request.key.length > 0) request.key = Buffer.concat([this.prefix, request.key]);
   }
 
-  /** Adds the prefix to a range end. An open-ended range is limited to the end of the namespace. */
-  end(rangeEnd: Uint8Array): Uint8Array {
-    if (rangeEnd.length === 0) return rangeEnd;
-    const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
-    return isOpen ? prefixEnd(this.prefix) : Buffer.concat([this.prefix, rangeEnd]);
-  }
-
-  enterRange(range: Range): void {
-    range.key = this.key(range.key);
-    range.rangeEnd = this.end(range.rangeEnd);
+  /** An open-ended range is limited to the end of the namespace. */
+  enterRange(range: Pick<rpcpb.RangeRequest, "key" | "rangeEnd">): void {
+    this.enterKey(range);
+    if (equalBytes(range.rangeEnd, OPEN_END)) range.rangeEnd = prefixEnd(this.prefix);
+    else if (range.rangeEnd.length > 0) range.rangeEnd = Buffer.concat([this.prefix, range.rangeEnd]);
   }
 
   enterTxn(txn: rpcpb.TxnRequest): void {
     for (const compare of txn.compare) this.enterRange(compare);
     for (const { request } of [...txn.success, ...txn.failure]) {
-      if (request.case === "requestPut") request.value.key = this.key(request.value.key);
+      if (request.case === "requestPut") this.enterKey(request.value);
       else if (request.case === "requestTxn") this.enterTxn(request.value);
       else if (request.case !== undefined) this.enterRange(request.value);
     }
@@ -60,12 +50,10 @@ export class Namespace {
     }
   }
 
-  /** Returns those of a lease's keys that are inside the namespace, without the prefix. */
-  leaveLeaseKeys(keys: readonly Uint8Array[]): Uint8Array[] {
-    const { prefix } = this;
-    const isInside = (key: Uint8Array): boolean =>
-      key.length >= prefix.length && prefix.every((byte, i) => key[i] === byte);
-    return keys.filter(isInside).map((key) => this.without(key));
+  /** Omits those of a lease's keys that are outside the namespace. */
+  leaveLease(lease: rpcpb.LeaseTimeToLiveResponse): void {
+    const inside = lease.keys.filter((key) => equalBytes(key.subarray(0, this.prefix.length), this.prefix));
+    lease.keys = inside.map((key) => this.without(key));
   }
 
   without(key: Uint8Array): Uint8Array {

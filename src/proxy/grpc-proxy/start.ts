@@ -2,21 +2,15 @@
 // and can confine them to a key namespace. All other calls are forwarded unchanged, with the caller's token.
 
 import { hostname } from "node:os";
-
-import { toBinary } from "@bufbuild/protobuf";
 import { type Logger, SILENT } from "#base";
 import { Client, type ClientConfig } from "#client";
-import { clientspb, electionpb, lockpb, messageBytes, rpcpb, timelinepb } from "#proto";
+import { messageBytes, rpcpb } from "#proto";
 import { RpcListener, RpcServer, type RpcServerOptions, type ServerTls } from "#rpc";
-import { decode, forwarded } from "../call.js";
 import { parseAddress } from "../tcp-gateway.js";
-import { forwardService, reply } from "./forward.js";
 import { createHttpServer } from "./http.js";
-import { KeepAliveStream } from "./keep-alive.js";
-import { registerKv } from "./kv.js";
 import { Namespace } from "./namespace.js";
 import { Registry } from "./registry.js";
-import { WatchProxy } from "./watch.js";
+import { registerServices } from "./services.js";
 
 export interface GrpcProxyOptions {
   /** The configuration of the client with which the proxy connects to the cluster. */
@@ -55,7 +49,6 @@ export interface GrpcProxy {
 
 /** How long calls in flight get to finish when the proxy is closed. */
 const DRAIN_MS = 1000;
-const LEASE = rpcpb.Lease.typeName;
 
 /** Starts the proxy. Throws if the options contradict each other, or if it cannot listen on an address. */
 export async function startGrpcProxy(options: GrpcProxyOptions): Promise<GrpcProxy> {
@@ -75,7 +68,7 @@ export async function startGrpcProxy(options: GrpcProxyOptions): Promise<GrpcPro
   const server = new RpcServer({ ...options.server, logger });
   const watch = registerServices(server, client, namespace);
   const registry = new Registry(client, (options.namespace ?? "") + resolverPrefix, logger);
-  registerCluster(server, client, advertised, registry);
+  if (advertised !== "") listProxies(server, advertised, registry);
 
   const http = createHttpServer(client, options.client.tls, watch);
   const listener = new RpcListener({ rpc: server, http, tls: options.tls, logger });
@@ -127,64 +120,15 @@ async function logEndpoints(client: Client, logger: Logger): Promise<void> {
 export function createProxyServer(client: Client, logger: Logger): RpcServer {
   const server = new RpcServer({ logger });
   registerServices(server, client, new Namespace(""));
-  forwardService(server, client, rpcpb.Cluster);
   return server;
 }
 
-function registerLease(server: RpcServer, client: Client, namespace: Namespace): void {
-  server.register(LEASE, "LeaseKeepAlive", "bidi", (call) => new KeepAliveStream(client, call));
-  forwardService(server, client, rpcpb.Lease, ["LeaseKeepAlive", "LeaseTimeToLive"]);
-  server.register(LEASE, "LeaseTimeToLive", "unary", (call, message) => {
-    const request = Buffer.from(message);
-    const metadata = forwarded(call.metadata);
-    reply(call, async (signal) => {
-      const encoded = await client.forward(`/${LEASE}/LeaseTimeToLive`, request, { metadata, signal });
-      if (namespace.isEmpty) return encoded;
-      const response = decode(rpcpb.LeaseTimeToLiveResponseSchema, encoded);
-      response.keys = namespace.leaveLeaseKeys(response.keys);
-      return toBinary(rpcpb.LeaseTimeToLiveResponseSchema, response);
-    });
-  });
-}
-
-function registerTimeline(server: RpcServer, client: Client, namespace: Namespace): void {
-  const { typeName } = timelinepb.Timeline;
-  forwardService(server, client, timelinepb.Timeline, namespace.isEmpty ? [] : ["Marks"]);
-  if (namespace.isEmpty) return;
-  server.register(typeName, "Marks", "unary", (call, message) => {
-    const request = Buffer.from(message);
-    const metadata = forwarded(call.metadata);
-    reply(call, async (signal) => {
-      const encoded = await client.forward(`/${typeName}/Marks`, request, { metadata, signal });
-      const response = decode(timelinepb.MarksResponseSchema, encoded);
-      response.hasNamespace = true;
-      return toBinary(timelinepb.MarksResponseSchema, response);
-    });
-  });
-}
-
-/** MemberList returns the proxies instead of the members, so that clients do not bypass them. */
-function registerCluster(server: RpcServer, client: Client, advertised: string, registry: Registry): void {
-  forwardService(server, client, rpcpb.Cluster, advertised === "" ? [] : ["MemberList"]);
-  if (advertised === "") return;
+/** Makes MemberList return the proxies instead of the members, so that clients do not bypass them. */
+function listProxies(server: RpcServer, advertised: string, registry: Registry): void {
   server.register(rpcpb.Cluster.typeName, "MemberList", "unary", (call) => {
     const known = registry.members;
     const proxies = known.length > 0 ? known : [{ name: hostname(), address: advertised }];
     const members = proxies.map(({ name, address }) => ({ name, clientURLs: [address] }));
     call.reply(messageBytes(rpcpb.MemberListResponseSchema, { members }));
   });
-}
-
-/** Registers all services except Cluster. */
-function registerServices(server: RpcServer, client: Client, namespace: Namespace): WatchProxy {
-  const watch = new WatchProxy(client, namespace);
-  watch.registerOn(server);
-  registerKv(server, client, namespace);
-  registerLease(server, client, namespace);
-  forwardService(server, client, rpcpb.Maintenance);
-  forwardService(server, client, rpcpb.Auth);
-  forwardService(server, client, clientspb.Clients);
-  registerTimeline(server, client, namespace);
-  for (const service of [lockpb.Lock, electionpb.Election]) forwardService(server, client, service, [], true);
-  return watch;
 }

@@ -8,8 +8,8 @@
 // When a caller stops reading, its watchers leave the shared watches. They rejoin from their own positions
 // once it has caught up. A slow caller therefore neither blocks others nor fills the proxy's memory.
 
-import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { compareBytes } from "#base";
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { compareBytes, EMPTY_BYTES, equalBytes, getOrCreate, latin1Text, OPEN_END } from "#base";
 import { type Client, EtcdError, WatchCanceledError, type WatchEvent } from "#client";
 import {
   ErrCompacted,
@@ -17,6 +17,7 @@ import {
   ErrNoLeader,
   headerMessage,
   keyValueMessage,
+  messageBytes,
   mvccpb,
   type ResponseHeader,
   rpcpb,
@@ -30,8 +31,6 @@ import type { Namespace } from "./namespace.js";
 const WATCH = rpcpb.Watch.typeName;
 const FILTER = rpcpb.WatchCreateRequest_FilterType;
 const NO_ID = -1n;
-const FIRST_KEY = Uint8Array.of(0);
-const NO_BODY = new Uint8Array(0);
 /** Several revisions share a response only up to this size, because many clients reject more than 4 MiB. */
 const RESPONSE_BYTES_MAX = 1024 * 1024;
 /** About what the numbers and tags of a key-value pair take. */
@@ -62,13 +61,9 @@ export class WatchProxy {
 
   topic(subject: Subject): Topic {
     const { key, rangeEnd, metadata } = subject;
-    const keys = [key, rangeEnd].map((bytes) => Buffer.from(bytes).toString("latin1"));
-    const name = JSON.stringify([keys, metadata]);
-    const known = this.topics.get(name);
-    if (known !== undefined) return known;
-    const topic = new Topic(this.client, subject, () => this.topics.delete(name));
-    this.topics.set(name, topic);
-    return topic;
+    const name = JSON.stringify([latin1Text(key), latin1Text(rangeEnd), metadata]);
+    const onUnused = (): void => void this.topics.delete(name);
+    return getOrCreate(this.topics, name, () => new Topic(this.client, subject, onUnused));
   }
 }
 
@@ -124,8 +119,8 @@ class ProxyStream implements CallObserver {
   }
 
   /** Sends a response. Returns false if the watcher should wait for the caller to read. */
-  send(head: rpcpb.WatchResponse, body: Uint8Array = NO_BODY): boolean {
-    const bytes = toBinary(rpcpb.WatchResponseSchema, head);
+  send(head: MessageInitShape<typeof rpcpb.WatchResponseSchema>, body = EMPTY_BYTES): boolean {
+    const bytes = messageBytes(rpcpb.WatchResponseSchema, head);
     if (!this.call.sendWithBody(bytes, 0, bytes.length, body)) this.congested = true;
     return !this.congested;
   }
@@ -149,7 +144,7 @@ class ProxyStream implements CallObserver {
     // Mimic a member: clients interpret a cancellation with neither a compact revision nor a reason as a
     // future revision.
     const cancelReason = isCompacted || error.row === ErrFutureRev ? "" : error.text;
-    this.send(response({ watchId: watcher.id, canceled: true, compactRevision, cancelReason }));
+    this.send({ watchId: watcher.id, canceled: true, compactRevision, cancelReason });
   }
 
   /**
@@ -158,9 +153,9 @@ class ProxyStream implements CallObserver {
    */
   onProgress(header: ResponseHeader): void {
     if (!this.progressWanted) return;
-    for (const watcher of this.watchers.values()) if (watcher.deliveredRevision < header.revision) return;
+    for (const watcher of this.watchers.values()) if (watcher.nextRevision <= header.revision) return;
     this.progressWanted = false;
-    this.send(response({ watchId: NO_ID, header: headerMessage(header) }));
+    this.send({ watchId: NO_ID, header: headerMessage(header) });
   }
 
   private inOrder(work: () => Promise<void>): void {
@@ -173,10 +168,9 @@ class ProxyStream implements CallObserver {
   /** Returns the header with the revision at which the watch is created, or the reason for rejecting it. */
   private async startOf(request: rpcpb.WatchCreateRequest): Promise<ResponseHeader | string> {
     if (request.startRevision < 0n) return ErrCompacted.message;
-    if (request.key.length === 0) request.key = FIRST_KEY;
+    if (request.key.length === 0) request.key = OPEN_END;
     const { key, rangeEnd } = request;
-    const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
-    if (rangeEnd.length > 0 && !isOpen && compareBytes(rangeEnd, key) <= 0)
+    if (rangeEnd.length > 0 && !equalBytes(rangeEnd, OPEN_END) && compareBytes(rangeEnd, key) <= 0)
       return "mvcc: watcher range is empty";
     this.proxy.namespace.enterRange(request);
     const { metadata } = this;
@@ -199,12 +193,12 @@ class ProxyStream implements CallObserver {
     const watcher = new ProxyWatcher(this, id, request, start, this.metadata);
     this.watchers.set(id, watcher);
     this.proxy.watchers++;
-    this.send(response({ watchId: id, created: true, header: headerMessage(start) }));
+    this.send({ watchId: id, created: true, header: headerMessage(start) });
     watcher.join();
   }
 
   private reject(cancelReason: string): void {
-    this.send(response({ watchId: NO_ID, created: true, canceled: true, cancelReason }));
+    this.send({ watchId: NO_ID, created: true, canceled: true, cancelReason });
   }
 
   private cancel(id: bigint): void {
@@ -212,7 +206,7 @@ class ProxyStream implements CallObserver {
     if (watcher === undefined) return;
     watcher.close();
     this.forget(id);
-    this.send(response({ watchId: id, canceled: true, header: headerMessage(watcher.header) }));
+    this.send({ watchId: id, canceled: true, header: headerMessage(watcher.header) });
   }
 
   private forget(id: bigint): void {
@@ -233,10 +227,6 @@ class ProxyStream implements CallObserver {
 export class ProxyWatcher implements Listener {
   /** The first revision that this watcher still needs. */
   nextRevision: number;
-  /** All events up to this revision have been sent. */
-  deliveredRevision: number;
-  /** The header of the last response. */
-  header: ResponseHeader;
   private readonly subject: Subject;
   private topic: Topic | undefined;
   private readonly noPuts: boolean;
@@ -246,12 +236,11 @@ export class ProxyWatcher implements Listener {
     private readonly stream: ProxyStream,
     readonly id: bigint,
     private readonly request: rpcpb.WatchCreateRequest,
-    start: ResponseHeader,
+    /** The header of the last response. */
+    public header: ResponseHeader,
     metadata: Record<string, string>,
   ) {
-    this.header = start;
-    this.nextRevision = request.startRevision === 0n ? start.revision + 1 : Number(request.startRevision);
-    this.deliveredRevision = this.nextRevision - 1;
+    this.nextRevision = request.startRevision === 0n ? header.revision + 1 : Number(request.startRevision);
     this.noPuts = request.filters.includes(FILTER.NOPUT);
     this.noDeletes = request.filters.includes(FILTER.NODELETE);
     this.subject = { key: request.key, rangeEnd: request.rangeEnd, metadata };
@@ -270,23 +259,22 @@ export class ProxyWatcher implements Listener {
   /** Handles events from the broadcast. Some of them may be older than `nextRevision`. */
   onEvents(update: Update): void {
     const { events, header } = update;
+    const { prevKv } = this.request;
     const wanted = events.filter(
       ({ type, kv }) =>
         kv.modRevision >= this.nextRevision && !(type === "put" ? this.noPuts : this.noDeletes),
     );
     this.nextRevision = Math.max(this.nextRevision, events[events.length - 1].kv.modRevision + 1);
-    this.deliveredRevision = this.nextRevision - 1;
     if (wanted.length === 0) return;
     this.header = header;
     const { proxy } = this.stream;
     proxy.coalescedEvents += wanted.length;
-    const { prevKv } = this.request;
     // Watchers that need all events of a response share its encoding. Only the watch ID differs.
     let bodies = wanted.length === events.length ? update.encoded.get(prevKv) : undefined;
     bodies ??= segmentsOf(wanted).map((segment) => encodeEvents(header, segment, prevKv, proxy.namespace));
     if (wanted.length === events.length) update.encoded.set(prevKv, bodies);
     let hasRoom = true;
-    for (const body of bodies) hasRoom = this.stream.send(response({ watchId: this.id }), body);
+    for (const body of bodies) hasRoom = this.stream.send({ watchId: this.id }, body);
     if (hasRoom) return;
     this.close();
     this.stream.wait(this);
@@ -294,20 +282,14 @@ export class ProxyWatcher implements Listener {
 
   /** Records that all events up to `header.revision` have been delivered. */
   onProgress(header: ResponseHeader): void {
-    this.deliveredRevision = Math.max(this.deliveredRevision, header.revision);
     this.nextRevision = Math.max(this.nextRevision, header.revision + 1);
-    if (this.request.progressNotify)
-      this.stream.send(response({ watchId: this.id, header: headerMessage(header) }));
+    if (this.request.progressNotify) this.stream.send({ watchId: this.id, header: headerMessage(header) });
     this.stream.onProgress(header);
   }
 
   onFailed(error: EtcdError): void {
     this.stream.onFailed(this, error);
   }
-}
-
-function response(init: MessageInitShape<typeof rpcpb.WatchResponseSchema>): rpcpb.WatchResponse {
-  return create(rpcpb.WatchResponseSchema, init);
 }
 
 /**
@@ -344,15 +326,12 @@ function encodeEvents(
     message.key = namespace.without(message.key);
     return message;
   };
-  const init = {
+  return messageBytes(rpcpb.WatchResponseSchema, {
     header: headerMessage(header),
-    events: events.map(({ type, kv, prevKv }) =>
-      create(mvccpb.EventSchema, {
-        type: type === "put" ? mvccpb.Event_EventType.PUT : mvccpb.Event_EventType.DELETE,
-        kv: own(kv),
-        prevKv: withPrevious && prevKv !== undefined ? own(prevKv) : undefined,
-      }),
-    ),
-  };
-  return toBinary(rpcpb.WatchResponseSchema, response(init));
+    events: events.map(({ type, kv, prevKv }) => ({
+      type: type === "put" ? mvccpb.Event_EventType.PUT : mvccpb.Event_EventType.DELETE,
+      kv: own(kv),
+      prevKv: withPrevious && prevKv !== undefined ? own(prevKv) : undefined,
+    })),
+  });
 }

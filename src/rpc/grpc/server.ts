@@ -46,7 +46,7 @@ export class RpcServer {
   }
 
   /**
-   * Registers a method.
+   * Registers a method, in place of any earlier one with the same name.
    * @param service the full name, for example "etcdserverpb.KV"
    * @param waitsForOthers whether a call may block until another call is made, as Lock does until Unlock.
    *   Such calls do not count against the connection's limit on calls in flight, where they could block the

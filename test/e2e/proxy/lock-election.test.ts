@@ -13,11 +13,12 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { utf8 } from "#base";
 import { Client, type EtcdError, type UnaryMethod } from "#client";
 import { electionpb, lockpb } from "#proto";
-import { electionMethods, inProcessConnector, lockMethods, type WithClient } from "#proxy";
+import { inProcessConnector } from "#proxy";
 import { dial, RpcListener, RpcServer } from "#rpc";
 import { until } from "#testing";
 import { streamOn } from "../../../src/rpc/testing/message-stream.js";
 import { have, newMember, type ProcessMember } from "../../support/index.js";
+import { registerLockServices } from "./lock-services.js";
 
 describe.skipIf(!have("reference"))("Lock and Election", () => {
   let member: ProcessMember;
@@ -27,17 +28,11 @@ describe.skipIf(!have("reference"))("Lock and Election", () => {
   const server = new RpcServer();
   const listener = new RpcListener({ rpc: server });
 
-  const withBackend: WithClient = (_call, work) => work(backend);
-
   beforeAll(async () => {
     member = newMember("reference");
     await member.start();
     backend = new Client({ endpoints: [member.endpoint] });
-    for (const method of [...lockMethods(withBackend), ...electionMethods(withBackend)]) {
-      if (method.kind === "unary") server.register(method.service, method.name, method.kind, method.handler);
-      else if (method.kind === "serverStream")
-        server.register(method.service, method.name, method.kind, method.handler);
-    }
+    registerLockServices(server, backend);
     await listener.listen({ host: "127.0.0.1", port: 0 });
     theirs = new Client({ endpoints: [member.endpoint] });
     ours = new Client({ endpoints: ["127.0.0.1:1"], connector: inProcessConnector(server) });

@@ -5,10 +5,11 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { utf8, utf8Text } from "#base";
 import { Client, Election, Mutex } from "#client";
 import { DeleteRangeRequest, electionpb, lockpb } from "#proto";
-import { electionMethods, inProcessConnector, lockMethods, type WithClient } from "#proxy";
+import { inProcessConnector } from "#proxy";
 import { RpcServer } from "#rpc";
 import { until } from "#testing";
 import { newMember } from "../../support/index.js";
+import { registerLockServices } from "./lock-services.js";
 
 type Take = (client: Client, lease: bigint, signal?: AbortSignal) => Promise<unknown>;
 
@@ -24,9 +25,7 @@ const sessionOf = (client: Client, lease: bigint) => ({
 
 function servicesOn(backend: Client): Client {
   const server = new RpcServer();
-  const withBackend: WithClient = (_call, work) => work(backend);
-  for (const method of [...lockMethods(withBackend), ...electionMethods(withBackend)])
-    if (method.kind === "unary") server.register(method.service, method.name, method.kind, method.handler);
+  registerLockServices(server, backend);
   const client = new Client({ endpoints: ["127.0.0.1:1"], connector: inProcessConnector(server) });
   onTestFinished(() => {
     client.close();
