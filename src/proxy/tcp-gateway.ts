@@ -7,6 +7,7 @@
 // a healthy one. etcd's gateway does not do this.
 
 import { lookup } from "node:dns/promises";
+import { once } from "node:events";
 import { type AddressInfo, createConnection, createServer, type Server, type Socket } from "node:net";
 import { formatDuration, type Logger, NODE_CLOCK, SILENT, splitAddresses, type Timer } from "#base";
 import { type DiscoveredEndpoint, discoverEndpoints, type Pem, verifiedEndpoints } from "#client";
@@ -20,6 +21,7 @@ const DIAL_TIMEOUT_MS = 30_000;
 const CHECK_MS = 2000;
 /** The retry delay that etcd uses if it is configured as 0. */
 const NO_RETRY_DELAY_MS = 300_000;
+const SOCKET_OPTIONS = { allowHalfOpen: true, noDelay: true };
 
 export interface GatewayOptions {
   /** The `host:port` to listen on. Port 0 picks a free port. Default 127.0.0.1:23790. */
@@ -41,12 +43,6 @@ export interface GatewayOptions {
   logger?: Logger | undefined;
 }
 
-export interface Gateway {
-  readonly port: number;
-  /** Stops listening and closes all connections. */
-  close(): Promise<void>;
-}
-
 type Address = Pick<DiscoveredEndpoint, "host" | "port" | "priority" | "weight"> & {
   readonly isTls?: boolean;
 };
@@ -61,7 +57,7 @@ export async function startGateway(options: GatewayOptions = {}): Promise<Gatewa
   if (addresses.length === 0) throw new Error("no endpoints found");
   await rejectLoop(listen, addresses);
   const retryDelayMs = (options.retryDelayMs ?? RETRY_DELAY_MS) || NO_RETRY_DELAY_MS;
-  const gateway = new TcpGateway(addresses, retryDelayMs, options.logger ?? SILENT);
+  const gateway = new Gateway(addresses, retryDelayMs, options.logger ?? SILENT);
   await gateway.listen(listen);
   return gateway;
 }
@@ -116,29 +112,21 @@ class Remote {
   }
 
   /** Resolves to a connected socket, or to the error. */
-  dial(): Promise<Socket | Error> {
-    const dialled = new Promise<Socket | Error>((resolve) => {
-      const { host, port } = this.address;
-      const socket = createConnection({
-        host,
-        port,
-        ...ADDRESSES.socketOptions,
-        allowHalfOpen: true,
-        noDelay: true,
-      });
+  async dial(): Promise<Socket | Error> {
+    const { host, port } = this.address;
+    try {
+      // Node throws synchronously for an invalid port, such as 99999.
+      const socket = createConnection({ host, port, ...ADDRESSES.socketOptions, ...SOCKET_OPTIONS });
       socket.setTimeout(DIAL_TIMEOUT_MS, () => socket.destroy(new Error("the connection attempt timed out")));
-      socket.once("error", resolve);
-      socket.once("connect", () => {
-        socket.removeListener("error", resolve);
-        resolve(socket.setTimeout(0));
-      });
-    });
-    // Node throws synchronously for an invalid port, such as 99999.
-    return dialled.catch((error: Error) => error);
+      await once(socket, "connect");
+      return socket.setTimeout(0);
+    } catch (error) {
+      return error as Error;
+    }
   }
 }
 
-class TcpGateway implements Gateway {
+export class Gateway {
   private readonly remotes: Remote[];
   private readonly server: Server;
   private readonly sockets = new Set<Socket>();
@@ -152,8 +140,7 @@ class TcpGateway implements Gateway {
     private readonly logger: Logger,
   ) {
     this.remotes = addresses.map((address) => new Remote(address));
-    this.server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => void this.serve(socket));
-    this.retryLater();
+    this.server = createServer(SOCKET_OPTIONS, (socket) => void this.serve(socket));
   }
 
   get port(): number {
@@ -161,16 +148,13 @@ class TcpGateway implements Gateway {
   }
 
   async listen({ host, port }: Address): Promise<void> {
-    try {
-      await listenOn(this.server, { host, port });
-    } catch (error) {
-      NODE_CLOCK.clearTimer(this.timer);
-      throw error;
-    }
+    await listenOn(this.server, { host, port });
+    this.retryLater();
     const endpoints = this.remotes.map((remote) => remote.name);
     this.logger.info("ready to proxy client requests", { endpoints });
   }
 
+  /** Stops listening and closes all connections. */
   close(): Promise<void> {
     NODE_CLOCK.clearTimer(this.timer);
     NODE_CLOCK.clearTimer(this.checks);
@@ -188,11 +172,7 @@ class TcpGateway implements Gateway {
       const member = await remote.dial();
       if (!(member instanceof Error)) return this.join(client, member, remote);
       remote.active = false;
-      this.logger.warn("deactivated endpoint", {
-        address: remote.name,
-        interval: formatDuration(this.retryDelayMs * 1e6),
-        error: member.message,
-      });
+      this.warn("deactivated endpoint", remote, member);
     }
     client.destroy();
   }
@@ -256,6 +236,11 @@ class TcpGateway implements Gateway {
     if (this.sockets.size > 0) this.checkLater();
   }
 
+  private warn(message: string, { name }: Remote, error: Error): void {
+    const interval = formatDuration(this.retryDelayMs * 1e6);
+    this.logger.warn(message, { address: name, interval, error: error.message });
+  }
+
   private retryLater(): void {
     this.timer = NODE_CLOCK.setTimer(this.retryDelayMs, () => {
       this.retryLater();
@@ -268,11 +253,7 @@ class TcpGateway implements Gateway {
       if (remote.active) continue;
       const socket = await remote.dial();
       if (socket instanceof Error) {
-        this.logger.warn("failed to activate endpoint (stay inactive for another interval)", {
-          address: remote.name,
-          interval: formatDuration(this.retryDelayMs * 1e6),
-          error: socket.message,
-        });
+        this.warn("failed to activate endpoint (stay inactive for another interval)", remote, socket);
         continue;
       }
       socket.destroy();

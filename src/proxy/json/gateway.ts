@@ -11,7 +11,7 @@ import { EMPTY_BYTES, NODE_CLOCK, SILENT, WireReader } from "#base";
 import { pathOf } from "#client";
 import { StatusCode } from "#proto";
 import {
-  type CallMetadata,
+  type CallOptions,
   ClientConnection,
   ConnectionGroup,
   commonNameOf,
@@ -265,16 +265,11 @@ function drained(response: ServerResponse): Promise<void> {
 /** Headers with this prefix become gRPC metadata, named by the rest of the header name. */
 const METADATA_PREFIX = "grpc-metadata-";
 
-interface GatewayCallOptions {
-  readonly metadata: CallMetadata;
-  readonly timeoutMs: number | undefined;
-}
-
 /**
  * Extracts the metadata and timeout from the headers. Throws RpcStatusError for an invalid timeout or binary
  * value.
  */
-function callOptionsOf({ headers }: IncomingMessage): GatewayCallOptions {
+function callOptionsOf({ headers }: IncomingMessage): CallOptions {
   const metadata: [string, string | Uint8Array][] = [];
   if (headers.authorization !== undefined) metadata.push(["authorization", headers.authorization]);
   for (const [header, value] of Object.entries(headers)) {

@@ -4,7 +4,7 @@
 // first would take several times as long.
 
 import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
-import { WireReader } from "#base";
+import { utf8Text, WireReader } from "#base";
 
 /**
  * Large responses are encoded in chunks of this many characters, which take a few milliseconds. Each chunk
@@ -97,10 +97,8 @@ function writeValue(field: DescField, reader: WireReader): string {
       const { buffer, byteOffset, length } = reader.bytes();
       return `"${Buffer.from(buffer, byteOffset, length).toString("base64")}"`;
     }
-    case ScalarType.STRING: {
-      const { buffer, byteOffset, length } = reader.bytes();
-      return JSON.stringify(Buffer.from(buffer, byteOffset, length).toString("utf8"));
-    }
+    case ScalarType.STRING:
+      return JSON.stringify(utf8Text(reader.bytes()));
     case ScalarType.INT64:
       return `"${reader.bigInt64()}"`;
     case ScalarType.UINT64:
