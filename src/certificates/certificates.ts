@@ -11,7 +11,6 @@ import type { Logger } from "#base";
 import { errorCode, errorText, neededPem, type PemKind, tidyPem } from "#base";
 import {
   ConfigError,
-  dataDirOf,
   defaultConfig,
   type EtcdConfig,
   isSecure,
@@ -27,7 +26,7 @@ import {
   type TlsSettings,
 } from "#rpc";
 import { type Expiry, expiryOf } from "./certificate-expiry.js";
-import { type CertificateFiles, selfSignedFiles } from "./self-signed.js";
+import { selfSignedFiles } from "./self-signed.js";
 
 /** How often the files are checked for changes. */
 const POLL_MS = 1000;
@@ -292,7 +291,7 @@ async function load(
   const isGiven = given.certFile !== "" && given.keyFile !== "";
   if (!isGiven && !given.autoTls) return kind === "peer" ? onlyTrustedCas(given, logger) : undefined;
   const security = isGiven || kind === "client" ? given : withoutChecks(given, logger);
-  const made = isGiven ? security : await createFiles(config, kind, urls, logger);
+  const { certFile, keyFile } = isGiven ? security : await selfSignedFiles(config, kind, urls, logger);
   const settings = {
     clientCertAuth: security.clientCertAuth,
     allowedCn: security.allowedCn,
@@ -305,7 +304,6 @@ async function load(
     minVersion: config.tlsMinVersion,
     maxVersion: config.tlsMaxVersion,
   };
-  const { certFile, keyFile } = made;
   return new Certificates({ ...security, certFile, keyFile }, settings, logger, isGiven || kind === "client");
 }
 
@@ -332,19 +330,4 @@ function withoutChecks(security: TransportSecurity, logger: Logger): TransportSe
   }
   const none = { clientCertFile: "", clientKeyFile: "", trustedCaFile: "", crlFile: "" };
   return { ...security, ...none, clientCertAuth: false, allowedCn: [], allowedHostnames: [] };
-}
-
-async function createFiles(
-  config: CertificateConfig,
-  kind: "client" | "peer",
-  urls: readonly string[],
-  logger: Logger,
-): Promise<CertificateFiles> {
-  const hosts = [...new Set(urls.map((url) => parseMemberUrl(url).host).filter((host) => host !== ""))];
-  return selfSignedFiles(
-    `${dataDirOf(config)}/fixtures/${kind}`,
-    hosts,
-    config.selfSignedCertValidityYears,
-    logger,
-  );
 }

@@ -1,7 +1,7 @@
 // The certificates module loads and reloads a member's TLS certificates, exports metrics about them, and
 // issues new ones. issuing.ts is slow to load, so its functions are only available through `loadIssuing`.
 
-export { certificatesIn, registerExpiry } from "./certificate-expiry.js";
+export { certificatesIn } from "./certificate-expiry.js";
 export {
   Certificates,
   closeCertificates,
@@ -11,5 +11,5 @@ export {
   type ServerCertificates,
 } from "./certificates.js";
 export type { Holder, Identity } from "./issuing.js";
+export { certificateMetrics } from "./metrics.js";
 export { loadIssuing } from "./self-signed.js";
-export { registerSharedCa } from "./shared-ca.js";

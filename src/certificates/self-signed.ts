@@ -5,9 +5,10 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { errorText, type Logger } from "#base";
+import { dataDirOf, type EtcdConfig, parseMemberUrl } from "#config";
 import { NodeDisk } from "#storage";
 
-export interface CertificateFiles {
+interface CertificateFiles {
   readonly certFile: string;
   readonly keyFile: string;
 }
@@ -16,21 +17,22 @@ export interface CertificateFiles {
 export const loadIssuing = (): Promise<typeof import("./issuing.js")> => import("./issuing.js");
 
 /**
- * Returns the files of a certificate for `hosts`, and creates them if they are missing or unusable.
- * @param hosts the host names and IP addresses of the listen URLs
+ * Returns the files of a certificate for the hosts of `urls`, and creates them if they are missing or unusable.
  */
 export async function selfSignedFiles(
-  directory: string,
-  hosts: readonly string[],
-  years: number,
+  config: Pick<EtcdConfig, "dataDir" | "name" | "selfSignedCertValidityYears">,
+  kind: "client" | "peer",
+  urls: readonly string[],
   logger: Logger,
 ): Promise<CertificateFiles> {
+  const hosts = [...new Set(urls.map((url) => parseMemberUrl(url).host).filter((host) => host !== ""))];
+  const directory = `${dataDirOf(config)}/fixtures/${kind}`;
   const files = { certFile: join(directory, "cert.pem"), keyFile: join(directory, "key.pem") };
   if (existsSync(files.certFile) && existsSync(files.keyFile) && isUsable(files, logger)) return files;
   const { selfSigned } = await loadIssuing();
   await new NodeDisk().makeDirectory(directory);
   const notAfter = new Date();
-  notAfter.setFullYear(notAfter.getFullYear() + years);
+  notAfter.setFullYear(notAfter.getFullYear() + config.selfSignedCertValidityYears);
   const { cert, key } = await selfSigned(hosts, notAfter);
   writeWhole(files.keyFile, key);
   writeWhole(files.certFile, cert);

@@ -3,8 +3,7 @@
 // configuration and on the process.
 
 import { type Backups, registerBackups } from "#backup";
-import type { ServerCertificates } from "#certificates";
-import { registerExpiry, registerSharedCa } from "#certificates";
+import { certificateMetrics, type ServerCertificates } from "#certificates";
 import type { EtcdConfig, MemoryPlan } from "#config";
 import type { ZapShapedLogger } from "#observability";
 import {
@@ -50,12 +49,18 @@ export function createHttp(
   metrics.add(inodes.rows);
   registerBackups(metrics, backups);
   metrics.add(auditMetrics(server.auditLog?.queue));
-  registerExpiry(metrics, certificates);
-  registerSharedCa(metrics, certificates);
+  metrics.add(certificateMetrics(certificates));
   const samples =
     config.enableConsole === true
       ? new MemberSamples(metricsSources(server, metrics, checks, certificates))
       : undefined;
+  // The gateway is created at the first JSON request, so that its modules are not loaded at startup.
+  let gateway: JsonGateway | undefined;
+  const certificatesNameUsers = (): boolean => config.clientTls.clientCertAuth && state.auth.enabled;
+  const serveJson: JsonGateway["serve"] = (...request) => {
+    gateway ??= new JsonGateway(rpc, certificatesNameUsers, server.auditLog?.recordGatewayDenial);
+    return gateway.serve(...request);
+  };
   const http = new HttpApi({
     checks,
     metrics,
@@ -66,31 +71,11 @@ export function createHttp(
     cors: config.cors,
     hostWhitelist: config.hostWhitelist,
     versions: () => server.peerHost.versions(),
-    gateway: config.enableGrpcGateway
-      ? lazyGateway(
-          () =>
-            new JsonGateway(
-              rpc,
-              () => config.clientTls.clientCertAuth && state.auth.enabled,
-              server.auditLog?.recordGatewayDenial,
-            ),
-        )
-      : undefined,
+    gateway: config.enableGrpcGateway ? { serve: serveJson } : undefined,
     more: [
       ...debugRoutes(replica, logger, config.enablePprof || config.logLevel === "debug"),
       ...(samples === undefined ? [] : consoleRoutes(samples)),
     ],
   });
   return { http, pollers: samples === undefined ? [inodes] : [inodes, samples] };
-}
-
-/** Creates the gateway at the first JSON request, so that its modules are not loaded at startup. */
-function lazyGateway(create: () => JsonGateway): Pick<JsonGateway, "serve"> {
-  let gateway: JsonGateway | undefined;
-  return {
-    serve: (...request) => {
-      gateway ??= create();
-      return gateway.serve(...request);
-    },
-  };
 }
