@@ -49,10 +49,22 @@ test("maxConcurrentStreams is announced to clients, and 0 means the default", as
 });
 
 test("a count or size of 0 means the default, as on the command line", async () => {
-  const { client } = await start({
-    ...{ backendBatchLimit: 0, compactionBatchLimit: 0, maxRequestBytes: 0 },
-    ...{ quotaBackendBytes: 0, snapshotCount: 0, authTokenTtlMs: 0 },
-  });
+  const defaults = {
+    authTokenTtlMs: 300_000,
+    backendBatchLimit: 10_000,
+    compactionBatchLimit: 1000,
+    maxRequestBytes: 1.5 * 1024 ** 2,
+    quotaBackendBytes: 2 * 1024 ** 3,
+    selfSignedCertValidityYears: 1,
+    snapshotCount: 10_000,
+  };
+  const { etcd, client } = await start(Object.fromEntries(Object.keys(defaults).map((name) => [name, 0])));
+  expect(etcd.config).toMatchObject(defaults);
+  expect((await client.maintenance.status()).dbSizeQuota).toBe(defaults.quotaBackendBytes);
+  await client.kv.put("k", new Uint8Array(defaults.maxRequestBytes - 1024));
+  await expect(client.kv.put("k", new Uint8Array(defaults.maxRequestBytes))).rejects.toThrow(
+    "request is too large",
+  );
   for (const value of ["1", "2"]) await client.kv.put("k", value);
   await client.kv.compact(3, { physical: true, timeoutMs: 5000 });
 });
