@@ -1,7 +1,7 @@
 // Binds --auto-join (server/auto-join) to this machine: the HTTP servers that respond while the member waits
 // for its cluster, and the backup location.
 
-import type { Server as HttpServer, IncomingMessage, RequestListener } from "node:http";
+import type { Server as HttpServer, IncomingMessage } from "node:http";
 import { type Inventory, inventoryOf, newestArguments } from "#backup";
 import { errorText, type Logger, splitUrl } from "#base";
 import { dataDirOf, type Environment, type EtcdConfig, withDefaults } from "#config";
@@ -18,7 +18,6 @@ import {
   waitText,
 } from "#server";
 import { shellWord } from "#text";
-import { serveInterim } from "./interim-server.js";
 import type { Listeners } from "./listeners.js";
 
 export type AutoJoinOptions = BootOptions & Environment & { readonly ask: Questions };
@@ -30,7 +29,6 @@ const START_EMPTY = "To start an empty cluster instead, use a backup location wi
 /** One attempt to start a member with --auto-join. */
 export class AutoJoin {
   private joiner: Joiner | undefined;
-  private readonly servers: HttpServer[] = [];
   private isStarted = false;
 
   /** @param outdated the result of `outdatedBy` in the previous attempt, if there was one */
@@ -48,12 +46,7 @@ export class AutoJoin {
     const ports = { disk, ask, signal, onWaiting, findBackup: () => restoreInstructions(config) };
     const joiner = new Joiner(ports, options, this.outdated);
     this.joiner = joiner;
-    try {
-      return await joiner.boot(options);
-    } finally {
-      // Their timers would keep them in memory. They respond until the member's own servers take over.
-      for (const server of this.servers) server.close();
-    }
+    return joiner.boot(options);
   }
 
   /** To be called when the server is ready. Resolves once it can serve all requests, which a learner cannot. */
@@ -70,14 +63,14 @@ export class AutoJoin {
   }
 
   private serveWhileWaiting(joiner: Joiner, config: EtcdConfig): void {
-    this.serve("peers", (request, response) => {
+    this.listeners.serveInterim("peers", (request, response) => {
       if (request.method === "GET" && request.url === AUTO_JOIN_PATH)
         return respond(response, 200, "application/json", joiner.report());
       if (request.headers["x-etcd-cluster-id"] !== undefined)
         joiner.onPeerTraffic(isAddressed(request, config));
       respondWithError(response, 503, "this member is waiting to join its cluster");
     });
-    this.serve("metrics", (request, response) => {
+    this.listeners.serveInterim("metrics", (request, response) => {
       const [path, query] = (request.url ?? "").split("?");
       const { wait } = joiner;
       // A StatefulSet gives its old pods the new list only after the new pods are ready. A Service then sends
@@ -93,10 +86,6 @@ export class AutoJoin {
         `auto-join: ${wait === undefined ? "starting" : waitText(wait).reason}`,
       );
     });
-  }
-
-  private serve(audience: "peers" | "metrics", listener: RequestListener): void {
-    this.servers.push(serveInterim(this.listeners, audience, listener));
   }
 }
 

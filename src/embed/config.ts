@@ -34,15 +34,16 @@ export function completeConfig(settings: EtcdSettings): EtcdConfig {
   return config;
 }
 
+const ROWS = Object.values<Rows>(SETTINGS).flatMap((rows) => Object.entries(rows));
+
 /**
  * Counts and sizes for which 0 selects the default, as it does on the command line, because a real 0 would
  * not work. Durations are not included: 0 ms is taken literally.
  */
 const ZERO_IS_DEFAULT: ReadonlySet<string> = new Set(
-  Object.values<Rows>(SETTINGS)
-    .flatMap((rows) => Object.entries(rows))
-    .filter(([, row]) => isRow(row) && row[1] !== "duration" && row[4]?.zero !== undefined)
-    .map(([name]) => name),
+  ROWS.filter(([, row]) => isRow(row) && row[1] !== "duration" && row[4]?.zero !== undefined).map(
+    ([name]) => name,
+  ),
 );
 
 /** Options of `Etcd.start` that callers tend to put among the settings by mistake. */
@@ -69,13 +70,11 @@ function fill(config: Record<string, unknown>, settings: object, section: string
  * Maps the camel-cased flag name of a nested setting to its path, e.g. `certFile` to `clientTls.certFile`.
  */
 const IN_SECTIONS: ReadonlyMap<string, string> = new Map(
-  Object.values<Rows>(SETTINGS)
-    .flatMap((rows) => Object.entries(rows))
-    .flatMap(([section, rows]) =>
-      Object.entries(isRow(rows) ? {} : rows).flatMap(([name, row]) =>
-        isRow(row) ? [[inCamelCase(row[0]), `${section}.${name}`] as const] : [],
-      ),
+  ROWS.flatMap(([section, rows]) =>
+    Object.entries(isRow(rows) ? {} : rows).flatMap(([name, row]) =>
+      isRow(row) ? [[inCamelCase(row[0]), `${section}.${name}`] as const] : [],
     ),
+  ),
 );
 
 function inCamelCase(flag: string): string {

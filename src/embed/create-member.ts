@@ -3,7 +3,6 @@
 // file supplies what `boot` needs, and builds the server and its peer connections from the result. Nothing is
 // served yet; etcd.ts does that.
 
-import type { Server as HttpServer } from "node:http";
 import { resolve } from "node:path";
 import { DiskError, errorText, Failure, NODE_CLOCK, Panic, SeededRandom } from "#base";
 import { dialOptionsOf, type ServerCertificates } from "#certificates";
@@ -68,12 +67,11 @@ export async function createMember(
     auditQueue,
     bounds: options.memory === true ? { memory, walSegmentBytes: MEMORY_SEGMENT_BYTES } : { memory },
   };
-  const interim: HttpServer[] = [];
   const bootOptions: AutoJoinOptions = {
     ...environment,
     disk,
     ask,
-    onForcing: (members) => interim.push(serveWhileForcing(listeners, members)),
+    onForcing: (members) => serveWhileForcing(listeners, members),
     discover: (described) => discoverCluster(described, logger, options.signal),
     openBackend: async (directory): Promise<StorageBackend> => {
       if (options.memory === true)
@@ -87,9 +85,8 @@ export async function createMember(
       });
     },
   };
-  const booted = await (autoJoin?.boot(bootOptions) ?? boot(bootOptions)).finally(() => {
-    for (const server of interim) server.close();
-  });
+  const booting = autoJoin?.boot(bootOptions) ?? boot(bootOptions);
+  const booted = await booting.finally(() => listeners.releaseInterim());
   if (auditQueue !== undefined)
     await countAuditRun(auditQueue, disk, dataDirPaths(dataDirOf(environment.config)).member, logger);
   const { localId: id, clusterId } = booted;

@@ -2,14 +2,15 @@
 // are bound before the data directory is touched, so a start that fails on a port changes nothing.
 // Connections that arrive before the member serves them are queued (rpc/net/bound-port.ts).
 
+import { once } from "node:events";
 import { lstatSync, unlinkSync } from "node:fs";
-import type { Server as HttpServer, ServerResponse } from "node:http";
+import type { Server as HttpServer, RequestListener, ServerResponse } from "node:http";
 import { connect } from "node:net";
 import { errorCode, errorText, type Logger, NODE_CLOCK, withDeadline } from "#base";
 import type { ServerCertificates } from "#certificates";
 import { type EtcdConfig, isSecure, parseMemberUrl } from "#config";
 import { openFilesMax } from "#observability";
-import { BoundPort, type ListenAddress, RpcListener, type RpcServer } from "#rpc";
+import { BoundedHttpServer, BoundPort, type ListenAddress, RpcListener, type RpcServer } from "#rpc";
 import { hostUrl } from "./default-host.js";
 
 /** File descriptors that client connections may not use. etcd reserves the same number. */
@@ -34,6 +35,7 @@ function isSameAddress(a: string, b: string): boolean {
 export class Listeners {
   private readonly serving: RpcListener[] = [];
   private readonly http = new Map<HttpServer, Audience>();
+  private readonly interim: HttpServer[] = [];
   /** The HTTP responses that have not been sent completely. */
   private readonly responses = new Set<ServerResponse>();
 
@@ -124,6 +126,22 @@ export class Listeners {
       this.serving.push(listener);
       listener.serve(bound);
     }
+  }
+
+  /** Serves the ports of a member that is still starting, until its own server takes over. */
+  serveInterim(audience: "peers" | "metrics", listener: RequestListener): void {
+    const server = new BoundedHttpServer({}, (request, response) => {
+      // A connection that stayed open would never reach the server that takes over this port.
+      response.setHeader("Connection", "close");
+      listener(request, response);
+    });
+    this.interim.push(server);
+    this.serve(audience, undefined, server);
+  }
+
+  /** Stops the timers that would keep the interim servers in memory. They respond until they are replaced. */
+  releaseInterim(): void {
+    for (const server of this.interim.splice(0)) server.close();
   }
 
   /** Closes each client connection instead of queueing it, until `serve` is called. */
@@ -227,13 +245,11 @@ async function bindUrl(url: string, reusePort: boolean, logger: Logger, connecti
  */
 async function removeStaleSocket(path: string): Promise<void> {
   if (lstatSync(path, { throwIfNoEntry: false })?.isSocket() !== true) return;
-  const isStale = await new Promise<boolean>((resolve) => {
-    const probe = connect(path);
-    probe.once("connect", () => {
-      probe.destroy();
-      resolve(false);
-    });
-    probe.once("error", (error) => resolve(errorCode(error) === "ECONNREFUSED"));
-  });
+  const probe = connect(path);
+  const isStale = await once(probe, "connect").then(
+    () => false,
+    (error: unknown) => errorCode(error) === "ECONNREFUSED",
+  );
+  probe.destroy();
   if (isStale) unlinkSync(path);
 }
