@@ -176,7 +176,8 @@ export class Caller {
   ): AsyncGenerator<Uint8Array, void> {
     for (let rejections = 0, hasResponded = false; ; rejections++) {
       try {
-        for await (const message of this.responses(path, request, options)) {
+        const inbox = new MessageInbox();
+        for await (const message of inbox.exchange(await this.stream(path, inbox, options), request)) {
           hasResponded = true;
           yield message;
         }
@@ -189,23 +190,6 @@ export class Caller {
           this.credentials.isRefusal(error.text, options.metadata) || this.isForOthers(error.text, options);
         if (hasResponded || !isRejected || rejections >= TOKEN_REJECTIONS_MAX) throw error;
       }
-    }
-  }
-
-  private async *responses(path: string, request: Uint8Array, options: CallOptions) {
-    const inbox = new MessageInbox();
-    const stream = await this.stream(path, inbox, options);
-    inbox.attach(stream);
-    try {
-      stream.send(request);
-      stream.halfClose();
-      for (;;) {
-        const message = await inbox.next();
-        if (message === undefined) return;
-        yield message;
-      }
-    } finally {
-      if (!inbox.isEnded) stream.cancel();
     }
   }
 

@@ -13,15 +13,6 @@ export class MessageInbox implements StreamObserver {
   private stream: ClientStream | undefined;
   private paused = false;
 
-  get isEnded(): boolean {
-    return this.messages.isEnded;
-  }
-
-  attach(stream: ClientStream): void {
-    this.stream = stream;
-    if (this.paused) stream.pause();
-  }
-
   onMessage(message: Uint8Array): void {
     this.messages.push(message);
     if (this.messages.length < INBOX_MAX || this.paused) return;
@@ -33,13 +24,24 @@ export class MessageInbox implements StreamObserver {
     this.messages.end(failure === undefined ? undefined : errorOf(failure));
   }
 
-  /** Returns the next message, or undefined at the end. If the stream failed, it throws an EtcdError. */
-  async next(): Promise<Uint8Array | undefined> {
-    const message = await this.messages.next();
-    if (this.paused && this.messages.length === 0) {
-      this.paused = false;
-      this.stream?.resume();
+  /** Sends the only request of `stream`, and yields its responses. If it fails, this throws an EtcdError. */
+  async *exchange(stream: ClientStream, request: Uint8Array): AsyncGenerator<Uint8Array, void> {
+    this.stream = stream;
+    if (this.paused) stream.pause();
+    try {
+      stream.send(request);
+      stream.halfClose();
+      for (;;) {
+        const message = await this.messages.next();
+        if (message === undefined) return;
+        if (this.paused && this.messages.length === 0) {
+          this.paused = false;
+          stream.resume();
+        }
+        yield message;
+      }
+    } finally {
+      if (!this.messages.isEnded) stream.cancel();
     }
-    return message;
   }
 }

@@ -7,8 +7,8 @@ import { StatusCode } from "#proto";
 import {
   type CallOptions,
   type CallStatus,
-  type ClientCall,
   type ClientConnection,
+  type ClientObserver,
   dial,
   RpcStatusError,
 } from "#rpc";
@@ -62,49 +62,30 @@ class RpcConnection implements Connection {
   }
 
   async stream(path: string, settings: CallSettings, observer: StreamObserver): Promise<ClientStream> {
-    const stream = new RpcStream(observer);
-    stream.call = await this.connection.stream(path, stream, optionsOf(settings)).catch(fail);
-    return stream;
+    let isCanceled = false;
+    const relay: ClientObserver = {
+      onMessage(message) {
+        if (!isCanceled) observer.onMessage(copyBytes(message));
+      },
+      onEnd(status) {
+        if (!isCanceled) observer.onEnd(status.code === StatusCode.OK ? undefined : failureOf(status));
+      },
+    };
+    const call = await this.connection.stream(path, relay, optionsOf(settings)).catch(fail);
+    return {
+      send: (message) => void call.send(message),
+      halfClose: () => call.end(),
+      pause: () => call.hold(),
+      resume: () => call.release(),
+      cancel() {
+        isCanceled = true;
+        call.cancel();
+      },
+    };
   }
 
   close(): void {
     this.connection.close();
-  }
-}
-
-class RpcStream implements ClientStream {
-  call: ClientCall | undefined;
-  private isCanceled = false;
-
-  constructor(private readonly observer: StreamObserver) {}
-
-  onMessage(message: Uint8Array): void {
-    if (!this.isCanceled) this.observer.onMessage(copyBytes(message));
-  }
-
-  onEnd(status: CallStatus): void {
-    if (!this.isCanceled) this.observer.onEnd(status.code === StatusCode.OK ? undefined : failureOf(status));
-  }
-
-  send(message: Uint8Array): void {
-    this.call?.send(message);
-  }
-
-  halfClose(): void {
-    this.call?.end();
-  }
-
-  cancel(): void {
-    this.isCanceled = true;
-    this.call?.cancel();
-  }
-
-  pause(): void {
-    this.call?.hold();
-  }
-
-  resume(): void {
-    this.call?.release();
   }
 }
 
