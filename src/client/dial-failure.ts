@@ -19,7 +19,7 @@ const REMEDIES: Readonly<Record<NonNullable<TlsFault["kind"]>, string>> = {
 /** The fields that node:net and node:tls add to their errors. */
 interface SocketError extends Error {
   readonly code?: string;
-  /** One error per address, if the host has several. */
+  /** One error per address, if the host has several. The first one is reported. */
   readonly errors?: readonly SocketError[];
 }
 
@@ -37,7 +37,8 @@ export function dialFailure(error: unknown, target: Target, hasIdentity: boolean
     const text = errorText(error);
     return new CallFailure(StatusCode.Unavailable, `connection error: ${text}`, true, text);
   }
-  const socketError = error.cause as SocketError | undefined;
+  const reported = error.cause as SocketError | undefined;
+  const socketError = reported?.errors?.[0] ?? reported;
   const cause =
     dialCause(socketError, target) ??
     tlsCause(socketError, hasIdentity) ??
@@ -60,21 +61,15 @@ const UNREACHED: Readonly<Record<string, readonly [go: string, reason: string]>>
 };
 
 function dialCause(error: SocketError | undefined, target: Target): Cause | undefined {
-  const [go, reason] = UNREACHED[codeOf(error)] ?? [];
+  const [go, reason] = UNREACHED[error?.code ?? ""] ?? [];
   if (go === undefined || reason === undefined) return undefined;
   const network = target.kind === "unix" ? "unix" : "tcp";
   return { go: `Error while dialing: dial ${network} ${describeTarget(target)}: ${go}`, reason };
 }
 
-/** If a host has several addresses, Node reports an error for each. The first one is used. */
-function codeOf(error: SocketError | undefined): string {
-  if (error?.errors !== undefined) return codeOf(error.errors[0]);
-  return error?.code ?? "";
-}
-
 /** Recognizes a failed TLS negotiation or a rejected certificate. */
 function tlsCause(error: SocketError | undefined, hasIdentity: boolean): Cause | undefined {
-  const fault = explainTlsError(error?.errors?.[0] ?? error);
+  const fault = explainTlsError(error);
   if (fault === undefined) return undefined;
   const isRejected = hasIdentity && fault.kind === "certificate required";
   const remedy = fault.kind && !isRejected ? REMEDIES[fault.kind] : undefined;

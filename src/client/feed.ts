@@ -2,6 +2,7 @@
 // It carries the changes of a `View` (a local cache of keys) and of the connection status. The backlog of a
 // slow reader is coalesced, so that it does not grow without bound.
 
+import { WorkQueue } from "#base";
 import { Queue } from "./queue.js";
 
 /** The backlog at which a reader's items are coalesced. */
@@ -35,7 +36,7 @@ export class Feed<T> {
     if (this.isEnded) queue.end();
     else this.readers.add(queue);
     // Concurrent calls of `next` get their items in order, as they would from a generator.
-    let last: Promise<unknown> = Promise.resolve();
+    const reads = new WorkQueue();
     const read = async (): Promise<IteratorResult<T, undefined>> => {
       const value = await queue.next();
       return value === undefined ? { done: true, value: undefined } : { done: false, value };
@@ -46,11 +47,7 @@ export class Feed<T> {
       return { done: true, value: undefined };
     };
     return {
-      next: () => {
-        const item = last.then(read);
-        last = item;
-        return item;
-      },
+      next: () => reads.run(read),
       return: stop,
       [Symbol.asyncIterator]() {
         return this;

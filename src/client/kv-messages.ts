@@ -2,7 +2,7 @@
 // responses without loading the generated schemas. The server's side is in #proto. The byte fields of a
 // decoded message are views into the response buffer, which the caller owns.
 
-import { EMPTY_BYTES, utf8, utf8Text, WireReader, WireWriter } from "#base";
+import { delimitedFields, EMPTY_BYTES, utf8, utf8Text, WireReader, WireWriter } from "#base";
 import {
   decodeKeyValue,
   encodeDeleteRangeRequest,
@@ -145,14 +145,8 @@ function decodeOpResponse(buf: Uint8Array, start: number, end: number): OpRespon
 }
 
 /** Returns the bytes of the length-delimited field with the tag `wanted`, or no bytes if it is absent. */
-export function fieldOf(message: Uint8Array, wanted: number): Uint8Array {
-  const r = new WireReader(message);
-  let content: Uint8Array = EMPTY_BYTES;
-  for (let tag = r.tag(); tag > 0; tag = r.tag()) {
-    if (tag === wanted) content = r.bytes();
-    else r.skip(tag);
-  }
-  return content;
+function fieldOf(message: Uint8Array, wanted: number): Uint8Array {
+  return [...delimitedFields(message, wanted)].at(-1) ?? EMPTY_BYTES;
 }
 
 /** Extracts the RangeResponse, which is the only field of a RangeStreamResponse. */

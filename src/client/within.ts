@@ -85,7 +85,7 @@ export function within<T>(
 }
 
 /** Unlike NODE_CLOCK, it follows an application's fake timers, as `performance.now()` does. */
-const GLOBAL_TIMERS: Pick<Clock, "clearTimer" | "setTimer"> = {
+export const GLOBAL_TIMERS: Pick<Clock, "clearTimer" | "setTimer"> = {
   setTimer: (ms, callback) => setTimeout(callback, timerMs(ms)),
   clearTimer: (timer) => clearTimeout(timer as NodeJS.Timeout),
 };

@@ -10,6 +10,7 @@
 // member. The cleanup of a canceled call can take effect arbitrarily late, so it deletes the key only at version
 // 1, and a call that wins with a key that it has not created writes that key first.
 
+import { getOrCreate, latin1Text } from "#base";
 import { type LeaseId, RangeRequest, type ResponseHeader, StatusCode } from "#proto";
 import type { BaseClient } from "../base-client.js";
 import { type BytesLike, bytesOf } from "../check.js";
@@ -148,12 +149,9 @@ export class SharedKey {
   ) {}
 
   static of(client: BaseClient, key: Uint8Array): SharedKey {
-    const keys = SHARED.get(client) ?? new Map<string, SharedKey>();
-    SHARED.set(client, keys);
-    const name = Buffer.from(key).toString("latin1");
-    const shared = keys.get(name) ?? new SharedKey(keys, name);
-    keys.set(name, shared);
-    return shared;
+    const keys = getOrCreate(SHARED, client, () => new Map<string, SharedKey>());
+    const name = latin1Text(key);
+    return getOrCreate(keys, name, () => new SharedKey(keys, name));
   }
 
   /** Registers a call. Resolves once any leftover key of an earlier call is deleted. */
@@ -168,8 +166,7 @@ export class SharedKey {
 
   /** Unregisters a call that has won. */
   keep(session: SessionLease, { revision }: Claim): void {
-    const held = HELD.get(session) ?? new Map<string, number>();
-    HELD.set(session, held.set(this.name, revision));
+    getOrCreate(HELD, session, () => new Map<string, number>()).set(this.name, revision);
     this.created = 0;
     this.leave();
   }

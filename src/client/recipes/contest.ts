@@ -2,6 +2,7 @@
 // leased key under the lock's name, and then waits until fewer older keys remain than the lock may have
 // holders. If it gives up, it deletes the key so that it does not block the sessions behind it.
 
+import { getOrCreate, latin1Text } from "#base";
 import { ErrLeaseNotFound, type KeyValue, type ResponseHeader } from "#proto";
 import { type BytesLike, bytesOf } from "../check.js";
 import { canceled, EtcdError } from "../errors.js";
@@ -117,9 +118,7 @@ function keep(session: SessionLease, claim: Claim): void {
 }
 
 function recentWins({ client, service = client }: SessionLease): Set<string> {
-  const wins = RECENT_WINS.get(service) ?? new Set<string>();
-  RECENT_WINS.set(service, wins);
-  return wins;
+  return getOrCreate(RECENT_WINS, service, () => new Set<string>());
 }
 
 function idOf({ lease, revision }: Claim): string {
@@ -270,7 +269,7 @@ async function waitForOlder(
         ? client.watch.create(kvs[0].key, options)
         : client.watch.create(prefix, { ...options, prefix: true });
     // However the watch ends, the next read decides. That read also throws if the signal was aborted.
-    const isFree = await untilFewer(eventsOf(watcher), new Set(kvs.map(mapKeyOf)), holders);
+    const isFree = await untilFewer(eventsOf(watcher), kvs, holders);
     watcher.close();
     if (isFree && only !== undefined) return;
     if (!isFree) await pause(RESUME_MS, signal);
@@ -282,16 +281,13 @@ async function waitForOlder(
  */
 async function untilFewer(
   deletions: AsyncIterable<{ readonly kv: KeyValue }>,
-  keys: Set<string>,
+  kvs: readonly KeyValue[],
   holders: number,
 ): Promise<boolean> {
+  const keys = new Set(kvs.map(({ key }) => latin1Text(key)));
   for await (const { kv } of deletions) {
-    keys.delete(mapKeyOf(kv));
+    keys.delete(latin1Text(kv.key));
     if (keys.size < holders) return true;
   }
   return false;
-}
-
-function mapKeyOf({ key }: KeyValue): string {
-  return Buffer.from(key).toString("latin1");
 }

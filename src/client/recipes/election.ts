@@ -32,16 +32,12 @@ const NEVER = new AbortController().signal;
 
 /** The handle that the winner of an election gets. */
 export class Leadership implements AsyncDisposable {
-  private lastHeader: ResponseHeader;
-
   constructor(
     private readonly claim: Claim,
-    header: ResponseHeader,
+    private lastHeader: ResponseHeader,
     /** Aborted, with the error as its reason, when the leadership is lost. Stop the leader's work then. */
     readonly signal: AbortSignal,
-  ) {
-    this.lastHeader = header;
-  }
+  ) {}
 
   /** Recreates the handle of a leadership from its key and revision, possibly in another process. */
   static resume(

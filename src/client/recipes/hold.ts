@@ -160,18 +160,14 @@ export class Hold {
 
   /** Stops monitoring without releasing the key, and returns the session that owns it. */
   detach(): BaseSession {
-    this.stopMonitoring();
-    return this.session;
-  }
-
-  private stopMonitoring(): void {
     this.stopListening();
     this.over.abort();
+    return this.session;
   }
 
   private lose(cause: unknown): void {
     if (this.over.signal.aborted) return;
-    this.stopMonitoring();
+    this.detach();
     this.loss.abort(recipeError(`etcdclient: ${this.what} was lost`, cause));
   }
 

@@ -9,6 +9,7 @@
 // (lock-queue.ts). With the option `reentrant`, the task that holds the lock gets it again. As in Go, there
 // is no count: the first `unlock` releases the lock.
 
+import { getOrCreate, latin1Text } from "#base";
 import type { ResponseHeader } from "#proto";
 import type { BytesLike } from "../check.js";
 import { type Holder, traceHolder } from "../legacy/mutex-holder.js";
@@ -110,9 +111,8 @@ export class Mutex {
     name: BytesLike,
   ) {
     this.contest = { prefix: prefixOf(name), expired: "mutex: session is expired" };
-    this.name = Buffer.from(this.contest.prefix).toString("latin1");
-    this.queue = QUEUES.get(session) ?? new LockQueue();
-    QUEUES.set(session, this.queue);
+    this.name = latin1Text(this.contest.prefix);
+    this.queue = getOrCreate(QUEUES, session, () => new LockQueue<LockCall>());
   }
 
   /**

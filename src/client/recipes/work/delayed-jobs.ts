@@ -54,7 +54,7 @@ export class DelayedJobs {
     let revision: number | undefined;
     const range = { start: jobRange(keys.delayed).start, end: keys.dueBefore(now) };
     for await (const page of scan(client, range, { signal })) {
-      revision ??= page.revision;
+      revision ??= page.header.revision;
       const jobs = this.jobsIn(page.kvs).filter(({ key }) => !this.isUnmovable(key));
       for (let i = 0; i < jobs.length; i += BATCH_JOBS) await this.readAndMove(jobs.slice(i, i + BATCH_JOBS));
     }

@@ -5,6 +5,7 @@
 // This is a readers-writer lock over all workers of one client. Ordinary jobs share it, and a suspect gets it
 // exclusively. Both waits are bounded, so that a job that hangs cannot stop the others.
 
+import { getOrCreate } from "#base";
 import type { BaseClient } from "../../base-client.js";
 import { onAbort } from "../../within.js";
 
@@ -33,9 +34,7 @@ export class Isolation {
   private readonly waiters = new Set<Waiter>();
 
   static of(client: BaseClient): Isolation {
-    const isolation = ISOLATIONS.get(client) ?? new Isolation();
-    ISOLATIONS.set(client, isolation);
-    return isolation;
+    return getOrCreate(ISOLATIONS, client, () => new Isolation());
   }
 
   /** Whether a job that is claimed now would have to wait. */

@@ -12,7 +12,7 @@
 // lease, because an operator may revoke that at any moment.
 
 import { randomUUID } from "node:crypto";
-import { errorText, utf8Text } from "#base";
+import { errorText, getOrCreate, utf8Text, WorkQueue } from "#base";
 import { ErrPermissionDenied, type KeyValue, StatusCode } from "#proto";
 import type { BaseClient } from "../../base-client.js";
 import type { CallOptions } from "../../config.js";
@@ -62,7 +62,7 @@ export class Producer {
   private revisionAt = Number.NEGATIVE_INFINITY;
   /** The inquiry that has not begun yet. */
   private next: Inquiry | undefined;
-  private last: Promise<unknown> = Promise.resolve();
+  private readonly inquiries = new WorkQueue();
 
   private constructor(
     private readonly client: BaseClient,
@@ -73,11 +73,9 @@ export class Producer {
   static of(client: BaseClient, keys: QueueKeys, metadata: CallOptions["metadata"]): Producer {
     // Calls on behalf of other users share nothing.
     if (metadata !== undefined) return new Producer(client, keys, metadata);
-    const producers = PRODUCERS.get(client) ?? new Map<string, Producer>();
+    const producers = getOrCreate(PRODUCERS, client, () => new Map<string, Producer>());
     if (producers.size > PRODUCERS_MAX) producers.clear();
-    const producer = producers.get(keys.prefix) ?? new Producer(client, keys, undefined);
-    PRODUCERS.set(client, producers.set(keys.prefix, producer));
-    return producer;
+    return getOrCreate(producers, keys.prefix, () => new Producer(client, keys, undefined));
   }
 
   /** Returns false if `idKey` exists. @throws EtcdError after a retryable one, the job may have been added */
@@ -141,14 +139,12 @@ export class Producer {
   /** A lost connection puts all of its requests in doubt at once, so they join one inquiry. */
   private inquire(ticket: string, since: number): Inquiry["applied"] {
     if (this.next === undefined) {
-      const applied = this.last.then(() => {
+      const applied = this.inquiries.run(() => {
         const inquiry = this.next!;
         this.next = undefined;
         return this.readHistory(inquiry);
       });
       this.next = { tickets: new Set(), since, applied };
-      // The calls that wait for the inquiry get its error.
-      this.last = applied.catch(() => {});
     }
     this.next.tickets.add(ticket);
     this.next.since = Math.min(this.next.since, since);

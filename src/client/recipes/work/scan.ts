@@ -2,9 +2,9 @@
 // whatever the limit is, so pages of a fixed size cost quadratic time. These pages grow with the number of
 // keys that remain.
 
-import type { KeyValue } from "#proto";
 import type { BaseClient } from "../../base-client.js";
 import type { BytesLike } from "../../check.js";
+import type { GetResponse } from "../../kv-messages.js";
 import { OPEN_END } from "../../range.js";
 
 /** Keys of the first page, which is short so that work on it begins soon. */
@@ -17,22 +17,15 @@ export function pageKeys(count: number): number {
   return Math.min(Math.max(Math.ceil(count / 4), PAGE_KEYS_MIN), PAGE_KEYS_MAX);
 }
 
-export interface KeyPage {
-  /** Without values. */
-  readonly kvs: readonly KeyValue[];
-  /** The store's revision when the page was read. */
-  readonly revision: number;
-}
-
-/** Yields at least one page. Without `options.revision`, each page shows the latest revision. */
+/** Yields at least one page, without values. Without `options.revision`, each page shows the latest revision. */
 export async function* scan(
   client: BaseClient,
   { start, end }: { readonly start: BytesLike; readonly end: BytesLike },
   { signal, revision }: { readonly signal: AbortSignal | undefined; readonly revision?: number },
-): AsyncGenerator<KeyPage, void> {
+): AsyncGenerator<GetResponse, void> {
   for (let [key, limit] = [start, PAGE_KEYS_MIN]; ; ) {
     const page = await client.kv.get(key, { rangeEnd: end, keysOnly: true, limit, revision, signal });
-    yield { kvs: page.kvs, revision: page.header.revision };
+    yield page;
     if (!page.more) return;
     key = keyAfter(page.kvs[page.kvs.length - 1].key);
     limit = pageKeys(page.count);

@@ -6,13 +6,13 @@
 // that concern the whole worker, such as a missing permission or a wrong CA.
 
 import { hostname } from "node:os";
-import { errorText, printable } from "#base";
+import { errorText, printable, withDeadline } from "#base";
 import { StatusCode } from "#proto";
 import type { BaseClient } from "../../base-client.js";
 import { checkFunction } from "../../check.js";
 import { EtcdError, isTooLarge } from "../../errors.js";
 import { warnOnce } from "../../warn-once.js";
-import { linkedSignal, onAbort, timerMs, within } from "../../within.js";
+import { GLOBAL_TIMERS, linkedSignal, onAbort, within } from "../../within.js";
 import { endSession, inNewSession, isGone, RELEASE_MS } from "../hold.js";
 import { isTransientOrNoSpace, pause, persist } from "../persist.js";
 import type { BaseSession } from "../session.js";
@@ -244,20 +244,11 @@ class Worker<T> {
 
   /** Lets the running jobs end, gives back those that take too long, and revokes the lease. */
   private async shutDown(): Promise<void> {
-    await this.untilTasksEnd(this.rules.graceMs);
+    await withDeadline(Promise.all(this.tasks), GLOBAL_TIMERS, this.rules.graceMs);
     for (const run of this.running) run.abandon();
     const deadline = performance.now() + RELEASE_MS;
-    await this.untilTasksEnd(RELEASE_MS);
+    await withDeadline(Promise.all(this.tasks), GLOBAL_TIMERS, RELEASE_MS);
     if (this.claims !== undefined) await endSession(this.claims.scope.session, deadline);
-  }
-
-  private async untilTasksEnd(ms: number): Promise<void> {
-    let timer: NodeJS.Timeout | undefined;
-    await new Promise((resolve) => {
-      timer = setTimeout(resolve, timerMs(ms));
-      void Promise.all(this.tasks).then(resolve);
-    });
-    clearTimeout(timer);
   }
 }
 
