@@ -3,6 +3,7 @@
 // the oldest key is the leader.
 
 import { type EventEmitter, once } from "node:events";
+import { WorkQueue } from "#base";
 import { type Watcher as ClientWatch, WatchCanceledError } from "#client";
 import { ComparatorBuilder, MultiRangeBuilder, PutBuilder, type Target } from "./builders.js";
 import type { Calls } from "./calls.js";
@@ -185,11 +186,8 @@ export interface ObserverEvents {
 export class ElectionObserver extends Emitter<ObserverEvents> {
   private watcher: Watcher | undefined;
   private current: Buffer | undefined;
-  /**
-   * Settles with the latest read. Reads are serialized, so that an older response cannot overwrite a newer
-   * one.
-   */
-  private updated: Promise<unknown> = Promise.resolve();
+  /** Reads are serialized, so that an older response cannot overwrite a newer one. */
+  private readonly reads = new WorkQueue();
 
   constructor(private readonly target: ElectionTarget) {
     super();
@@ -219,9 +217,7 @@ export class ElectionObserver extends Emitter<ObserverEvents> {
   }
 
   private update(): Promise<void> {
-    const update = this.updated.then(() => this.read());
-    this.updated = update.catch(() => undefined);
-    return update;
+    return this.reads.run(() => this.read());
   }
 
   private async read(): Promise<void> {

@@ -11,7 +11,7 @@ export function plainHeader(header: ResponseHeader): IResponseHeader {
   return toPlain(rpcpb.ResponseHeaderSchema, headerMessage(header)) as unknown as IResponseHeader;
 }
 
-export function plainKeyValue(kv: KeyValue): IKeyValue {
+function plainKeyValue(kv: KeyValue): IKeyValue {
   return toPlain(mvccpb.KeyValueSchema, keyValueMessage(kv)) as unknown as IKeyValue;
 }
 

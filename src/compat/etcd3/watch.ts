@@ -4,12 +4,13 @@
 // emits events for those that have changed or were deleted.
 
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
+import { latin1Bytes, latin1Text } from "#base";
 import {
   type ConnectionStatus,
   EtcdError,
   type GetOptions,
   type GetResponse,
-  type KeyValue,
+  KeyValue,
   type Watcher as Watch,
   WatchCanceledError,
   type WatchResponse,
@@ -21,7 +22,7 @@ import { FilterType } from "./enums.js";
 import { ClientClosedError, castGrpcError, EtcdWatchStreamEnded } from "./errors.js";
 import { endOf, type Rangable, Range, toBuffer, within } from "./range.js";
 import type { IEvent, IKeyValue, IWatchCreateRequest, IWatchRequest, IWatchResponse } from "./types.js";
-import { plainEvent, plainKeyValue, plainWatchResponse } from "./watch-messages.js";
+import { plainEvent, plainWatchResponse } from "./watch-messages.js";
 
 /**
  * A watcher with more keys than this does not track them, so it cannot resynchronize and fails if its history
@@ -118,10 +119,10 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
   /** The header of the latest response. */
   private header: ResponseHeader | undefined;
   /**
-   * The keys that the application knows to exist, by `mapKeyOf`. Any that are missing at a resync have been
-   * deleted.
+   * The revision of each key that the application knows to exist, by `latin1Text`. Any that are missing at a
+   * resync have been deleted.
    */
-  private readonly present = new Map<string, { readonly key: Buffer; readonly revision: number }>();
+  private readonly present = new Map<string, number>();
   /**
    * True if `present` is complete, including the keys from before the watch. Undefined until they have been
    * listed.
@@ -226,7 +227,7 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
       const options = { keysOnly: true, revision: last, limit: KEYS_MAX + 1 };
       const { kvs } = last === 0 ? { kvs: [] } : await this.list(options);
       if (kvs.length > KEYS_MAX) return false;
-      for (const kv of kvs) this.remember(Buffer.from(kv.key), kv.modRevision);
+      for (const kv of kvs) this.remember(kv.key, kv.modRevision);
       return true;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
@@ -239,9 +240,9 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
     return this.calls.client.kv.get(key, { ...options, rangeEnd: endOf(this.request) });
   }
 
-  private remember(key: Buffer, revision: number): void {
+  private remember(key: Uint8Array, revision: number): void {
     if (this.knowsKeys === false) return;
-    this.present.set(mapKeyOf(key.subarray(this.prefixBytes)), { key, revision });
+    this.present.set(latin1Text(key), revision);
     if (this.present.size <= KEYS_MAX) return;
     this.knowsKeys = false;
     this.present.clear();
@@ -280,7 +281,7 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
       kv.key = key.subarray(this.prefixBytes);
       if (previous !== null) previous.key = kv.key;
       if (type === "Put") this.remember(key, Number(kv.mod_revision));
-      else this.present.delete(mapKeyOf(kv.key));
+      else this.present.delete(latin1Text(key));
       this.emit(type === "Put" ? "put" : "delete", kv, previous);
     }
     this.emit("data", plainWatchResponse(response, events, this.id ?? "0"));
@@ -292,23 +293,21 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
    */
   private async resync(revision: number): Promise<number> {
     const { header, kvs } = await this.list({});
-    const found = new Set(kvs.map((kv) => mapKeyOf(Buffer.from(kv.key).subarray(this.prefixBytes))));
-    const gone = [...this.present].filter(([name]) => !found.has(name)).map(([, { key }]) => key);
+    const found = new Set(kvs.map((kv) => latin1Text(kv.key)));
+    const gone = [...this.present.keys()]
+      .filter((name) => !found.has(name))
+      .map((name) => tombstone(latin1Bytes(name), header.revision));
     // A restore with bumped revisions can bring back values that are older than the ones already emitted.
     const isOther = ({ key, modRevision }: KeyValue): boolean => {
-      const known = this.present.get(mapKeyOf(Buffer.from(key).subarray(this.prefixBytes)));
-      return known !== undefined && known.revision !== modRevision;
+      const known = this.present.get(latin1Text(key));
+      return known !== undefined && known !== modRevision;
     };
     const changed = kvs
       .filter((kv) => kv.modRevision > revision || isOther(kv))
       .sort((a, b) => a.modRevision - b.modRevision);
-    const events: IEvent[] = [
-      ...gone.map((bytes) => ({
-        type: "Delete" as const,
-        kv: tombstone(bytes, header.revision),
-        prev_kv: NO_PREVIOUS,
-      })),
-      ...changed.map((kv) => ({ type: "Put" as const, kv: plainKeyValue(kv), prev_kv: NO_PREVIOUS })),
+    const events = [
+      ...gone.map((kv) => plainEvent({ type: "delete", kv, prevKv: undefined })),
+      ...changed.map((kv) => plainEvent({ type: "put", kv, prevKv: undefined })),
     ];
     const { filters = [] } = this.request;
     const wanted = events.filter(
@@ -347,13 +346,6 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
   }
 }
 
-const NO_PREVIOUS = null as unknown as IKeyValue;
-
-function mapKeyOf(key: Buffer): string {
-  return key.toString("latin1");
-}
-
-function tombstone(key: Buffer, revision: number): IKeyValue {
-  const empty = { create_revision: "0", version: "0", value: Buffer.alloc(0), lease: "0" };
-  return { ...empty, key, mod_revision: String(revision) };
+function tombstone(key: Uint8Array, modRevision: number): KeyValue {
+  return Object.assign(new KeyValue(), { key, modRevision });
 }
