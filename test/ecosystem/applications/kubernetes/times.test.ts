@@ -1,19 +1,22 @@
-// Measures how long a Kubernetes API server waits for three new members with TLS: for events with leases,
-// sequentially and concurrently, and for the deletion of a collection. It prints the times of etcd-ts and of
-// the Go etcd without judging them, because they are comparable only on a quiet machine.
+// Checks how long a Kubernetes API server waits for three new members with TLS: for events with leases,
+// sequentially and concurrently, and for the deletion of a collection. The bounds are wide enough for a busy
+// machine. They catch a write that waits for a timer or stalls, and the printed times show smaller changes.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { have, selectedTargets, TestCluster, type TlsFiles } from "../../../support/index.js";
 import { writeTlsFiles } from "../tls-files.js";
 import { ApiServer, buildApiServer } from "./api-server.js";
 
 const BUILD_MS = 1_800_000;
-const ROUNDS = 3;
 const EVENTS = 300;
 const AT_ONCE = 10;
+/** A write that had to wait for the next heartbeat would take twice as long. */
+const MEDIAN_MS_MAX = 50;
+/** Kubernetes' objective for the 99th percentile of writes to one object. */
+const P99_MS_MAX = 1000;
 const FLAGS = ["--event-ttl=600", "--watch-cache=true"];
 
 describe.runIf(have("go"))("a Kubernetes API server's times", { timeout: 600_000 }, () => {
@@ -26,45 +29,43 @@ describe.runIf(have("go"))("a Kubernetes API server's times", { timeout: 600_000
   }, BUILD_MS);
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  test("creates events and deletes them", async () => {
-    for (let round = 0; round < ROUNDS; round++)
-      for (const target of selectedTargets()) console.log(target, await times(target, files));
+  test.each(selectedTargets())("%s creates and deletes events without delays", async (target) => {
+    const cluster = await TestCluster.start([target, target, target], [], files);
+    onTestFinished(() => cluster.destroy());
+    const server = await ApiServer.start(cluster, files, FLAGS);
+    onTestFinished(() => server.stop());
+    const sequential = await createEvents(server, "one", 1);
+    const concurrent = await createEvents(server, "many", AT_ONCE);
+    expect((await server.list("events")).body.items).toHaveLength(2 * EVENTS);
+    const deletionMs = await elapsed(() => server.call("DELETE", "events"));
+    expect((await server.list("events")).body.items).toEqual([]);
+
+    console.log(target, { sequential, concurrent, deletionMs });
+    expect(sequential.medianMs).toBeLessThan(MEDIAN_MS_MAX);
+    expect(sequential.p99Ms).toBeLessThan(P99_MS_MAX);
+    // One pause of the machine delays all concurrent writes, so only their median is checked.
+    expect(concurrent.medianMs).toBeLessThan(AT_ONCE * MEDIAN_MS_MAX);
+    expect(deletionMs).toBeLessThan(2 * EVENTS * MEDIAN_MS_MAX);
   });
 });
 
-/** In milliseconds. */
-async function times(
-  target: ReturnType<typeof selectedTargets>[number],
-  files: TlsFiles,
-): Promise<Record<string, number>> {
-  const cluster = await TestCluster.start([target, target, target], [], files);
-  try {
-    const server = await ApiServer.start(cluster, files, FLAGS);
-    const one = await elapsed(() => createEvents(server, "one", 1));
-    const many = await elapsed(() => createEvents(server, "many", AT_ONCE));
-    expect((await server.list("events")).body.items).toHaveLength(2 * EVENTS);
-    const deletion = await elapsed(() => server.call("DELETE", "events"));
-    expect((await server.list("events")).body.items).toEqual([]);
-    await server.stop();
-    return {
-      [`${EVENTS} events`]: one,
-      [`${EVENTS} events, ${AT_ONCE} at once`]: many,
-      "their deletion": deletion,
-    };
-  } finally {
-    await cluster.destroy();
-  }
-}
-
-async function createEvents(server: ApiServer, prefix: string, atOnce: number): Promise<void> {
+async function createEvents(
+  server: ApiServer,
+  prefix: string,
+  atOnce: number,
+): Promise<{ medianMs: number; p99Ms: number }> {
+  const times: number[] = [];
   let created = 0;
+  const create = async (): Promise<void> => {
+    const name = `${prefix}-${created++}`;
+    expect((await server.create("events", { metadata: { name } })).status).toBe(201);
+  };
   const writer = async (): Promise<void> => {
-    while (created < EVENTS) {
-      const name = `${prefix}-${created++}`;
-      expect((await server.create("events", { metadata: { name } })).status).toBe(201);
-    }
+    while (created < EVENTS) times.push(await elapsed(create));
   };
   await Promise.all(Array.from({ length: atOnce }, writer));
+  times.sort((a, b) => a - b);
+  return { medianMs: times[EVENTS / 2], p99Ms: times[Math.ceil(EVENTS * 0.99) - 1] };
 }
 
 async function elapsed(work: () => Promise<unknown>): Promise<number> {
