@@ -195,11 +195,12 @@ export const SUITES = {
     short: "--minutes 0.3 --interval 5 --seed 1",
   },
   soak: {
-    shows: "Disk and memory use stay level at the full write rate.",
-    needs: "tens of GB of free space",
-    takes: "30 minutes, or --minutes N; 10 seconds with --short",
+    shows:
+      "A production cluster under mixed load and restarts leaks nothing and loses nothing, also beyond revision 2^32.",
+    needs: "Linux; root and a memory cgroup, except with --memory-mib 0 or --short",
+    takes: "90 minutes, or --minutes N; 25 seconds with --short",
     command: "node test/reliability/soak/run.mjs",
-    short: "--minutes 0.15 --keys 500 --value-bytes 4096 --retention 2s --seed 1",
+    short: "--minutes 0.1 --memory-mib 0 --retention 2 --pause 0.5 --seed 1",
   },
   attack: {
     shows: "One client can neither crash a member nor starve other clients.",

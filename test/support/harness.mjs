@@ -7,7 +7,7 @@ import { build } from "rolldown";
 
 // programs.ts finds the checkout two directories above itself, so the bundle must be at the same depth.
 const dir = join(import.meta.dirname, `../../.cache/harness-${process.pid}`);
-const names = ["eventually", "member", "place", "ports", "shortcuts"];
+const names = ["etcd-process", "eventually", "member", "place", "ports", "shortcuts"];
 await build({
   input: Object.fromEntries(names.map((name) => [name, join(import.meta.dirname, `${name}.ts`)])),
   platform: "node",
@@ -16,11 +16,12 @@ await build({
   resolve: { extensionAlias: { ".js": [".ts"] } },
   output: { dir },
 });
-const [polling, member, place, ports, shortcuts] = await Promise.all(
+const [etcdProcess, polling, member, place, ports, shortcuts] = await Promise.all(
   names.map((name) => import(join(dir, `${name}.js`))),
 );
 rmSync(dir, { recursive: true });
 
+export const { EtcdProcess } = etcdProcess;
 export const { eventually } = polling;
 export const { newMember } = member;
 export const { newPlaces } = place;

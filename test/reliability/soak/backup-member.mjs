@@ -1,11 +1,8 @@
 // A member of a cluster that saves backups, and the check of what it saved.
 
-import { execFile } from "node:child_process";
-import { join, resolve } from "node:path";
-import { promisify } from "node:util";
+import { join } from "node:path";
 import { newMember } from "../../support/harness.mjs";
-
-const bin = resolve(import.meta.dirname, "../../../bin");
+import { runTool } from "./tool.mjs";
 
 export class BackupMember {
   constructor(folder, flags, place) {
@@ -46,9 +43,7 @@ export class BackupMember {
 /** @returns the revision of the backup, or why it cannot be restored */
 export async function verify(file) {
   try {
-    const args = [join(bin, "etcdutl"), "snapshot", "verify", file, "-w", "json"];
-    const { stdout } = await promisify(execFile)(process.execPath, args);
-    return JSON.parse(stdout);
+    return JSON.parse(await runTool("etcdutl", ["snapshot", "verify", file, "-w", "json"]));
   } catch (error) {
     return { error: error.stderr || error.message };
   }

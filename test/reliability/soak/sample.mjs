@@ -1,95 +1,72 @@
-// Takes the soak test's sample once a second: the file sizes, the member's memory, and the amount written.
+// Measures what a member of the soak uses. It needs Linux.
 
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { memory } from "../../../tools/bench/endpoints.mjs";
-import { MEBIBYTE } from "../../../tools/bench/report.mjs";
 
-const DATABASE = "db";
+/** @typedef {import("./cluster.mjs").Member} Member */
 
-/**
- * @typedef {object} Sample sizes in bytes
- * @property {number} seconds since the process began
- * @property {number} writes so far
- * @property {number} current keys and values
- * @property {number} live the same, and the older ones that automatic compaction keeps
- * @property {number} database the file that is in use
- * @property {number} copy the file that a rewrite is making; 0 while there is none
- * @property {number} inUse what the member says is in use of the database
- * @property {number} log
- * @property {number} anonymous resident memory without mapped files
- * @property {number} heap of JavaScript
- */
+const TIMEOUT_MS = 120_000;
+/** These labels have a fixed set of values, some of which first appear with a rare event. */
+const BOUNDED_LABEL = /\b(?:grpc_code|le)="[^"]*"/g;
 
-/** @returns {Promise<Sample>} */
-export async function takeSample(endpoint, writer) {
-  const metrics = await readMetrics(endpoint);
-  const snap = sizes(join(endpoint.dataDir, "member/snap"));
-  const log = sizes(join(endpoint.dataDir, "member/wal"));
-  const history = writer.historySince(metrics("etcd_debugging_mvcc_compact_revision"));
+/** @param {Member} member @returns {Promise<import("./judge.mjs").Figures>} */
+export async function measure(member) {
+  const { env, directory } = member;
+  const { pid } = member.process.child;
+  const heap = await probe(member, "/");
+  const metrics = await metricsOf(member);
+  const wal = bytesIn(join(env.ETCD_DATA_DIR, "member/wal"));
+  const open = readdirSync(`/proc/${pid}/fd`).flatMap(
+    (fd) => statSync(`/proc/${pid}/fd/${fd}`, { throwIfNoEntry: false }) ?? [],
+  );
   return {
-    seconds: performance.now() / 1000,
-    writes: writer.writes,
-    current: writer.liveBytes,
-    live: writer.liveBytes + history,
-    database: snap.get(DATABASE) ?? 0,
-    copy: snap.get(`${DATABASE}.new`) ?? 0,
-    inUse: metrics("etcd_mvcc_db_total_size_in_use_in_bytes"),
-    log: [...log.values()].reduce((sum, size) => sum + size, 0),
-    anonymous: memory(endpoint.pid).anonymous,
-    heap: metrics("nodejs_heap_size_used_bytes"),
+    ...heap,
+    anonymous: memory(pid).anonymous,
+    descriptors: open.length,
+    series: new Set([...metrics.keys()].map((name) => name.replace(BOUNDED_LABEL, ""))).size,
+    wal,
+    data: bytesIn(env.ETCD_DATA_DIR, "wal"),
+    audit: bytesIn(join(directory, "audit")),
+    backups: bytesIn(env.ETCD_BACKUP_DIR),
+    sockets: open.filter((stats) => stats.isSocket()).length,
+    allSeries: metrics.size,
+    isLeader: metrics.get("etcd_server_is_leader"),
+    cpuSeconds: metrics.get("process_cpu_seconds_total"),
+    compactRevision: metrics.get("etcd_debugging_mvcc_compact_revision"),
+    auditLines: metrics.get("etcd_audit_log_lines_total"),
+    backupTime: metrics.get("etcd_backup_last_success_timestamp_seconds"),
+    archiveTime: metrics.get("etcd_backup_archive_complete_timestamp_seconds"),
   };
 }
 
-/** File sizes by name. Files come and go meanwhile. */
-function sizes(folder) {
-  const found = new Map();
-  for (const name of readdirSync(folder)) {
-    const size = statSync(join(folder, name), { throwIfNoEntry: false })?.size;
-    if (size !== undefined) found.set(name, size);
-  }
-  return found;
+/**
+ * @param {Member} member
+ * @param {string} path see probed-etcd.mjs
+ * @returns {Promise<Record<string, number>>}
+ */
+export async function probe({ env }, path) {
+  return JSON.parse(await get(`http://127.0.0.1:${env.SOAK_PROBE_PORT}${path}`));
 }
 
-async function readMetrics({ host, port }) {
-  const answer = await fetch(`http://${host}:${port}/metrics`);
-  const text = await answer.text();
-  return (name) => Number(text.match(new RegExp(`^${name} (.+)$`, "m"))?.[1]);
+/** @param {Member} member @returns {Promise<Map<string, number>>} by name and labels */
+export async function metricsOf({ env }) {
+  const text = await get(`${env.ETCD_LISTEN_METRICS_URLS}/metrics`);
+  return new Map([...text.matchAll(/^(\w.*) (\S+)$/gm)].map(([, name, value]) => [name, Number(value)]));
 }
 
-const COLUMNS = [
-  "time, s",
-  "writes/s",
-  "current",
-  "live",
-  "database",
-  "of live",
-  "in use",
-  "copy",
-  "log",
-  "memory",
-  "heap",
-];
-
-export function printHeading() {
-  console.log(COLUMNS.map((name) => name.padStart(10)).join(""));
+/** @param {string} url @returns {Promise<string>} */
+async function get(url) {
+  const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  if (!response.ok) throw new Error(`${url} responds with status ${response.status}`);
+  return response.text();
 }
 
-/** Prints the last of these samples, and the rate since the first. */
-export function printLine(samples) {
-  const first = samples[0];
-  const last = samples.at(-1);
-  const { current, live, database, inUse, copy, log, anonymous, heap } = last;
-  const rate = (last.writes - first.writes) / (last.seconds - first.seconds);
-  const mebibytes = (bytes) => (bytes / MEBIBYTE).toFixed(0);
-  const columns = [
-    last.seconds.toFixed(0),
-    rate.toFixed(0),
-    mebibytes(current),
-    mebibytes(live),
-    mebibytes(database),
-    (database / live).toFixed(2),
-    ...[inUse, copy, log, anonymous, heap].map(mebibytes),
-  ];
-  console.log(columns.map((text) => text.padStart(10)).join(""));
+/** @param {string} path @param {string} [except] a name to leave out @returns {number} */
+function bytesIn(path, except) {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (!stats?.isDirectory()) return stats?.size ?? 0;
+  return readdirSync(path)
+    .filter((name) => name !== except)
+    .reduce((sum, name) => sum + bytesIn(join(path, name), except), 0);
 }

@@ -1,117 +1,125 @@
-// Generates the soak test's load: puts and deletes of random keys, as fast as the member responds. It tracks
-// the length of every stored value, so it knows the exact size of the live data without asking the member.
+// Puts and deletes random keys. Each write also returns the previous version, so that a lost write is noticed
+// even if it is overwritten. No revision of the soak changes more than one key.
 
-import { bytesField, PUT, putRequest } from "../../../tools/bench/messages.mjs";
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { compare, EtcdError, op, utf8Text } from "../../../dist/client/index.js";
+import { History, Register } from "./ledger.mjs";
 
-const DELETE_RANGE = "/etcdserverpb.KV/DeleteRange";
-const CONNECTIONS = 10;
-const CALLS_PER_CONNECTION = 20;
-const KEY_BYTES = 20;
-/** Of this many writes one is a delete. */
+/** @typedef {import("../../../dist/client/index.js").KeyValue} KeyValue */
+
+const PREFIX = "/app/data-";
+const KEYS = 400;
+/** The metrics list the 20 fullest prefixes. With more than that, the number of their series is constant. */
+const PREFIXES = 32;
+/** At the paced rate, this fills a WAL segment in about nine minutes. */
+const VALUE_BYTES_MAX = 8192;
 const DELETE_EVERY = 20;
-const VALUE_BYTES_MIN = 128;
-/** Revisions between two notes of how much was superseded. */
-const NOTE_REVISIONS = 256;
-const ABSENT = -1;
+const BURST_WRITES = 1200;
+const BURST_WRITERS = 200;
+const ELECTION_TIMEOUT_MS = 1000;
+
+/** @param {Uint8Array | string} value @returns {string} */
+export function digestOf(value) {
+  return createHash("sha1").update(value).digest("base64");
+}
+
+/** @param {KeyValue | undefined} kv @returns {import("./ledger.mjs").Version | undefined} */
+function versionOf(kv) {
+  return kv && { value: digestOf(kv.value), revision: kv.modRevision };
+}
 
 export class Writer {
-  /** @param {number} keys @param {number} valueBytesMax @param {() => number} random */
-  constructor(keys, valueBytesMax, random) {
-    this.valueBytesMax = valueBytesMax;
+  history = new History();
+  /** The keys without a write in flight. */
+  #idle = Array.from({ length: KEYS }, (_, i) => new Register(`${PREFIX}${i % PREFIXES}/${i}`));
+  #puts = 0;
+
+  /**
+   * @param {import("./cluster.mjs").Cluster} cluster
+   * @param {import("../../../dist/base/index.js").SeededRandom} random
+   */
+  constructor(cluster, random) {
+    this.cluster = cluster;
+    this.client = cluster.connect("tenant");
     this.random = random;
-    /** Bytes of each key's value. */
-    this.lengths = new Int32Array(keys).fill(ABSENT);
-    /** Keys with a write under way: another one could be applied before it. */
-    this.busy = new Uint8Array(keys);
-    this.text = Buffer.from(Array.from({ length: 4 * valueBytesMax }, () => 32 + Math.floor(random() * 95)));
-    /** Keys below this one were put at least once. */
-    this.filled = 0;
-    this.liveKeys = 0;
-    /** Bytes of all keys and values that are current. */
-    this.liveBytes = 0;
-    /**
-     * Bytes of those that were, up to now, and at every NOTE_REVISIONS-th write. Each write makes a revision.
-     */
-    this.supersededBytes = 0;
-    this.notes = [0];
-    this.writes = 0;
-    /** @type {Error | undefined} */
-    this.failure = undefined;
+  }
+
+  async write() {
+    const [register] = this.#idle.splice(this.random.below(this.#idle.length), 1);
+    const deletes = register.known !== undefined && this.random.below(DELETE_EVERY) === 0;
+    await (deletes ? this.#delete(register) : this.#put(register)).finally(() => this.#idle.push(register));
+  }
+
+  /** Writes at the full rate. Only a stall or an election excuses a failure. */
+  async burst() {
+    const term = async () => Math.max(...(await this.cluster.statuses()).map(({ raftTerm }) => raftTerm));
+    const termBefore = await term();
+    const failures = [];
+    let [left, slowestMs] = [BURST_WRITES, 0];
+    const writeAll = async () => {
+      while (left > 0 && failures.length < BURST_WRITES) {
+        const startMs = performance.now();
+        await this.write().then(
+          () => left--,
+          (error) => failures.push(error),
+        );
+        slowestMs = Math.max(slowestMs, performance.now() - startMs);
+      }
+    };
+    await Promise.all(Array.from({ length: BURST_WRITERS }, writeAll));
+    const wasDisturbed = slowestMs > ELECTION_TIMEOUT_MS || (await term()) > termBefore;
+    assert.ifError(failures.find((error) => !wasDisturbed || !(error instanceof EtcdError)));
+  }
+
+  /** @param {KeyValue[]} kvs all keys of the cluster, after the last write */
+  check(kvs) {
+    assert.equal(this.#idle.length, KEYS);
+    const found = new Map(kvs.map((kv) => [utf8Text(kv.key), kv]).filter(([key]) => key.startsWith(PREFIX)));
+    for (const register of this.#idle) {
+      register.check(versionOf(found.get(register.key)));
+      found.delete(register.key);
+    }
+    assert.deepEqual([...found.keys()], []);
+  }
+
+  /** @param {Register} register */
+  async #put(register) {
+    const value = Buffer.alloc(16 + this.random.below(VALUE_BYTES_MAX), `${++this.#puts} `);
+    const digest = digestOf(value);
+    register.uncertain.add(digest);
+    const { header, prevKv } = await this.client.kv.put(register.key, value, { prevKv: true });
+    this.#settle(register, prevKv, digest, header.revision);
+  }
+
+  /** @param {Register} register */
+  async #delete(register) {
+    const { key, known } = register;
+    const request = {
+      compare: [compare.modRevision(key, "=", known.revision)],
+      success: [op.get(key), op.delete(key)],
+      failure: [op.get(key)],
+    };
+    const { header, succeeded, responses } = await this.client.kv.txn(request).catch((error) => {
+      register.mayBeDeleted = true;
+      throw error;
+    });
+    if (succeeded) this.#settle(register, responses[0].kvs[0], undefined, header.revision);
+    else register.check(versionOf(responses[0].kvs[0]));
   }
 
   /**
-   * Writes until `isOver` says so; resolves when every call is answered. At first each key is put once, in
-   * order.
+   * @param {Register} register
+   * @param {KeyValue | undefined} previous
+   * @param {string | undefined} value
+   * @param {number} revision
    */
-  async run(endpoint, isOver) {
-    const clients = await Promise.all(Array.from({ length: CONNECTIONS }, () => endpoint.dial()));
-    const chains = clients.flatMap((client) =>
-      Array.from({ length: CALLS_PER_CONNECTION }, () => this.chain(client, isOver)),
-    );
-    await Promise.all(chains);
-    for (const client of clients) client.close();
-  }
-
-  /** One write after the other. */
-  chain(client, isOver) {
-    return new Promise((resolve) => {
-      const next = () => {
-        if (this.failure !== undefined || isOver()) return resolve();
-        const key = this.chooseKey();
-        const length = this.chooseLength(key);
-        this.busy[key] = 1;
-        const name = Buffer.from(`soak/${String(key).padStart(KEY_BYTES - 5, "0")}`);
-        const onEnd = (error) => {
-          this.busy[key] = 0;
-          if (error === undefined) this.count(key, length);
-          else this.failure ??= error;
-          next();
-        };
-        const observer = { onMessage() {}, onEnd };
-        if (length === ABSENT) client.call(DELETE_RANGE, bytesField(1, name), observer);
-        else client.call(PUT, putRequest(name, this.value(length)), observer);
-      };
-      next();
-    });
-  }
-
-  chooseKey() {
-    const { lengths, busy, random } = this;
-    if (this.filled < lengths.length) return this.filled++;
-    for (;;) {
-      const key = Math.floor(random() * lengths.length);
-      if (busy[key] === 0) return key;
+  #settle(register, previous, value, revision) {
+    try {
+      register.check(versionOf(previous));
+    } finally {
+      register.acknowledge(value, revision);
     }
+    this.history.report(revision, register.key, value);
   }
-
-  chooseLength(key) {
-    const { lengths, random, valueBytesMax } = this;
-    if (lengths[key] !== ABSENT && random() * DELETE_EVERY < 1) return ABSENT;
-    // As many between 1 and 2 KiB as between 16 and 32.
-    return Math.floor(VALUE_BYTES_MIN * (valueBytesMax / VALUE_BYTES_MIN) ** random());
-  }
-
-  value(length) {
-    const start = Math.floor(this.random() * (this.text.length - length));
-    return this.text.subarray(start, start + length);
-  }
-
-  /** Bytes of what was superseded after this revision, and can still be read at it. */
-  historySince(revision) {
-    const note = Math.floor(Math.max(revision, 0) / NOTE_REVISIONS);
-    return this.supersededBytes - (this.notes[note] ?? this.supersededBytes);
-  }
-
-  count(key, length) {
-    const before = this.lengths[key];
-    this.liveKeys += (length === ABSENT ? 0 : 1) - (before === ABSENT ? 0 : 1);
-    this.liveBytes += sizeOf(length) - sizeOf(before);
-    this.supersededBytes += sizeOf(before);
-    this.lengths[key] = length;
-    if (++this.writes % NOTE_REVISIONS === 0) this.notes.push(this.supersededBytes);
-  }
-}
-
-function sizeOf(length) {
-  return length === ABSENT ? 0 : KEY_BYTES + length;
 }
