@@ -262,7 +262,9 @@ for (const path of sources) {
       imported.add(target);
       if (isPublished) inside.get(module).get(path).push(target);
       if (isPublished && TEST_CODE.test(target)) problems.push(`${name}: imports test code: ${specifier}`);
-      if (relative(join(root, "src", module), target).startsWith("..") && !isTest)
+      // Like a test, its helper may use the fakes of the simulation.
+      const mayReachOut = isTest || (!isPublished && specifier.includes("/sim/"));
+      if (relative(join(root, "src", module), target).startsWith("..") && !mayReachOut)
         problems.push(`${name}: reaches into another module by path: ${specifier}`);
     } else if (specifier.startsWith("#")) {
       const other = specifier.slice(1);

@@ -17,5 +17,4 @@ export { type RestoreOptions, restoreBackup, restoreSnapshot } from "./restore.j
 export { checkRestorable } from "./restore-mark.js";
 export { isCopy, peersOf, planRestore, type RestoreLists, type RestorePlan } from "./restore-plan.js";
 export * from "./store/index.js";
-export { MemoryStore } from "./store/memory-store.js";
 export { type LocationContent, type SnapshotContent, verifyLocation, verifySnapshot } from "./verify.js";

@@ -4,6 +4,7 @@
 import { expect, test } from "vitest";
 import { type Logger, SeededRandom, SILENT } from "#base";
 import { seeds } from "#testing";
+import { MemoryStore } from "../sim/recovery/memory-store.js";
 import { catalogOf } from "./archive/catalog.js";
 import { basePath, historyId, segmentPath } from "./archive/names.js";
 import { backupName, backupOf, stemOf } from "./backup-files.js";
@@ -11,7 +12,6 @@ import { OUT_OF_TURN_MAX, turnOf } from "./due.js";
 import { Keeper } from "./keeper.js";
 import { labelsOf, lineageOfBackup, type Origin } from "./labels.js";
 import type { Policy } from "./retention.js";
-import { MemoryStore } from "./store/memory-store.js";
 
 const STEP_MS = 60_000;
 const INTERVAL_MS = 4 * STEP_MS;

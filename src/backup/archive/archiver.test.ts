@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { seeds } from "#testing";
-import type { StoreOperation } from "../store/memory-store.js";
+import type { StoreOperation } from "../../sim/recovery/memory-store.js";
 import { rivalsAmong } from "./archive-end.js";
 import { FINISH_MS } from "./archiver.js";
 import { GAP_WAIT_MS, HISTORY_ID_WAIT_MS, IDLE_WAIT_MS, UNTIDY_SEGMENTS } from "./schedule.js";

@@ -1,10 +1,10 @@
 // Tests when a location is described without the labels of its histories, and which gaps it is said to have.
 
 import { expect, test, vi } from "vitest";
+import { MemoryStore } from "../../sim/recovery/memory-store.js";
 import { basePath, segmentPath } from "../archive/names.js";
 import { backupName } from "../backup-files.js";
 import { historyLabelPath, LABELS_DIRECTORY } from "../labels.js";
-import { MemoryStore } from "../store/memory-store.js";
 import { httpError } from "../store/testkit.js";
 import { type Inventory, loadInventory, periodsOf } from "./inventory.js";
 import { missingFiles } from "./verify-archive.js";

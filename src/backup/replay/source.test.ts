@@ -1,8 +1,8 @@
 // Tests how an S3 URL without a suffix is understood when it cannot be listed.
 
 import { expect, test, vi } from "vitest";
+import { MemoryStore } from "../../sim/recovery/memory-store.js";
 import { openStore } from "../store/index.js";
-import { MemoryStore } from "../store/memory-store.js";
 import { httpError } from "../store/testkit.js";
 import { isLocation } from "./source.js";
 

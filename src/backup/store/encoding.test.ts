@@ -9,9 +9,9 @@ import { generateHybridIdentity, identityToRecipient } from "age-encryption";
 import { afterAll, describe, expect, test } from "vitest";
 import { Secret, SeededRandom } from "#base";
 import { seeds } from "#testing";
+import { MemoryStore } from "../../sim/recovery/memory-store.js";
 import { encodingOf, loadIdentities, readDecoded } from "./index.js";
 import { loadRecipients } from "./keys.js";
-import { MemoryStore } from "./memory-store.js";
 
 // These keys were generated for this test.
 const PRIVATE = "AGE-SECRET-KEY-1AW5GJAQD5GDGUXK307XENYRLCR22VSDRXX08E003ZSD8NFVYPEAQ03YZ5T";

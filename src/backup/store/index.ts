@@ -6,4 +6,4 @@ export { type Encoding, encodingOf, PLAIN, splitEncoding } from "./encoding.js";
 export { type Identities, loadIdentities } from "./keys.js";
 export { isDenied, isTransient, openStore } from "./open-store.js";
 export { parseBucketUrl } from "./s3-client.js";
-export { BackupFileError, type BackupStore, type Chunks, fileIn, type StoreEntry } from "./store.js";
+export * from "./store.js";

@@ -8,10 +8,10 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { DiskFile, OpenMode } from "#base";
 import { NodeDisk } from "#storage";
 import { ManualClock, until } from "#testing";
+import { MemoryStore } from "../../sim/recovery/memory-store.js";
 import { BucketStore } from "./bucket-store.js";
 import { CLEANUP_MS, SILENCE_MS } from "./deadlines.js";
 import { DirectoryStore } from "./directory-store.js";
-import { MemoryStore } from "./memory-store.js";
 import type { BackupStore } from "./store.js";
 import { FakeBucket } from "./testkit.js";
 

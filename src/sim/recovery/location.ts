@@ -5,13 +5,14 @@
 //   unrelated backup   No member deletes or replaces a file whose data comes from another bootstrap than its own.
 //   retention          No deletion loses a point of the span that --backup-keep and --backup-interval promise.
 
-import { type Backup, type Bucket, backupOf, type Chunks, catalogOf, MemoryStore } from "#backup";
+import { type Backup, type Bucket, backupOf, type Chunks, catalogOf } from "#backup";
 import type { Random } from "#base";
 import { EventKind } from "../event-queue.js";
 import type { Life } from "../life.js";
 import { around, type RecoveryPlan } from "../plan.js";
 import type { Recorder } from "../recorder.js";
 import type { World } from "../world.js";
+import { MemoryStore } from "./memory-store.js";
 
 const LATENCY_MS = 5;
 /** The names of full backups have whole seconds, and the members' clocks differ a little. */

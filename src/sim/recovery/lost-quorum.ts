@@ -7,13 +7,14 @@
 //   one cluster          once all can reach each other, only the survivor's cluster serves, with its data,
 //   remembered removal   and a former member that has learned of its removal never serves again.
 
-import { listForRecovery, MemoryStore, type Recovery, recoverMember } from "#backup";
+import { listForRecovery, type Recovery, recoverMember } from "#backup";
 import { dataDirOf } from "#config";
 import { RemovedError } from "#server";
 import { EventKind } from "../event-queue.js";
 import { pick } from "../plan.js";
 import { includes } from "./ledger.js";
 import type { Machine } from "./machine.js";
+import { MemoryStore } from "./memory-store.js";
 import type { Site } from "./site.js";
 import { copyOf, emptyVolume, type Volume } from "./volume.js";
 

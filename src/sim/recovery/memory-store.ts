@@ -8,7 +8,7 @@ import {
   directoryPrefix,
   fileIn,
   type StoreEntry,
-} from "./store.js";
+} from "#backup";
 
 export type StoreOperation = "list" | "write" | "read" | "delete";
 
