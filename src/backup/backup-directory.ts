@@ -10,7 +10,7 @@
 import { randomBytes } from "node:crypto";
 import { NODE_CLOCK } from "#base";
 import type { DatabaseSnapshot, MemberId } from "#proto";
-import { type DataReserve, WorkerHost, workerFile } from "#storage";
+import { type DataReserve, WorkerHost } from "#storage";
 import {
   type Backup,
   backupName,
@@ -139,10 +139,5 @@ const HEAP_MB = 512;
  */
 export async function tryToLoad(path: string, bytes: number): Promise<void> {
   if (bytes > BYTES_MAX) return;
-  const thread = new WorkerHost(workerFile("load-worker"), path, undefined, HEAP_MB);
-  try {
-    await thread.request("load", path);
-  } finally {
-    await thread.terminate();
-  }
+  await new WorkerHost("load-worker", path, HEAP_MB).requestOnce("load", path);
 }

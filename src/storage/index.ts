@@ -14,7 +14,7 @@ export {
 } from "./backend/member-database.js";
 export { readBundleFile } from "./backend/package-files.js";
 export { type DatabaseChanges, rewriteDatabase } from "./backend/rewrite.js";
-export { lowerThreadPriority, serveRequests, WorkerHost, workerFile } from "./backend/worker-host.js";
+export { lowerThreadPriority, serveRequests, WorkerHost } from "./backend/worker-host.js";
 export { entriesInHead } from "./bbolt/file-head.js";
 export { CorruptImageError, hasTrailer, TRAILER_BYTES } from "./bbolt/format.js";
 export { mismatchOf, readBack } from "./bbolt/read-back.js";

@@ -8,7 +8,7 @@
 
 import { type Clock, errorText, type Logger } from "#base";
 import type { Server } from "#server";
-import { WorkerHost, workerFile } from "#storage";
+import { WorkerHost } from "#storage";
 import { stemOf } from "../backup-files.js";
 import { type Holdings, type Owner, Ownership } from "../ownership.js";
 import { Deadlines, SILENCE_MS } from "../store/deadlines.js";
@@ -118,7 +118,7 @@ export class Adoption {
       if (path === undefined || !name.endsWith(".db"))
         return sampleOfStream(readDecoded(store, name, [])).catch(onError);
       return this.deadlines.within(SILENCE_MS, () => {
-        thread ??= new WorkerHost(workerFile("load-worker"), store.location, undefined, HEAP_MB);
+        thread ??= new WorkerHost("load-worker", store.location, HEAP_MB);
         return thread.request("sample", path).catch(onError);
       });
     };

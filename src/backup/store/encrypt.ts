@@ -3,7 +3,7 @@
 // while, because continuous backup encrypts a small file every few seconds and starting a thread costs more.
 
 import { BACKGROUND_CLOCK, piecesOf, type Timer } from "#base";
-import { WorkerHost, workerFile } from "#storage";
+import { WorkerHost } from "#storage";
 import type { Chunks } from "./store.js";
 
 /** How much is sent to the thread at a time. Another stream waits for at most one such chunk. */
@@ -20,7 +20,7 @@ export interface EncryptRequest {
 
 class EncryptThread {
   private static current: EncryptThread | undefined;
-  private readonly host = new WorkerHost(workerFile("encrypt-worker"), "", undefined, HEAP_MB);
+  private readonly host = new WorkerHost("encrypt-worker", "", HEAP_MB);
   private nextStream = 1;
   private openStreams = 0;
   private idleTimer: Timer | undefined;

@@ -10,7 +10,7 @@ import { Changes } from "../bbolt/changes.js";
 import { writerOf } from "../bbolt/database.js";
 import { ScratchMemory } from "../bbolt/scratch-memory.js";
 import type { CommitOptions, Committed } from "../bbolt/tree-writer.js";
-import { WorkerHost, workerFile } from "./worker-host.js";
+import { WorkerHost } from "./worker-host.js";
 import type { BucketChanges } from "./write-batch.js";
 
 const WRITER_HEAP_MB = 256;
@@ -55,12 +55,7 @@ export interface CommitWorkerData {
  */
 export async function startCommitter(data: CommitWorkerData): Promise<TreeCommitter> {
   const { limitBytes } = ScratchMemory;
-  const host = new WorkerHost(
-    workerFile("commit-worker"),
-    data.path,
-    { ...data, limitBytes },
-    WRITER_HEAP_MB,
-  );
+  const host = new WorkerHost("commit-worker", data.path, WRITER_HEAP_MB, { ...data, limitBytes });
   try {
     await host.request("open", undefined);
   } catch (error) {

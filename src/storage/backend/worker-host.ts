@@ -5,7 +5,6 @@
 
 import { existsSync } from "node:fs";
 import { setPriority } from "node:os";
-import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type MessagePort, Worker } from "node:worker_threads";
 import { DiskError, errorCode, Panic } from "#base";
@@ -18,12 +17,10 @@ export type ThreadName = "commit-worker" | "encrypt-worker" | "hash-worker" | "l
 /** The script that starts a thread. The relative path is the same from `src` and from `dist`. */
 const LAUNCHER = new URL("../../../bin/worker.js", import.meta.url);
 
-/** Returns the bundle with a thread's code. Tests use it too, because a thread cannot load TypeScript. */
-export function workerFile(name: ThreadName): URL {
+/** Tests need the bundle too, because a thread cannot load TypeScript. */
+function checkBuilt(name: ThreadName): void {
   const file = new URL(`../../../dist/bundle/${name}.js`, import.meta.url);
-  if (keptThreadLauncher() === undefined && !existsSync(file))
-    throw new Error(`${fileURLToPath(file)} is missing: run "npm run build" first`);
-  return file;
+  if (!existsSync(file)) throw new Error(`${fileURLToPath(file)} is missing: run "npm run build" first`);
 }
 
 /**
@@ -101,15 +98,16 @@ export class WorkerHost {
 
   /** @param path the file that the worker works on, for error messages */
   constructor(
-    file: URL,
+    name: ThreadName,
     private readonly path: string,
-    data: unknown,
     heapMaxMb: number,
+    data?: unknown,
   ) {
     const kept = keptThreadLauncher();
+    if (kept === undefined) checkBuilt(name);
     this.worker = new Worker(kept ?? LAUNCHER, {
       eval: kept !== undefined,
-      argv: [basename(file.pathname, ".js"), ...process.execArgv],
+      argv: [name, ...process.execArgv],
       workerData: data,
       // The parent's flags (conditions, loaders) do not apply to bundled code. Warnings would only repeat
       // those of the main thread, as unstructured text between log lines.
@@ -126,10 +124,15 @@ export class WorkerHost {
     if (this.death !== undefined) return Promise.reject(new Panic("storage thread is gone", {}, this.death));
     const id = this.nextId++;
     return new Promise((resolve, reject) => {
-      this.waiting.set(id, { resolve, reject: (error) => reject(error) });
+      this.waiting.set(id, { resolve, reject });
       if (this.waiting.size === 1) this.worker.ref();
       this.worker.postMessage({ id, kind, body });
     });
+  }
+
+  /** Makes one request, and then terminates the thread. */
+  requestOnce(kind: string, body: unknown): Promise<unknown> {
+    return this.request(kind, body).finally(() => this.terminate());
   }
 
   async terminate(): Promise<void> {
@@ -167,11 +170,7 @@ export async function readInThread(
   signal?: AbortSignal,
 ): Promise<unknown> {
   signal?.throwIfAborted();
-  const host = new WorkerHost(workerFile("hash-worker"), path, undefined, READER_HEAP_MB);
+  const host = new WorkerHost("hash-worker", path, READER_HEAP_MB);
   signal?.addEventListener("abort", () => void host.terminate());
-  try {
-    return await host.request(kind, request);
-  } finally {
-    await host.terminate();
-  }
+  return host.requestOnce(kind, request);
 }
