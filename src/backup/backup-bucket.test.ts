@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { BackupBucket } from "./backup-bucket.js";
+import { listBackupsIn } from "./backup-files.js";
 import { BucketStore } from "./store/bucket-store.js";
 import { parseBucketUrl, type S3Fields } from "./store/s3-client.js";
 import { FakeBucket } from "./store/testkit.js";
@@ -15,16 +16,20 @@ async function* chunks(): AsyncGenerator<Uint8Array, void> {
   for (let at = 0; at < BYTES.length; at += 3_000_000) yield BYTES.subarray(at, at + 3_000_000);
 }
 
+function bucketAt(url: string, { library }: FakeBucket): BackupBucket {
+  return new BackupBucket(new BucketStore(url, undefined, library), "c");
+}
+
 test("backups end with their checksum, and only this cluster's oldest are deleted", async () => {
   const played = new FakeBucket();
   played.objects.set("a/b/etcd-d-20010909T014640Z.db", Buffer.alloc(1));
   played.objects.set("a/b/etcd-notes.txt", Buffer.alloc(1));
-  const bucket = new BackupBucket("s3://store/a/b/", "c", played.library);
+  const bucket = bucketAt("s3://store/a/b/", played);
   for (const time of [1e12, 2e12, 3e12])
     expect(await bucket.write({ size: BYTES.length, chunks: chunks() }, time, () => false)).toMatch(
       /^etcd-c-/,
     );
-  const [newest, ...others] = await bucket.list();
+  const [newest, ...others] = await listBackupsIn(bucket.store, "c");
   expect([newest.madeAt, newest.bytes, others.length]).toEqual([3e12, BYTES.length + 32, 2]);
   const sum = createHash("sha256").update(BYTES).digest();
   const store = new BucketStore("s3://store/a/b/", undefined, played.library);
@@ -39,7 +44,7 @@ test("backups end with their checksum, and only this cluster's oldest are delete
 
 test("of two members that write at the same time only the first to finish leaves a backup", async () => {
   const played = new FakeBucket();
-  const [one, two] = [1, 2].map(() => new BackupBucket("s3://store", "c", played.library));
+  const [one, two] = [1, 2].map(() => bucketAt("s3://store", played));
   let first: Promise<string | undefined> | undefined;
   const meanwhile = async function* () {
     yield* chunks();
@@ -48,13 +53,13 @@ test("of two members that write at the same time only the first to finish leaves
   };
   await one.write({ size: BYTES.length, chunks: chunks() }, 1e12, () => false);
   expect(await one.write({ size: BYTES.length, chunks: meanwhile() }, 3e12, () => false)).toBeUndefined();
-  expect((await one.list()).map(({ madeAt }) => madeAt)).toEqual([2e12, 1e12]);
+  expect((await listBackupsIn(one.store, "c")).map(({ madeAt }) => madeAt)).toEqual([2e12, 1e12]);
   expect(played.uploads.size).toBe(0);
 });
 
 test("an interrupted backup leaves nothing behind", async () => {
   const played = new FakeBucket();
-  const bucket = new BackupBucket("s3://store", "c", played.library);
+  const bucket = bucketAt("s3://store", played);
   const written = bucket.write({ size: BYTES.length, chunks: chunks() }, 0, () => played.uploads.size > 0);
   await expect(written).rejects.toThrow("the member is stopping");
   expect([played.objects.size, played.uploads.size]).toEqual([0, 0]);
@@ -62,7 +67,7 @@ test("an interrupted backup leaves nothing behind", async () => {
 
 test("an unresponsive server does not delay a shutdown", async () => {
   const played = new FakeBucket();
-  const bucket = new BackupBucket("s3://store", "c", played.library);
+  const bucket = bucketAt("s3://store", played);
   const isStopped = (): boolean => {
     played.isSilent = true;
     setImmediate(() => bucket.close());
@@ -76,7 +81,7 @@ function bucketOfTwoPages(lastPage: S3Fields): { played: FakeBucket; bucket: Bac
   const played = new FakeBucket();
   played.lastPage = lastPage;
   for (const second of [1, 2, 3]) played.objects.set(`etcd-c-20010909T01464${second}Z.db`, Buffer.alloc(1));
-  return { played, bucket: new BackupBucket("s3://store", "c", played.library) };
+  return { played, bucket: bucketAt("s3://store", played) };
 }
 
 test.each([
@@ -85,13 +90,13 @@ test.each([
   { NextContinuationToken: "" },
 ])("a listing ends at a page with %o", async (lastPage) => {
   const { played, bucket } = bucketOfTwoPages(lastPage);
-  expect([(await bucket.list()).length, played.pagesListed]).toEqual([3, 2]);
+  expect([(await listBackupsIn(bucket.store, "c")).length, played.pagesListed]).toEqual([3, 2]);
 });
 
 test.each([{ IsTruncated: true }, { IsTruncated: true, NextContinuationToken: "2" }])(
   "a listing that cannot continue after %o fails",
   async (lastPage) => {
-    await expect(bucketOfTwoPages(lastPage).bucket.list()).rejects.toThrow(
+    await expect(listBackupsIn(bucketOfTwoPages(lastPage).bucket.store, "c")).rejects.toThrow(
       "without a new continuation token",
     );
   },

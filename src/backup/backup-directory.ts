@@ -12,11 +12,10 @@ import { NODE_CLOCK } from "#base";
 import type { DatabaseSnapshot, MemberId } from "#proto";
 import { type DataReserve, WorkerHost } from "#storage";
 import {
-  type Backup,
   backupName,
   type Claim,
   checkedContentOf,
-  listBackupsIn,
+  type Destination,
   throwIfStopped,
 } from "./backup-files.js";
 import { Deadlines } from "./store/deadlines.js";
@@ -34,7 +33,7 @@ const CHECK_MS = 600_000;
 
 type Check = (path: string, bytes: number) => Promise<void>;
 
-export class BackupDirectory {
+export class BackupDirectory implements Destination {
   readonly store: DirectoryStore;
   private readonly deadlines: Deadlines;
   private readonly clusterId: string;
@@ -65,16 +64,6 @@ export class BackupDirectory {
     this.abandonedMs = Math.min(ABANDONED_MS, intervalMs);
   }
 
-  /** Returns the backups of this cluster, newest first. */
-  list(): Promise<Backup[]> {
-    return listBackupsIn(this.store, this.clusterId);
-  }
-
-  /**
-   * Writes a backup.
-   * @param isStopped is polled before each chunk; true aborts the backup
-   * @returns the name of the backup, or undefined if another member is writing one or has the name
-   */
   async write(
     image: DatabaseSnapshot,
     madeAt: number,
@@ -98,7 +87,6 @@ export class BackupDirectory {
     });
   }
 
-  /** Rejects the calls in flight, so that a hung directory cannot delay the member's shutdown. */
   close(): void {
     this.store.close();
     this.deadlines.close();

@@ -25,6 +25,23 @@ export interface Backup {
 /** Is called just before a complete backup gets this name. It resolves to false if the name is taken. */
 export type Claim = (name: string) => Promise<boolean>;
 
+/** Where a member saves its scheduled backups: backup-directory.ts or backup-bucket.ts. */
+export interface Destination {
+  readonly store: BackupStore;
+  /**
+   * @param isStopped is polled before each chunk; true aborts the backup
+   * @returns the name of the backup, or undefined if another member is writing or has just written one
+   */
+  write(
+    image: DatabaseSnapshot,
+    madeAt: number,
+    isStopped: () => boolean,
+    claim: Claim,
+  ): Promise<string | undefined>;
+  /** Rejects the calls in flight, so that a location that hangs cannot delay the member's shutdown. */
+  close(): void;
+}
+
 /** Parses a file name. Returns undefined if it is not the name of a backup. */
 export function backupOf(name: string, bytes: number): Backup | undefined {
   const clusterId = NAME.exec(name)?.[1];

@@ -22,7 +22,7 @@ import { snapshotStatus } from "#offline";
 import type { DatabaseSnapshot } from "#proto";
 import { until } from "#testing";
 import { BackupDirectory, tryToLoad } from "./backup-directory.js";
-import { type Backup, backupName, backupsIn } from "./backup-files.js";
+import { type Backup, backupName, backupsIn, listBackupsIn } from "./backup-files.js";
 import { backupLabelPath, loadLabels } from "./labels.js";
 import { DirectoryStore } from "./store/directory-store.js";
 
@@ -294,7 +294,7 @@ test("an interrupted backup leaves nothing behind, and only this cluster's backu
   for (const time of [1e12, 2e12, 3e12]) await folder.write(image(), time, goesOn);
   await new BackupDirectory(root, 0xdn, 1n).write(image(), 0, goesOn);
   writeFileSync(join(root, "etcd-c-notes.txt"), "");
-  for (const { name } of (await folder.list()).slice(1)) await folder.store.delete(name);
+  for (const { name } of (await listBackupsIn(folder.store, "c")).slice(1)) await folder.store.delete(name);
   expect(readdirSync(root)).toEqual([
     "etcd-c-20650124T052000Z.db",
     "etcd-c-notes.txt",

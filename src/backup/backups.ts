@@ -16,6 +16,7 @@ import { memberLogOf } from "./archive/member-log.js";
 import { HISTORY_ID_WAIT_MS } from "./archive/schedule.js";
 import { BackupBucket, type Bucket } from "./backup-bucket.js";
 import { BackupDirectory, tryToLoad } from "./backup-directory.js";
+import type { Destination } from "./backup-files.js";
 import { watchAlone } from "./divergence.js";
 import { OUT_OF_TURN_MAX, type Turn, turnOf } from "./due.js";
 import { warnOfEarlierBackups } from "./earlier-backups.js";
@@ -119,7 +120,7 @@ export class Backups {
     if (backupDir === "") {
       const open = (): Bucket =>
         ports?.openBucket() ?? new BucketStore(backupUrl, undefined, undefined, (text) => logger.warn(text));
-      const bucket = new BackupBucket(open(), clusterId.toString(16), undefined, encoding);
+      const bucket = new BackupBucket(open(), clusterId.toString(16), encoding);
       const archiveStore = backupContinuous ? open() : undefined;
       const where = { "backup-url": withoutUrlPassword(backupUrl) };
       const settings = { ...common, archiveStore, where, remedy: BUCKET_REMEDY };
@@ -152,7 +153,7 @@ export class Backups {
   }
 
   private constructor(
-    private readonly destination: BackupDirectory | BackupBucket,
+    private readonly destination: Destination,
     private readonly settings: BackupSettings,
     private readonly server: Server,
     private readonly clock: Clock,
