@@ -186,16 +186,9 @@ export class Keeper {
     return { backups: backups.sort((a, b) => b.madeAt - a.madeAt), unrecognized };
   }
 
-  private async listLabels(): Promise<Labels> {
+  private listLabels(): Promise<Labels> {
     const { store, clusterId } = this.options;
-    const { histories, backups, archives, diverged } = await this.unlessDenied(loadLabels(store), NO_LABELS);
-    const isOurs = (label: { clusterId: string }): boolean => label.clusterId === clusterId;
-    return {
-      histories: histories.filter(isOurs),
-      backups: backups.filter(isOurs),
-      archives: archives.filter(isOurs),
-      diverged: diverged.filter(isOurs),
-    };
+    return this.unlessDenied(loadLabels(store, clusterId), NO_LABELS);
   }
 
   private keyOf({ backups, unrecognized }: Files): string {

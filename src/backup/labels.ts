@@ -82,18 +82,20 @@ export interface Labels {
 
 export const NO_LABELS: Labels = { histories: [], backups: [], archives: [], diverged: [] };
 
-/** Lists the labels of all clusters at a location. */
-export async function loadLabels(store: Pick<BackupStore, "list">): Promise<Labels> {
-  return labelsOf((await store.list(LABELS_DIRECTORY)).map(({ name }) => name));
+/** Lists the labels at a location. @param clusterId in hex; undefined lists those of all clusters */
+export async function loadLabels(store: Pick<BackupStore, "list">, clusterId?: string): Promise<Labels> {
+  const paths = (await store.list(LABELS_DIRECTORY)).map(({ name }) => name);
+  return labelsOf(paths, clusterId);
 }
 
-/** @param paths relative to the location; those that are no labels are ignored */
-export function labelsOf(paths: readonly string[]): Labels {
+/** @param paths relative to the location; those that are no labels, or are of another cluster, are ignored */
+export function labelsOf(paths: readonly string[], onlyCluster?: string): Labels {
   const inside = paths.filter((path) => path.startsWith(`${LABELS_DIRECTORY}/`));
   const parse = <T>(pattern: RegExp, fieldsOf: (parts: string[]) => T): (Label & T)[] =>
     inside.flatMap((path) => {
       const parts = pattern.exec(path.slice(LABELS_DIRECTORY.length + 1))?.slice(1);
-      return parts === undefined ? [] : [{ path, clusterId: parts[0], ...fieldsOf(parts) }];
+      if (parts === undefined || (onlyCluster !== undefined && parts[0] !== onlyCluster)) return [];
+      return [{ path, clusterId: parts[0], ...fieldsOf(parts) }];
     });
   return {
     histories: parse(HISTORY, ([, id, cause, created, ancestors]) => ({

@@ -141,7 +141,7 @@ function reachOf(history: Pick<History, "segments">, base: Base): Point {
   return covered.map(endOf).reduce(later, later(base, base));
 }
 
-function endOf({ last, revision, timeMs }: SegmentFile): Point {
+export function endOf({ last, revision, timeMs }: SegmentFile): Point {
   return { index: last, revision, timeMs };
 }
 

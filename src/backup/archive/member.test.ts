@@ -7,8 +7,8 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { Etcd, type EtcdSettings } from "#embed";
 import { until } from "#testing";
 import { openStore } from "../store/index.js";
-import type { History } from "./catalog.js";
-import { loadCatalog } from "./listing.js";
+import { catalogOf, type History } from "./catalog.js";
+import { listLocation } from "./listing.js";
 
 const SETTINGS = {
   listenPeerUrls: [],
@@ -28,7 +28,9 @@ afterEach(() => rmSync(backupDir, { recursive: true, force: true }));
 
 function histories(): Promise<History[]> {
   const store = openStore(backupDir);
-  return loadCatalog(store).finally(() => store.close());
+  return listLocation(store)
+    .then(catalogOf)
+    .finally(() => store.close());
 }
 
 async function untilBases(count: number): Promise<void> {

@@ -9,8 +9,8 @@ import { MemoryStore } from "../../sim/recovery/memory-store.js";
 import type { Origin } from "../labels.js";
 import { PLAIN } from "../store/index.js";
 import { Archiver } from "./archiver.js";
-import { chainFrom, type History } from "./catalog.js";
-import { loadCatalog } from "./listing.js";
+import { catalogOf, chainFrom, type History } from "./catalog.js";
+import { listLocation } from "./listing.js";
 import type { MemberLog } from "./member-log.js";
 import { checkContinues, decodeSegment, type Segment } from "./segment.js";
 
@@ -62,7 +62,7 @@ export class FakeCluster {
   }
 
   catalog(): Promise<History[]> {
-    return loadCatalog(new MemoryStore(this.files));
+    return listLocation(new MemoryStore(this.files)).then(catalogOf);
   }
 
   /** Reads and verifies the segments after `index`. */

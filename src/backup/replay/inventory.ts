@@ -6,15 +6,16 @@ import {
   type Base,
   between,
   catalogOf,
+  endOf,
   type History,
   type Interval,
-  loadCatalog,
+  listLocation,
   type Point,
   parseBase,
 } from "../archive/index.js";
 import { type Backup, backupOf, isCopy, lookalikeOf, stemOf } from "../backup-files.js";
 import { type Labels, lineageOfArchive, loadLabels, NO_LABELS } from "../labels.js";
-import { type BackupStore, isDenied, openStore, type StoreEntry, splitEncoding } from "../store/index.js";
+import { type BackupStore, isDenied, openStore, splitEncoding } from "../store/index.js";
 
 export interface Inventory {
   readonly location: string;
@@ -51,14 +52,7 @@ export interface Period {
 }
 
 export async function loadInventory(store: BackupStore): Promise<Inventory> {
-  const files: StoreEntry[] = [];
-  const histories = await loadCatalog({
-    list: async (directory) => {
-      const entries = await store.list(directory);
-      for (const entry of entries) if (!entry.isDirectory) files.push(entry);
-      return entries;
-    },
-  });
+  const files = await listLocation(store);
   const backups = files.flatMap(({ name, bytes }) => backupOf(name, bytes) ?? []);
   const names = new Set(backups.map(({ name }) => splitEncoding(name).plainName));
   const bases = files.flatMap(({ name }) => parseBase(name) ?? []);
@@ -79,7 +73,7 @@ export async function loadInventory(store: BackupStore): Promise<Inventory> {
     location: store.location,
     backups: backups.sort((a, b) => b.madeAt - a.madeAt),
     converted: converted.sort((a, b) => b.madeAt - a.madeAt),
-    histories,
+    histories: catalogOf(files),
     lostBases: bases
       .filter(({ name }) => !names.has(splitEncoding(name).plainName))
       .sort((a, b) => a.index - b.index),
@@ -128,11 +122,7 @@ export function periodsOf({ histories, labels }: Pick<Inventory, "histories" | "
       }
     }
     if (spans.length === 0 && segments.length > 0) {
-      const [from, to] = [segments[0], segments[segments.length - 1]].map(({ last, revision, timeMs }) => ({
-        index: last,
-        revision,
-        timeMs,
-      }));
+      const [from, to] = [segments[0], segments[segments.length - 1]].map(endOf);
       periods.push({ kind: "gap", ...of, from, to });
     }
     periods.push(...own);

@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { openStore, restoreBackup } from "#backup";
 import { SeededRandom, SILENT } from "#base";
-import { type History, loadCatalog } from "../../../src/backup/archive/index.js";
+import { catalogOf, type History, listLocation } from "../../../src/backup/archive/index.js";
 import { Maintenance } from "../../../src/proto/gen/etcdserverpb/rpc_pb.js";
 import {
   have,
@@ -86,7 +86,8 @@ function setAvailable(isAvailable: boolean): void {
 /** Returns the histories that have a full backup. */
 async function histories(): Promise<History[]> {
   const store = openStore(location);
-  return (await loadCatalog(store).finally(() => store.close())).filter(({ bases }) => bases.length > 0);
+  const files = await listLocation(store).finally(() => store.close());
+  return catalogOf(files).filter(({ bases }) => bases.length > 0);
 }
 
 async function writeUnderFaults(kinds: TargetName[], seed: number, rounds: number): Promise<Point[]> {
