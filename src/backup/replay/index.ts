@@ -3,9 +3,8 @@
 
 export { newestArguments, type RestoredPoint } from "./database-at.js";
 export { type Inventory, inventoryOf, type Period, periodsOf, type RunningCluster } from "./inventory.js";
-export { openBackups } from "./reader.js";
+export { type BackupReader, openBackups } from "./reader.js";
 export { Replayer } from "./replayer.js";
 export { temporaryDirectory } from "./scratch.js";
-export type { SourceOptions } from "./source.js";
-export { isLocation } from "./source.js";
-export type { BackupReader, Beginning, KeyChange, KeyRange, ResolvedPoint, RestorePoint } from "./types.js";
+export { isLocation, type SourceOptions } from "./source.js";
+export type { Beginning, KeyChange, KeyRange, ResolvedPoint, RestorePoint } from "./types.js";

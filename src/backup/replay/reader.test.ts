@@ -12,9 +12,9 @@ import { DirectoryStore } from "../store/directory-store.js";
 import { BackupFileError } from "../store/index.js";
 import { verifyLocation } from "../verify.js";
 import { KeyRanges } from "./key-ranges.js";
-import { openBackups } from "./reader.js";
+import { type BackupReader, openBackups } from "./reader.js";
 import { describeKey, Recording, START_MS } from "./testkit.js";
-import type { BackupReader, RestorePoint } from "./types.js";
+import type { RestorePoint } from "./types.js";
 
 const RANGE = { key: utf8("/a/"), rangeEnd: utf8("/a0") };
 

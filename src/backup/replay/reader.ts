@@ -12,7 +12,7 @@ import { KeyRanges } from "./key-ranges.js";
 import { hasBackup, hasBase, linesOf, loneBackups, mayHaveForked, shareHistory } from "./lines.js";
 import { type Route, rebased, replay } from "./route.js";
 import { BackupSource, type SourceOptions, type WorkingCopy } from "./source.js";
-import type { BackupReader, Beginning, KeyChange, KeyRange, ResolvedPoint, RestorePoint } from "./types.js";
+import type { Beginning, KeyChange, KeyRange, ResolvedPoint, RestorePoint } from "./types.js";
 
 const NO_KEYS: KeyRange = { key: EMPTY_BYTES, rangeEnd: EMPTY_BYTES };
 
@@ -22,10 +22,11 @@ const NO_KEYS: KeyRange = { key: EMPTY_BYTES, rangeEnd: EMPTY_BYTES };
  */
 export async function openBackups(location: string, options: SourceOptions = {}): Promise<BackupReader> {
   const source = await BackupSource.open(location, options, { hash: "optional", isForKeys: true });
-  return new Reader(source, source.inventory);
+  return new BackupReader(source, source.inventory);
 }
 
-class Reader implements BackupReader {
+/** All methods throw an OfflineError if a point cannot be restored, or if a file is corrupt. */
+export class BackupReader {
   /** Finding a route reads segments, and callers ask for the same point several times. */
   private readonly routes = new Map<string, Route>();
 
@@ -34,11 +35,18 @@ class Reader implements BackupReader {
     private readonly inventory: Inventory | undefined,
   ) {}
 
+  /**
+   * Returns a view of one archived history, or of a full backup and the span that it begins. It shares this
+   * reader's files, and ends with it.
+   */
   within(name: string): BackupReader {
     const { source, inventory } = this;
     if (inventory === undefined) return this;
     const isBackup = inventory.backups.some((backup) => backup.name === name);
-    return new Reader(source, isBackup ? spanFrom(inventory, name) : select(inventory, { history: name }));
+    return new BackupReader(
+      source,
+      isBackup ? spanFrom(inventory, name) : select(inventory, { history: name }),
+    );
   }
 
   async resolve(point: RestorePoint): Promise<ResolvedPoint> {
@@ -54,6 +62,7 @@ class Reader implements BackupReader {
     return { revision, timeMs, history: history?.id, historyId: this.labelOf(route), backup };
   }
 
+  /** Yields the keys of a range as they were at a point, in ascending order. */
   async *keysAt(range: KeyRange, point: RestorePoint): AsyncGenerator<KeyValue, void> {
     const route = await this.routeTo(point);
     let copy: WorkingCopy | undefined;
@@ -69,11 +78,13 @@ class Reader implements BackupReader {
     }
   }
 
+  /** Returns the history ID from the labels, or else from the full backup. Older backups have none. */
   async historyIdAt(point: RestorePoint): Promise<string | undefined> {
     const route = await this.routeTo(point);
     return this.labelOf(route) ?? (await this.source.startOf(await this.intact(route))).historyId;
   }
 
+  /** Whether the location shows that several copies of the data have written under that history ID. */
   async hasCopiesAt(point: RestorePoint): Promise<boolean> {
     const { backup: name } = await this.routeTo(point);
     const lines = this.source.listed === undefined ? [] : linesOf(this.source.listed);
@@ -81,6 +92,7 @@ class Reader implements BackupReader {
     return line !== undefined && (line.hasDiverged || lines.some((one) => mayHaveForked(one, line)));
   }
 
+  /** Whether no gap separates a revision from the later point `to`. */
   async reaches(revision: number, to: RestorePoint): Promise<boolean> {
     const { history, base } = await this.routeTo(to);
     const span = base && history?.spans.findLast(({ from }) => from.index <= base.index);
@@ -90,6 +102,7 @@ class Reader implements BackupReader {
     );
   }
 
+  /** Describes the default `from` of `changes`. */
   async beginning(to: RestorePoint): Promise<Beginning> {
     const route = await this.routeBetween(undefined, to);
     const { oldestRevision: revision } = await this.source.startOf(route);
@@ -115,6 +128,10 @@ class Reader implements BackupReader {
     };
   }
 
+  /**
+   * Yields the changes after `from`, up to and including `to`, oldest first. By default, `to` is the newest
+   * state, and `from` is the oldest state from which no gap separates it.
+   */
   async *changes(
     range: KeyRange,
     from?: RestorePoint,
@@ -146,6 +163,7 @@ class Reader implements BackupReader {
     }
   }
 
+  /** Deletes the temporary files. */
   async close(): Promise<void> {
     this.source.close();
   }

@@ -1,4 +1,4 @@
-// The interface through which `etcdctl history`, `undo`, `export` and `diff` read backups without a server.
+// The types with which `etcdctl history`, `undo`, `export` and `diff` read backups without a server.
 
 import type { KeyValue } from "#proto";
 import type { Backup } from "../backup-files.js";
@@ -63,31 +63,4 @@ export interface Beginning {
    * restore with a new token changes the cluster ID.
    */
   readonly underOtherIds: readonly (Period | Backup)[];
-}
-
-/** All methods throw an OfflineError if a point cannot be restored, or if a file is corrupt. */
-export interface BackupReader {
-  resolve(point: RestorePoint): Promise<ResolvedPoint>;
-  /** Yields the keys of a range as they were at a point, in ascending order. */
-  keysAt(range: KeyRange, point: RestorePoint): AsyncIterable<KeyValue>;
-  /**
-   * Yields the changes after `from`, up to and including `to`, oldest first. By default, `to` is the newest
-   * state, and `from` is the oldest state from which no gap separates it.
-   */
-  changes(range: KeyRange, from?: RestorePoint, to?: RestorePoint): AsyncIterable<KeyChange>;
-  /** Returns the history ID from the labels, or else from the full backup. Older backups have none. */
-  historyIdAt(point: RestorePoint): Promise<string | undefined>;
-  /** Whether the location shows that several copies of the data have written under that history ID. */
-  hasCopiesAt(point: RestorePoint): Promise<boolean>;
-  /** Whether no gap separates a revision from the later point `to`. */
-  reaches(revision: number, to: RestorePoint): Promise<boolean>;
-  /** Describes the default `from` of `changes`. */
-  beginning(to: RestorePoint): Promise<Beginning>;
-  /**
-   * Returns a view of one archived history, or of a full backup and the span that it begins. It shares this
-   * reader's files, and ends with it.
-   */
-  within(name: string): BackupReader;
-  /** Deletes the temporary files. */
-  close(): Promise<void>;
 }
