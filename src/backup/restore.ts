@@ -14,7 +14,7 @@
 import { existsSync, readdirSync, renameSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
-import { errorCode, type Logger, readUint64BE, uint64Bytes, utf8, utf8Text, WireWriter } from "#base";
+import { errorCode, type Logger, uint64Bytes, utf8, utf8Text, WireWriter } from "#base";
 import {
   bootstrapContext,
   clusterIdOf,
@@ -27,7 +27,7 @@ import {
   parseMember,
 } from "#cluster";
 import { ConfigError, checkOwnUrls, ownUrls, parseInitialCluster, parsePeerUrls } from "#config";
-import { checkSnapshotHash, OfflineError } from "#offline";
+import { checkSnapshotHash, compactedRevisionOf, OfflineError } from "#offline";
 import {
   ConfChange,
   ConfChangeType,
@@ -409,11 +409,7 @@ function bump(source: DatabaseFile, amount: number, { entries = [] }: DatabaseCh
 
 function revisionOf(source: DatabaseFile): number {
   // A compaction may have removed the last record, such as the empty one of an earlier restore.
-  let latest = source.lastRevision();
-  source.scan("meta", (key, value) => {
-    if (utf8Text(key).endsWith("CompactRev")) latest = Math.max(latest, readUint64BE(value));
-  });
-  return latest;
+  return Math.max(source.lastRevision(), compactedRevisionOf(source));
 }
 
 /** Writes the WAL of a new cluster: one entry that adds each member, and a Raft snapshot after the last. */

@@ -3,7 +3,7 @@
 // its history. A store that resumes an unfinished compaction writes metadata; those writes are kept in memory
 // and never reach the file.
 
-import { panic, readUint64BE } from "#base";
+import { panic, readUint64BE, utf8 } from "#base";
 import { type Backend, type BucketName, isTombstoneKey, type RevisionVisitor } from "#proto";
 import { type DatabaseFile, openDatabaseFile } from "#storage";
 
@@ -35,12 +35,7 @@ export class FileBackend implements Backend {
   }
 
   get(bucket: BucketName, key: Uint8Array): Uint8Array | undefined {
-    let found = this.unwritten.get(mapKeyOf(bucket, key));
-    if (found !== undefined) return found;
-    this.file.scan(bucket, (name, value) => {
-      if (Buffer.compare(name, key) === 0) found = value.slice();
-    });
-    return found;
+    return this.unwritten.get(mapKeyOf(bucket, key)) ?? this.file.get(bucket, key);
   }
 
   scan(bucket: BucketName, visit: (key: Uint8Array, value: Uint8Array) => boolean): void {
@@ -72,4 +67,15 @@ export function readDatabase<T>(path: string, work: (file: DatabaseFile) => T): 
   } finally {
     file.close();
   }
+}
+
+/** Returns an index, a term or a main revision from the bucket `meta`, or 0 if it is missing. */
+export function metaNumber(file: DatabaseFile, name: string): number {
+  const value = file.get("meta", utf8(name));
+  return value === undefined ? 0 : readUint64BE(value);
+}
+
+/** Returns the revision of the last compaction, even if that is unfinished, or 0 if there was none. */
+export function compactedRevisionOf(file: DatabaseFile): number {
+  return Math.max(metaNumber(file, "scheduledCompactRev"), metaNumber(file, "finishedCompactRev"));
 }

@@ -19,6 +19,7 @@ import {
   validSnapshots,
   walkWal,
 } from "#storage";
+import { metaNumber } from "./file-backend.js";
 import { type OfflineOptions, withDataDir } from "./locked-data-dir.js";
 import { lowerClusterVersion } from "./lower-cluster-version.js";
 import { OfflineError } from "./offline-error.js";
@@ -84,14 +85,10 @@ export function migrateDataDir(dataDir: string, options: MigrateOptions, logger:
  * key that it introduced.
  */
 function storageVersionOf(file: DatabaseFile, target: Version): Version {
-  let stored: Version | undefined;
-  let hasTerm = false;
-  file.scan("meta", (key, value) => {
-    const name = utf8Text(key);
-    if (name === "storageVersion") stored = parseVersion(utf8Text(value));
-    if (name === "term") hasTerm = value.some((byte) => byte !== 0);
-  });
+  const value = file.get("meta", STORAGE_VERSION);
+  const stored = value && parseVersion(utf8Text(value));
   if (stored !== undefined) return stored;
+  const hasTerm = metaNumber(file, "term") > 0;
   if (!hasTerm && compareVersions(target, V3_5) < 0) return V3_4;
   if (!hasTerm) throw new OfflineError("missing term information");
   return V3_5;

@@ -1,9 +1,10 @@
 // Tells from a few records whether a full backup without a history ID can be an earlier state of a member's data.
 
-import { compareBytes, readUint64BE, utf8Text } from "#base";
+import { compareBytes, readUint64BE } from "#base";
+import { readDatabase } from "#offline";
 import type { Backend } from "#proto";
-import { HISTORY_KEY, parseHistory } from "#server";
-import { entriesInHead, openDatabaseFile } from "#storage";
+import { historyOfDatabase } from "#server";
+import { entriesInHead } from "#storage";
 
 /** The oldest records are compared, because they are the likeliest to have outlived the compactions since. */
 const SAMPLE_BYTES = 256 * 1024;
@@ -30,12 +31,7 @@ export interface OwnData {
 
 /** Reads synchronously, so a member calls it in a worker thread. */
 export function sampleOf(path: string): Sample {
-  const file = openDatabaseFile(path);
-  try {
-    let historyId: string | undefined;
-    file.scan("meta", (key, value) => {
-      if (utf8Text(key) === HISTORY_KEY) historyId = parseHistory(value)?.id;
-    });
+  return readDatabase(path, (file) => {
     const records: Sample["records"][number][] = [];
     let bytes = 0;
     for (const { bucket, key, value } of file.records()) {
@@ -44,10 +40,8 @@ export function sampleOf(path: string): Sample {
       bytes += key.length + value.length;
       if (bytes >= SAMPLE_BYTES) break;
     }
-    return { revision: file.lastRevision(), historyId, records };
-  } finally {
-    file.close();
-  }
+    return { revision: file.lastRevision(), historyId: historyOfDatabase(file)?.id, records };
+  });
 }
 
 /** Samples the beginning of a backup that can only be streamed. Its revision may be later than the result says. */

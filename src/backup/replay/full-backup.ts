@@ -1,11 +1,11 @@
 // A full backup as a local, verified file, from which the database for a replay is copied.
 
 import { renameSync, rmSync } from "node:fs";
-import { errorCode, errorText, readUint64BE, utf8Text } from "#base";
-import { checkSnapshotHash, OfflineError } from "#offline";
+import { errorCode, errorText, readUint64BE } from "#base";
+import { checkSnapshotHash, compactedRevisionOf, metaNumber, OfflineError, readDatabase } from "#offline";
 import { type Entry, EntryType } from "#proto";
-import { HISTORY_KEY, parseHistory } from "#server";
-import { NodeDisk, openDatabaseFile, rewriteDatabase } from "#storage";
+import { historyOfDatabase } from "#server";
+import { type DatabaseFile, NodeDisk, openDatabaseFile, rewriteDatabase } from "#storage";
 import { withSnapshotFile } from "../fetch-backup.js";
 import { BackupFileError, type Identities } from "../store/index.js";
 import type { RelevantKeys } from "./relevant-keys.js";
@@ -29,29 +29,13 @@ export class FullBackup {
   private constructor(
     readonly source: string,
     readonly path: string,
+    file: DatabaseFile,
   ) {
-    const file = openDatabaseFile(path);
-    try {
-      const meta = new Map<string, number>();
-      let historyId: string | undefined;
-      file.scan("meta", (key, value) => {
-        const name = utf8Text(key);
-        if (name === HISTORY_KEY) historyId = parseHistory(value)?.id;
-        if (name === "consistent_index" || name === "term" || name.endsWith("CompactRev"))
-          meta.set(name, readUint64BE(value));
-      });
-      this.historyId = historyId;
-      this.index = meta.get("consistent_index") ?? 0;
-      this.term = meta.get("term") ?? 0;
-      this.oldestRevision = Math.max(
-        1,
-        meta.get("scheduledCompactRev") ?? 0,
-        meta.get("finishedCompactRev") ?? 0,
-      );
-      this.revision = Math.max(this.oldestRevision, file.lastRevision());
-    } finally {
-      file.close();
-    }
+    this.historyId = historyOfDatabase(file)?.id;
+    this.index = metaNumber(file, "consistent_index");
+    this.term = metaNumber(file, "term");
+    this.oldestRevision = Math.max(1, compactedRevisionOf(file));
+    this.revision = Math.max(this.oldestRevision, file.lastRevision());
   }
 
   /**
@@ -75,7 +59,7 @@ export class FullBackup {
     try {
       if (hash !== "ignored" && !checkSnapshotHash(path) && hash === "required")
         throw new OfflineError("it has no SHA-256 at its end, so it is truncated or is not a backup");
-      return new FullBackup(source, path);
+      return readDatabase(path, (file) => new FullBackup(source, path, file));
     } catch (error) {
       if (path !== source) rmSync(path, { force: true });
       if (errorCode(error) !== undefined)

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadIdentities, withSnapshotFile } from "#backup";
 import { ExitCode, ExitError, errorCode, errorText, orExit, readUint64BE } from "#base";
-import { checkSnapshotHash } from "#offline";
+import { checkSnapshotHash, compactedRevisionOf } from "#offline";
 import { decodeKeyValue, ErrCompacted, ErrFutureRev, isTombstoneKey } from "#proto";
 import { type DatabaseFile, openDatabaseFile } from "#storage";
 
@@ -43,7 +43,7 @@ export function keysInSnapshot(
 function keysInFile(path: string, prefix: Uint8Array, revision: number): KeySum[] {
   const file = opened(path);
   try {
-    if (revision > 0 && revision < compactedIn(file)) throw rejected(path, ErrCompacted.message);
+    if (revision > 0 && revision < compactedRevisionOf(file)) throw rejected(path, ErrCompacted.message);
     const sums = new Map<string, Uint8Array>();
     let latest = 1;
     for (const { bucket, key: name, value } of file.records()) {
@@ -79,14 +79,4 @@ function opened(path: string): DatabaseFile {
 
 function rejected(path: string, reason: string): ExitError {
   return new ExitError(ExitCode.IO, `${path}: ${reason.replace(/^etcdserver: /, "")}`);
-}
-
-/** Returns the compaction revision. Reads below it would miss what the compaction has deleted. */
-function compactedIn(file: DatabaseFile): number {
-  let compacted = 0;
-  file.scan("meta", (name, value) => {
-    if (/^(?:scheduled|finished)CompactRev$/.test(Buffer.from(name).toString()))
-      compacted = Math.max(compacted, readUint64BE(value));
-  });
-  return compacted;
 }

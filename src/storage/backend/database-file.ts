@@ -22,5 +22,7 @@ export interface DatabaseFile {
   lastRevision(): number;
   /** Visits the entries of one small bucket. */
   scan(bucket: BucketName, visit: EntryVisitor): void;
+  /** Returns a copy of one value in a small bucket. */
+  get(bucket: BucketName, key: Uint8Array): Uint8Array | undefined;
   close(): void;
 }

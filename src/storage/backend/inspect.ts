@@ -77,6 +77,7 @@ function openBbolt(
       return key === undefined ? 0 : exchangeMain(key);
     },
     scan: (bucket, visit) => reader.scan(bucket, undefined, visit),
+    get: (bucket, key) => reader.get(bucket, key)?.slice(),
   };
 }
 

@@ -26,6 +26,7 @@ export function openLmdb(file: DiskFile, bytes: number): Omit<DatabaseFile, "clo
         if (bucket === REVISION_BUCKET) last = exchangeMain(key);
       return last;
     },
+    get: (bucket, key) => database.get(bucket, key),
     scan: (wanted, visit) => {
       for (const { bucket, key, value } of database.smallRecords()) if (bucket === wanted) visit(key, value);
     },

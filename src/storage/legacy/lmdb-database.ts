@@ -16,8 +16,8 @@
 //   .      4    CRC-32C (CRC-32 with flag 4) of the LMDB key and the fields above, little-endian
 
 import { crc32 } from "node:zlib";
-import { compareBytes, copyBytes, crc32c, type DiskFile } from "#base";
-import { writeRevisionKey } from "#proto";
+import { compareBytes, copyBytes, crc32c, type DiskFile, equalBytes } from "#base";
+import { type BucketName, writeRevisionKey } from "#proto";
 import { BUCKET_NAMES, REVISION_BUCKET } from "../backend/backend.js";
 import { EXCHANGE_KEY_MAX, type StoredRecord } from "../backend/exchange.js";
 import { type LmdbEntry, LmdbTree } from "./lmdb-tree.js";
@@ -55,6 +55,10 @@ export class LmdbDatabase {
       small.push(smallRecord(stored, value));
     }
     return sorted(small, () => true);
+  }
+
+  get(bucket: BucketName, key: Uint8Array): Uint8Array | undefined {
+    return this.smallRecords().find((one) => one.bucket === bucket && equalBytes(one.key, key))?.value;
   }
 
   private *entries(): Generator<LmdbEntry> {

@@ -6,8 +6,7 @@
 // files exist, for example because a Go etcd has also run in this directory, the one with the higher applied
 // index wins, since both follow the same log.
 
-import { type Disk, equalBytes, type Logger, readUint64BE, utf8 } from "#base";
-import type { StoredRecord } from "../backend/exchange.js";
+import { type Disk, type Logger, readUint64BE, utf8 } from "#base";
 import { rewriteDatabase } from "../backend/rewrite.js";
 import { openReader } from "../bbolt/database.js";
 import { LmdbDatabase } from "./lmdb-database.js";
@@ -37,7 +36,7 @@ export async function takeOverLmdb(disk: Disk, snapDirectory: string, logger: Lo
     const file = await disk.open(old, "r");
     try {
       const database = new LmdbDatabase(file, stat.size);
-      const index = appliedIn(database);
+      const index = indexOf(database.get("meta", APPLIED_INDEX));
       if (index > (await appliedInFile(disk, current))) {
         logger.info("copying the database of an earlier release", { path: old, "consistent-index": index });
         await rewriteDatabase(disk, database.records(), current);
@@ -79,12 +78,6 @@ async function appliedInFile(disk: Disk, path: string): Promise<number> {
   } finally {
     await reader.close();
   }
-}
-
-function appliedIn(database: LmdbDatabase): number {
-  const isIndex = ({ bucket, key }: StoredRecord): boolean =>
-    bucket === "meta" && equalBytes(key, APPLIED_INDEX);
-  return indexOf(database.smallRecords().find(isIndex)?.value);
 }
 
 function indexOf(value: Uint8Array | undefined): number {
