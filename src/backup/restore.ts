@@ -41,7 +41,6 @@ import {
   rpcpb,
   Snapshot,
   serverpb,
-  writeRevisionKey,
 } from "#proto";
 import { HISTORY_KEY, historyBytes, sha1 } from "#server";
 import {
@@ -51,6 +50,7 @@ import {
   databasePaths,
   NodeDisk,
   openDatabaseFile,
+  revisionKey,
   rewriteDatabase,
   Snapshotter,
   syncAncestors,
@@ -398,11 +398,9 @@ function bump(source: DatabaseFile, amount: number, { entries = [] }: DatabaseCh
     "bump-amount": amount,
     "new-latest-revision": revision,
   });
-  const mark = new Uint8Array(18);
-  const value = mark.subarray(0, writeRevisionKey(mark, revision, 0, false));
   logger.info("marking revision compacted", { revision });
   return {
-    entries: [...entries, { bucket: "meta", key: utf8("scheduledCompactRev"), value }],
+    entries: [...entries, { bucket: "meta", key: utf8("scheduledCompactRev"), value: revisionKey(revision) }],
     emptyRevision: revision,
   };
 }

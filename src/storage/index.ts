@@ -5,7 +5,7 @@
 export * from "./backend/backend.js";
 export { BboltBackend, type BboltBackendOptions } from "./backend/bbolt-backend.js";
 export type { DatabaseFile } from "./backend/database-file.js";
-export type { StoredRecord } from "./backend/exchange.js";
+export { revisionKey } from "./backend/exchange.js";
 export { openDatabaseFile } from "./backend/inspect.js";
 export {
   databasePaths,

@@ -3,12 +3,12 @@
 
 import { EMPTY_BYTES, utf8 } from "#base";
 import type { History, Member } from "#cluster";
-import { ConfState, type Entry, EntryType, type MemberId, writeRevisionKey } from "#proto";
+import { ConfState, type Entry, EntryType, type MemberId } from "#proto";
 import type { LogPosition } from "#raft";
 import { RECOVERY_TERMS, readApplied, writeAppliedIndex, writeAppliedTerm, writeConfState } from "#replica";
 import { completeDatabase, type StoppedMember, writeHistoryToDatabase } from "#server";
 import { AlarmType, type State } from "#state";
-import { BboltBackend, databasePaths } from "#storage";
+import { BboltBackend, databasePaths, revisionKey } from "#storage";
 import { Replayer } from "../replay/index.js";
 import { copyFile } from "./original.js";
 
@@ -111,12 +111,7 @@ export class Candidate {
 
   /** As in a restore, the compaction makes watchers read the keys again, because they may have seen lost writes. */
   private raiseRevision(revision: number): void {
-    const key = new Uint8Array(18);
     this.backend.appendRevision(revision, 0, false, EMPTY_BYTES);
-    this.backend.put(
-      "meta",
-      utf8("scheduledCompactRev"),
-      key.subarray(0, writeRevisionKey(key, revision, 0, false)),
-    );
+    this.backend.put("meta", utf8("scheduledCompactRev"), revisionKey(revision));
   }
 }

@@ -44,7 +44,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     breaks:
       "all changes of a transaction are read as its first one: after a start, keys have the values of others",
     patches: [
-      { file: "storage/backend/exchange.js", find: "return readHigh(key, at + 13);", replace: "return 0;" },
+      { file: "storage/backend/exchange.js", find: "return readUint32(key, at + 13);", replace: "return 0;" },
     ],
   },
 ];

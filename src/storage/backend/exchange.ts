@@ -2,6 +2,8 @@
 // or inspects whole databases. Buckets are sorted by name, and the revision log is the bucket "key". This
 // file also decodes the revision keys that `writeRevisionKey` encodes.
 
+import { readUint32 } from "#base";
+import { writeRevisionKey } from "#proto";
 import { BUCKET_NAMES, REVISION_BUCKET } from "./backend.js";
 
 export const EXCHANGE_KEY_MAX = 18;
@@ -17,13 +19,15 @@ export interface StoredRecord {
 export const EXCHANGE_BUCKETS: readonly string[] = [...BUCKET_NAMES, REVISION_BUCKET].sort();
 
 export function exchangeMain(key: Uint8Array, at = 0): number {
-  return readHigh(key, at) * 0x100000000 + readHigh(key, at + 4);
+  return readUint32(key, at) * 0x100000000 + readUint32(key, at + 4);
 }
 
 export function exchangeSub(key: Uint8Array, at = 0): number {
-  return readHigh(key, at + 13);
+  return readUint32(key, at + 13);
 }
 
-function readHigh(key: Uint8Array, at: number): number {
-  return ((key[at] << 24) | (key[at + 1] << 16) | (key[at + 2] << 8) | key[at + 3]) >>> 0;
+/** Returns the key of a revision's first record. A compaction marker has the same form. */
+export function revisionKey(main: number): Uint8Array {
+  const key = new Uint8Array(EXCHANGE_KEY_MAX);
+  return key.subarray(0, writeRevisionKey(key, main, 0, false));
 }

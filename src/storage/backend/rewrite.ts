@@ -2,13 +2,13 @@
 // database works this way: defragmenting is a copy without changes, restoring a snapshot replaces the
 // members, and a downgrade sets another storage version.
 
-import type { Disk } from "#base";
-import { type BucketName, writeRevisionKey } from "#proto";
+import { type Disk, EMPTY_BYTES } from "#base";
+import type { BucketName } from "#proto";
 import { Changes } from "../bbolt/changes.js";
 import { openReader, openWriter } from "../bbolt/database.js";
 import { parentOf } from "../disk/directories.js";
 import { REVISION_BUCKET } from "./backend.js";
-import { EXCHANGE_BUCKETS, EXCHANGE_KEY_MAX, type StoredRecord } from "./exchange.js";
+import { EXCHANGE_BUCKETS, revisionKey, type StoredRecord } from "./exchange.js";
 
 /** Bytes of records in one transaction. */
 const TRANSACTION_BYTES = 8 << 20;
@@ -86,10 +86,6 @@ function* transactionsOf(
     if (value === null) changes.delete(bucket, key);
     else changes.put(bucket, key, value);
   }
-  if (emptyRevision !== undefined) {
-    const key = new Uint8Array(EXCHANGE_KEY_MAX);
-    const length = writeRevisionKey(key, emptyRevision, 0, false);
-    changes.put(REVISION_BUCKET, key.subarray(0, length), new Uint8Array(0));
-  }
+  if (emptyRevision !== undefined) changes.put(REVISION_BUCKET, revisionKey(emptyRevision), EMPTY_BYTES);
   yield changes;
 }
