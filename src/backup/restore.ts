@@ -118,26 +118,25 @@ export async function restoreBackup(
   logger: Logger,
 ): Promise<RestoredPoint | undefined> {
   const { dataDir } = options;
-  const members = newMembers(options);
+  const cluster = newCluster(options);
   checkRestorable(dataDir);
   if (options.walDir !== "" && existsSync(options.walDir)) {
     throw new OfflineError(`wal-dir ${JSON.stringify(options.walDir)} exists`);
   }
-  return whileMarked(dataDir, (mark) => restoreMarked(options, members, mark, logger));
+  return whileMarked(dataDir, (mark) => restoreMarked(options, cluster, mark, logger));
 }
 
 async function restoreMarked(
   options: RestoreOptions,
-  members: NewMembers,
+  cluster: NewCluster,
   mark: string,
   logger: Logger,
 ): Promise<RestoredPoint | undefined> {
   const { dataDir, snapshotPath, point = "newest", history, clusterId } = options;
-  const ids = members.members.map(({ id }) => id);
-  const request = { ...options, newClusterId: hexId(clusterIdOf(ids, sha1)), memberCount: ids.length };
+  const request = { ...options, newClusterId: hexId(cluster.id), memberCount: cluster.members.length };
   if (point !== "newest" || history || clusterId || (await isLocation(snapshotPath))) {
     return withDatabaseAt({ ...request, scratchParent: mark }, logger, (path, history, bumpRevision) =>
-      restoreFile({ path, history }, { ...options, bumpRevision }, members, logger),
+      restoreFile({ path, history }, { ...options, bumpRevision }, cluster, logger),
     );
   }
   // The data directory may be a volume whose parent is small or read-only.
@@ -154,7 +153,7 @@ async function restoreMarked(
       const revision = await withDatabase(database, options, logger, revisionOf);
       bumpRevision = await checkBump({ ...bumping, revision });
     }
-    return restoreFile({ path: database, history: undefined }, { ...options, bumpRevision }, members, logger);
+    return restoreFile({ path: database, history: undefined }, { ...options, bumpRevision }, cluster, logger);
   };
   await withSnapshotFile(snapshotPath, copy, restore, options.identities);
   return undefined;
@@ -170,10 +169,10 @@ interface Database {
 async function restoreFile(
   database: Database,
   options: RestoreOptions,
-  given: NewMembers,
+  given: NewCluster,
   logger: Logger,
 ): Promise<void> {
-  const { members, local } = await chosenMembers(database, options, given, logger);
+  const cluster = await chosenCluster(database, options, given, logger);
   const { snapshotPath, dataDir } = options;
   const final = `${dataDir}/member`;
   const building = temporaryName(final);
@@ -192,13 +191,13 @@ async function restoreFile(
   const disk = new NodeDisk();
   await allOrNothing([building, buildingWal], async () => {
     await disk.makeDirectory(`${building}/snap`);
-    await writeDatabase(database, options, members, `${building}/snap`, logger);
-    logMembers(members, logger);
+    await writeDatabase(database, options, cluster.members, `${building}/snap`, logger);
+    logMembers(cluster, logger);
     if (existsSync(buildingWal)) {
       const found = JSON.stringify(readdirSync(buildingWal));
       throw new OfflineError(`expected ${JSON.stringify(walDir)} to be empty, got ${found}`);
     }
-    await writeWal(members, local, buildingWal, `${building}/snap`);
+    await writeWal(cluster, buildingWal, `${building}/snap`);
     // The data directory may be new, and a member that finds a WAL takes the path to it for durable.
     await syncAncestors(disk, `${building}/snap`);
     moveIntoPlace(building, final);
@@ -226,13 +225,14 @@ function moveIntoPlace(from: string, to: string): void {
   }
 }
 
-interface NewMembers {
+interface NewCluster {
+  readonly id: bigint;
   readonly members: readonly Member[];
   readonly local: Member;
 }
 
 /** @throws OfflineError with etcd's message if this member's name and URLs do not match the member list */
-function newMembers(options: RestoreOptions): NewMembers {
+function newCluster(options: RestoreOptions): NewCluster {
   const { name, initialCluster, initialClusterToken } = options;
   let listed: ReadonlyMap<string, readonly string[]>;
   try {
@@ -244,20 +244,21 @@ function newMembers(options: RestoreOptions): NewMembers {
   }
   const members = initialMembers(listed, initialClusterToken, sha1);
   if (!members.ok) throw new OfflineError(members.error);
-  return { members: members.value, local: members.value.find((member) => member.name === name)! };
+  const ids = members.value.map(({ id }) => id);
+  const local = members.value.find((member) => member.name === name)!;
+  return { id: clusterIdOf(ids, sha1), members: members.value, local };
 }
 
-async function chosenMembers(
+async function chosenCluster(
   { path }: Database,
   options: RestoreOptions,
-  given: NewMembers,
+  given: NewCluster,
   logger: Logger,
-): Promise<NewMembers> {
+): Promise<NewCluster> {
   if (options.chooseMembers === undefined) return given;
   const inBackup = await withDatabase(path, options, logger, membersOf);
-  const ids = given.members.map(({ id }) => id);
-  const initialCluster = await options.chooseMembers(inBackup, clusterIdOf(ids, sha1));
-  return newMembers({ ...options, initialCluster });
+  const initialCluster = await options.chooseMembers(inBackup, given.id);
+  return newCluster({ ...options, initialCluster });
 }
 
 async function writeDatabase(
@@ -331,12 +332,7 @@ function warnOfCorruption(source: DatabaseFile, logger: Logger): void {
  * that is still running would be accepted by the new one.
  */
 function warnOfOldIds(source: DatabaseFile, members: readonly Member[], logger: Logger): void {
-  const ids = new Set(members.map(({ id }) => hexId(id)));
-  let recurs = false;
-  source.scan("members", (key) => {
-    recurs ||= ids.has(utf8Text(key));
-  });
-  if (!recurs) return;
+  if (members.every(({ id }) => source.get("members", utf8(hexId(id))) === undefined)) return;
   logger.warn("the new cluster has the ids of the old one", {
     remedy:
       "if a member or data directory of the old cluster still exists, or clients such as Patroni remember its Raft term, restore with a different --initial-cluster-token",
@@ -359,11 +355,10 @@ function warnOfStandby({ name, peerUrls }: Member, logger: Logger): void {
 }
 
 /** Tools wait for these log lines. */
-function logMembers(members: readonly Member[], logger: Logger): void {
-  const ids = members.map(({ id }) => id);
-  for (const { id, peerUrls, isLearner } of members) {
+function logMembers(cluster: NewCluster, logger: Logger): void {
+  for (const { id, peerUrls, isLearner } of cluster.members) {
     logger.info("added member", {
-      "cluster-id": clusterIdOf(ids, sha1),
+      "cluster-id": cluster.id,
       "local-member-id": 0n,
       "added-peer-id": id,
       "added-peer-peer-urls": peerUrls,
@@ -411,16 +406,12 @@ function revisionOf(source: DatabaseFile): number {
 }
 
 /** Writes the WAL of a new cluster: one entry that adds each member, and a Raft snapshot after the last. */
-async function writeWal(
-  members: readonly Member[],
-  local: Member,
-  walDirectory: string,
-  snapDirectory: string,
-): Promise<void> {
+async function writeWal(cluster: NewCluster, walDirectory: string, snapDirectory: string): Promise<void> {
+  const { members, local } = cluster;
   const disk = new NodeDisk();
   const ids = members.map(({ id }) => id);
   const commit = members.length;
-  const metadata = { NodeID: local.id, ClusterID: clusterIdOf(ids, sha1) };
+  const metadata = { NodeID: local.id, ClusterID: cluster.id };
   const wal = await Wal.create(disk, walDirectory, messageBytes(serverpb.MetadataSchema, metadata));
   try {
     await wal.save(new HardState(TERM, ids[0], commit), members.map(additionOf));
