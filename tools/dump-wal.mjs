@@ -9,15 +9,10 @@
 import { existsSync } from "node:fs";
 import { printable } from "../dist/base/index.js";
 import { decodeEntry, decodeHardState } from "../dist/proto/index.js";
-import {
-  decodeWalSnapshot,
-  NodeDisk,
-  RECORD_TYPE_NAMES,
-  RecordType,
-  walkWal,
-} from "../dist/storage/index.js";
+import { decodeWalSnapshot, NodeDisk, RecordType, walkWal } from "../dist/storage/index.js";
 import { print } from "./print.mjs";
 
+const RECORD_TYPE_NAMES = ["", "metadata", "entry", "state", "crc", "snapshot"];
 const ENTRY_TYPES = ["normal", "conf-change", "conf-change-v2"];
 
 const args = process.argv.slice(2);

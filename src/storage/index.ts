@@ -3,15 +3,11 @@
 // how the files relate to each other.
 
 export * from "./backend/backend.js";
-export { BboltBackend, type BboltBackendOptions } from "./backend/bbolt-backend.js";
+export { BboltBackend } from "./backend/bbolt-backend.js";
 export type { DatabaseFile } from "./backend/database-file.js";
 export { revisionKey } from "./backend/exchange.js";
 export { openDatabaseFile } from "./backend/inspect.js";
-export {
-  databasePaths,
-  type MemberDatabaseOptions,
-  openMemberDatabase,
-} from "./backend/member-database.js";
+export { databasePaths, openMemberDatabase } from "./backend/member-database.js";
 export { readBundleFile } from "./backend/package-files.js";
 export { type DatabaseChanges, rewriteDatabase } from "./backend/rewrite.js";
 export { lowerThreadPriority, serveRequests, WorkerHost } from "./backend/worker-host.js";

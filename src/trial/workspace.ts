@@ -7,7 +7,6 @@
 
 import * as fs from "node:fs";
 import { join } from "node:path";
-import { temporaryDirectory } from "#backup";
 import { type DiskLock, errorCode, errorText } from "#base";
 import { NodeDisk } from "#storage";
 
@@ -22,10 +21,6 @@ export class Workspace {
     private readonly lock: DiskLock | undefined,
   ) {
     process.on("exit", this.removeFiles);
-  }
-
-  static defaultParent(): string {
-    return temporaryDirectory();
   }
 
   /** @param say receives a sentence about each directory of an earlier trial */

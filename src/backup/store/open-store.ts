@@ -1,6 +1,6 @@
 // Chooses the store for a location, and interprets the errors of either kind.
 
-import { type Clock, errorCode } from "#base";
+import { errorCode } from "#base";
 import { BucketStore } from "./bucket-store.js";
 import { TimeoutError } from "./deadlines.js";
 import { DirectoryStore } from "./directory-store.js";
@@ -11,13 +11,10 @@ const NO_RESPONSE = ["ECONNRESET", "ECONNREFUSED", "EPIPE", "ETIMEDOUT", "EHOSTU
 
 /**
  * Opens a directory or s3://BUCKET/PREFIX, without accessing it yet. The caller must close the store.
- * @param clock measures the deadlines
  * @throws Error if an S3 URL is invalid, or if the SDK is not installed
  */
-export function openStore(location: string, clock?: Clock): BackupStore {
-  return location.startsWith("s3://")
-    ? new BucketStore(location, clock)
-    : new DirectoryStore(location, clock);
+export function openStore(location: string): BackupStore {
+  return location.startsWith("s3://") ? new BucketStore(location) : new DirectoryStore(location);
 }
 
 /** Whether an S3 server has not responded, is overloaded or has failed, so that a retry may succeed. */

@@ -2,7 +2,7 @@
 // value by buffer and offset, so that writes are not copied and the lists can be sent to another thread
 // cheaply.
 
-import { concatBytes, EMPTY_BYTES } from "#base";
+import { concatBytes } from "#base";
 import { compareKeys, significantBytes } from "./keys.js";
 
 /** The value length that marks a deletion. */
@@ -196,7 +196,7 @@ export class Changes {
   }
 
   /** Makes the transaction rewrite the pages on the path to the key, which relocates them. */
-  move(bucket: string, key: Uint8Array = EMPTY_BYTES): void {
+  move(bucket: string, key: Uint8Array): void {
     this.of(bucket).add(key, 0, key.length, MOVED);
   }
 }

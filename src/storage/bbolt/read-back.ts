@@ -17,10 +17,9 @@ export function mismatchOf(expected: Uint8Array, found: Uint8Array): string | un
 /**
  * Hashes the file, bypassing the page cache where possible, because the cache would only return what was just
  * written.
- * @param beforeRead called before each read. It may throw to cancel the check.
  * @returns the result of `mismatchOf`
  */
-export async function readBack(file: DiskFile, beforeRead = (): void => {}): Promise<string | undefined> {
+export async function readBack(file: DiskFile): Promise<string | undefined> {
   const end = (await file.size()) - TRAILER_BYTES;
   const sum = createHash("sha256");
   const memory = Buffer.allocUnsafe(READ_BYTES);
@@ -28,7 +27,6 @@ export async function readBack(file: DiskFile, beforeRead = (): void => {}): Pro
   const source = uncached ?? file;
   try {
     for (let at = 0; at < end; at += READ_BYTES) {
-      beforeRead();
       sum.update(await source.read(at, Math.min(READ_BYTES, end - at), memory));
     }
     return mismatchOf(await source.read(end, TRAILER_BYTES), sum.digest());

@@ -56,7 +56,6 @@ export function completePin(file: DiskFile, state: TreeState): TreePin {
 }
 
 export class TreeReader {
-  readonly path: string;
   private readonly pages: PageFile;
   readonly pageSize: number;
   /** The number of pages written since this reader was created. */
@@ -80,7 +79,6 @@ export class TreeReader {
   /** The reader takes ownership of `entries`. */
   constructor(file: DiskFile, { entries, state }: TreePin) {
     const { pageSize } = state;
-    this.path = file.path;
     this.pages = new PageFile(file, pageSize);
     this.pageSize = pageSize;
     this.entries = entries;

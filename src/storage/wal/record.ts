@@ -26,9 +26,6 @@ import {
 export const RecordType = { Metadata: 1, Entry: 2, State: 3, Crc: 4, Snapshot: 5 } as const;
 export type RecordType = (typeof RecordType)[keyof typeof RecordType];
 
-/** Names as the dump tool prints them, indexed by type. */
-export const RECORD_TYPE_NAMES: readonly string[] = ["", "metadata", "entry", "state", "crc", "snapshot"];
-
 /** Size of the length field. */
 export const FRAME_HEADER_BYTES = 8;
 /** The maximum size of a record's header: its type, its crc, and the tag and length of its data. */

@@ -2,6 +2,7 @@
 // #trial does the work. This file has the flags, the signals, the output and the exit code.
 
 import { dirname } from "node:path";
+import { temporaryDirectory } from "#backup";
 import { badArgs, ExitCode, ExitError, errorText, NODE_CLOCK } from "#base";
 import { defaultConfig } from "#config";
 import { dataDirPaths, NodeDisk, useNativeCrc32c } from "#storage";
@@ -118,7 +119,7 @@ function pathsOf({ flags }: Context): { dataDir: string; walDirectory: string; p
   if (flags.ms("for") <= 0) throw badArgs("--for must be positive, such as 24h");
   if (flags.ms("hash-interval") < 0) throw badArgs("--hash-interval must not be negative");
   const walDirectory = dataDirPaths(dataDir, flags.text("wal-dir")).wal;
-  const parent = flags.text("work-dir") || Workspace.defaultParent();
+  const parent = flags.text("work-dir") || temporaryDirectory();
   checkOutside("work-dir", parent, [dataDir, walDirectory]);
   if (report !== "") {
     checkOutside("report", dirname(report), [dataDir, walDirectory]);
