@@ -5,6 +5,7 @@
 import { concatBytes, EMPTY_BYTES, utf8Text } from "#base";
 import { BUCKET_HEADER, ELEMENT, PAGE_HEADER, readUint64LE, viewOf, writeUint64LE } from "./format.js";
 import { isLeaf, type TreePage } from "./merge.js";
+import { childAt } from "./search.js";
 
 export interface Bucket {
   readonly name: string;
@@ -26,9 +27,7 @@ export function bucketsOf(root: number, read: (page: number) => TreePage): Bucke
   const { bytes, view } = read(root);
   const count = view.getUint16(10, true);
   if (!isLeaf({ bytes, view })) {
-    const children = Array.from({ length: count }, (_, i) =>
-      readUint64LE(view, PAGE_HEADER + i * ELEMENT + 8),
-    );
+    const children = Array.from({ length: count }, (_, i) => childAt({ bytes, view }, i));
     return children.flatMap((child) => bucketsOf(child, read));
   }
   const copy = bytes.slice();

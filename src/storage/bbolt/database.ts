@@ -26,8 +26,6 @@ const FIRST_ROOT = 2;
 /** The longest run of pages that `isOverwritten` searches for. It corresponds to a 64 MB value. */
 const RUN_PAGES_MAX = 16384;
 
-const DEFAULTS: WriterOptions = { unsafeNoFsync: false, isBlocking: false };
-
 /**
  * Opens or creates the file for reading, and ensures that it has a valid page table. No writer may have the
  * file open. Throws CorruptBackendError if the file is corrupt, and DiskError on an I/O error.
@@ -36,7 +34,7 @@ const DEFAULTS: WriterOptions = { unsafeNoFsync: false, isBlocking: false };
 export async function openReader(
   disk: Disk,
   path: string,
-  options: Partial<WriterOptions> = {},
+  options: WriterOptions = {},
   buckets: readonly string[] = [],
 ): Promise<{ reader: TreeReader; file: DiskFile }> {
   if (((await disk.stat(path))?.size ?? 0) === 0) await createDatabase(disk, path);
@@ -50,7 +48,7 @@ export async function openReader(
     if (isStale || missing.length > 0) {
       const changes = new Changes();
       for (const bucket of missing) changes.of(bucket);
-      const writer = new TreeWriter(file, meta, table, filePages, { ...DEFAULTS, ...options });
+      const writer = new TreeWriter(file, meta, table, filePages, options);
       reader.advance(await writer.commit(changes));
     }
     return { reader, file };
@@ -72,18 +70,14 @@ async function saveMetas(file: DiskFile, pageSize: number): Promise<void> {
 }
 
 /** Opens a file for writing. `openReader` must have opened it first. */
-export async function openWriter(
-  disk: Disk,
-  path: string,
-  options: Partial<WriterOptions> = {},
-): Promise<TreeWriter> {
+export async function openWriter(disk: Disk, path: string, options: WriterOptions = {}): Promise<TreeWriter> {
   return writerOf(await disk.open(path, "r+"), options);
 }
 
 /** Like `openWriter`, for a file that is open already. Closing the writer would close that file. */
-export async function writerOf(file: DiskFile, options: Partial<WriterOptions> = {}): Promise<TreeWriter> {
+export async function writerOf(file: DiskFile, options: WriterOptions = {}): Promise<TreeWriter> {
   const { meta, table, filePages } = readTable(file, await file.size());
-  return new TreeWriter(file, meta, table, filePages, { ...DEFAULTS, ...options });
+  return new TreeWriter(file, meta, table, filePages, options);
 }
 
 /** Atomically creates a database without buckets. After a crash, the file is either complete or absent. */

@@ -74,8 +74,7 @@ export async function verifyFile(disk: Disk, path: string): Promise<void> {
     const size = await file.size();
     const { meta, table, filePages, isStale } = await readThrough(file, (whole) => readTable(whole, size));
     if (isStale) {
-      const options = { unsafeNoFsync: false, isBlocking: false };
-      await new TreeWriter(file, meta, table, filePages, options).commit(new Changes());
+      await new TreeWriter(file, meta, table, filePages).commit(new Changes());
     } else {
       const pin = { entries: table.copy(), state: { ...meta, free: table.free } };
       await readThrough(file, async (whole) => {

@@ -19,7 +19,7 @@ export class Database {
   /**
    * Opens or creates the file. Throws CorruptBackendError if it is corrupt, and DiskError on an I/O error.
    */
-  static async open(disk: Disk, path: string, options: Partial<WriterOptions> = {}): Promise<Database> {
+  static async open(disk: Disk, path: string, options: WriterOptions = {}): Promise<Database> {
     const { reader } = await openReader(disk, path, options);
     return new Database(reader, await openWriter(disk, path, options));
   }

@@ -32,9 +32,9 @@ export interface Committed extends TreeState {
 }
 
 export interface WriterOptions {
-  readonly unsafeNoFsync: boolean;
+  readonly unsafeNoFsync?: boolean;
   /** Use synchronous I/O, which is appropriate on a dedicated thread. */
-  readonly isBlocking: boolean;
+  readonly isBlocking?: boolean;
 }
 
 export interface CommitOptions {
@@ -73,7 +73,7 @@ export class TreeWriter implements MergeFile {
     private readonly table: PageTable,
     /** The file's length in pages. `neededPages` is the larger of the lengths in the two meta pages. */
     private filePages: number,
-    private readonly options: WriterOptions,
+    private readonly options: WriterOptions = {},
   ) {
     this.pageSize = meta.pageSize;
     this.pages = new PageFile(file, meta.pageSize);

@@ -13,6 +13,7 @@
 import { crc32c, type Disk, type Logger, SILENT, WireError, WireReader, WireWriter } from "#base";
 import { decodeSnapshot, encodeSnapshot, type Snapshot } from "#proto";
 import { replaceFile } from "../disk/whole-file.js";
+import { hex16 } from "../wal/names.js";
 import type { WalSnapshot } from "../wal/record.js";
 import { validSnapshots } from "../wal/scan.js";
 
@@ -153,27 +154,19 @@ export function decodeSnapFile(bytes: Uint8Array): Snapshot {
   if (bytes.length === 0) throw new SnapError("snap: empty snapshot");
   const r = new WireReader(bytes);
   let crc = 0;
-  let start = 0;
-  let end = 0;
+  let data: Uint8Array = new Uint8Array(0);
   try {
     while (!r.done) {
       const tag = r.tag();
       if (tag === 0x08) crc = r.uint64();
-      else if (tag === 0x12) {
-        end = r.delimited();
-        start = r.pos;
-        r.pos = end;
-      } else throw new SnapError(`snap: unexpected field ${tag >>> 3}`);
+      else if (tag === 0x12) data = r.bytes();
+      else throw new SnapError(`snap: unexpected field ${tag >>> 3}`);
     }
-    if (start === end || crc === 0) throw new SnapError("snap: empty snapshot");
-    if (crc32c(0, bytes, start, end) !== crc) throw new SnapError("snap: crc mismatch");
-    return decodeSnapshot(bytes, start, end);
+    if (data.length === 0 || crc === 0) throw new SnapError("snap: empty snapshot");
+    if (crc32c(0, data) !== crc) throw new SnapError("snap: crc mismatch");
+    return decodeSnapshot(data, 0, data.length);
   } catch (error) {
     if (error instanceof WireError) throw new SnapError(`snap: malformed: ${error.message}`);
     throw error;
   }
-}
-
-function hex16(value: number): string {
-  return value.toString(16).padStart(16, "0");
 }

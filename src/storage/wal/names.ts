@@ -27,7 +27,7 @@ export function segmentName(sequence: number, firstIndex: number): string {
   return `${hex16(sequence)}-${hex16(firstIndex)}.wal`;
 }
 
-function hex16(value: number): string {
+export function hex16(value: number): string {
   return value.toString(16).padStart(16, "0");
 }
 
@@ -45,12 +45,7 @@ export function parseSegmentName(name: string): SegmentName | undefined {
 /** The segments in `directory` in order; none when there is no such directory. */
 export async function listSegments(disk: Disk, directory: string): Promise<SegmentName[]> {
   if ((await disk.stat(directory)) === undefined) return [];
-  const found: SegmentName[] = [];
-  for (const name of await disk.list(directory)) {
-    const segment = parseSegmentName(name);
-    if (segment !== undefined) found.push(segment);
-  }
-  return found;
+  return (await disk.list(directory)).flatMap((name) => parseSegmentName(name) ?? []);
 }
 
 /** Returns the segment that holds the entry after `index`, and all later ones. Throws if any is missing. */
@@ -59,8 +54,7 @@ export function segmentsFrom(
   index: number,
   directory: string,
 ): SegmentName[] {
-  let first = segments.length - 1;
-  while (first >= 0 && segments[first].firstIndex > index) first--;
+  const first = segments.findLastIndex(({ firstIndex }) => firstIndex <= index);
   if (first < 0) {
     const cause =
       segments.length === 0 ? "there is no segment" : `the first segment starts at ${segments[0].firstIndex}`;

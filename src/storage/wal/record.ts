@@ -39,16 +39,12 @@ export const RECORD_BYTES_MAX = 0x7fffffff;
  * The WAL record of a Raft snapshot, which covers the entries up to `index`. A new WAL has one with index 0.
  */
 export class WalSnapshot {
-  /** Absent in logs of etcd before 3.5 and in the empty snapshot. */
-  readonly confState: ConfState | undefined;
-
   constructor(
     readonly index = 0,
     readonly term = 0,
-    confState?: ConfState,
-  ) {
-    this.confState = confState;
-  }
+    /** Absent in logs of etcd before 3.5 and in the empty snapshot. */
+    readonly confState?: ConfState,
+  ) {}
 }
 
 /** Appends encoded records to `out`, and maintains the running checksum. */
