@@ -2,11 +2,15 @@
 // data (storage/datadir.ts). The mark outlasts a kill, a signal and a power failure. A restore that reports its
 // failure removes the mark, and one that succeeds also removes what killed ones have left.
 
-import { existsSync, readdirSync, rmdirSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, rmSync } from "node:fs";
+import { rmdir } from "node:fs/promises";
 import { join } from "node:path";
-import { errorCode } from "#base";
+import { unlessCode } from "#base";
 import { OfflineError } from "#offline";
 import { isRestoreLeftover, NodeDisk, syncAncestors, temporaryName } from "#storage";
+
+/** Removing a directory fails like this if another program has filled, replaced or mounted it. */
+const TAKEN_OVER = ["ENOENT", "ENOTEMPTY", "EEXIST", "ENOTDIR", "EBUSY"];
 
 /** @throws OfflineError unless the directory is missing, or has only the files of unfinished restores */
 export function checkRestorable(dataDir: string): void {
@@ -33,16 +37,7 @@ export async function whileMarked<T>(dataDir: string, restore: (mark: string) =>
     return result;
   } catch (error) {
     rmSync(mark, { recursive: true, force: true });
-    if (!existed) removeIfEmpty(dataDir);
+    if (!existed) await unlessCode(TAKEN_OVER, rmdir(dataDir));
     throw error;
-  }
-}
-
-function removeIfEmpty(directory: string): void {
-  try {
-    rmdirSync(directory);
-  } catch (error) {
-    // Another program has filled, replaced or mounted it.
-    if (!["ENOENT", "ENOTEMPTY", "EEXIST", "ENOTDIR", "EBUSY"].includes(errorCode(error) ?? "")) throw error;
   }
 }

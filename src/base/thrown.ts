@@ -19,6 +19,16 @@ export function errorCode(thrown: unknown): string | undefined {
   return typeof code === "string" ? code : undefined;
 }
 
+/** Resolves with undefined if `call` fails with one of the expected error codes. */
+export async function unlessCode<T>(expected: readonly string[], call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if (!expected.includes(errorCode(error) ?? "")) throw error;
+    return undefined;
+  }
+}
+
 /** Returns the stack trace, if there is one. */
 export function errorStack(thrown: unknown): string | undefined {
   const stack = fieldOf(thrown, "stack");

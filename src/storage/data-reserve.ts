@@ -2,7 +2,7 @@
 // would stop the cluster's writes. They fail instead, while free space or inodes are below a reserve.
 
 import { stat, statfs } from "node:fs/promises";
-import { errorCode } from "#base";
+import { unlessCode } from "#base";
 import { type DiskSpace, diskSpace, type FileSystemStats } from "./disk/free-space.js";
 
 const MIB = 1024 ** 2;
@@ -100,16 +100,7 @@ export class DataReserve {
 
   private async dataDirectoryOn(device: number): Promise<string | undefined> {
     const { dataDirectories } = this.options;
-    const devices = await Promise.all(dataDirectories.map(deviceOf));
-    return dataDirectories.find((_, i) => devices[i] === device);
-  }
-}
-
-async function deviceOf(path: string): Promise<number | undefined> {
-  try {
-    return (await stat(path)).dev;
-  } catch (error) {
-    if (errorCode(error) === "ENOENT") return undefined;
-    throw error;
+    const stats = await Promise.all(dataDirectories.map((path) => unlessCode(["ENOENT"], stat(path))));
+    return dataDirectories.find((_, i) => stats[i]?.dev === device);
   }
 }

@@ -5,7 +5,7 @@
 // until it returns.
 
 import { resolve } from "node:path";
-import { errorCode, withDeadline } from "#base";
+import { withDeadline } from "#base";
 import { CLEANUP_MS, type Deadlines, SILENCE_MS, TimeoutError } from "./deadlines.js";
 
 interface Queue {
@@ -80,15 +80,5 @@ export class DirectoryCalls {
     const tail = result.then(onReturn, onReturn);
     queue.tail = tail;
     return result;
-  }
-}
-
-/** Resolves with undefined if `call` fails with one of the expected error codes. */
-export async function unless<T>(expected: readonly string[], call: Promise<T>): Promise<T | undefined> {
-  try {
-    return await call;
-  } catch (error) {
-    if (!expected.includes(errorCode(error) ?? "")) throw error;
-    return undefined;
   }
 }

@@ -6,10 +6,10 @@ import { randomUUID } from "node:crypto";
 import type { Stats } from "node:fs";
 import { type FileHandle, mkdir, open, readdir, rmdir, stat, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { type Clock, type Disk, errorCode, errorText, NODE_CLOCK, systemReason } from "#base";
+import { type Clock, type Disk, errorCode, errorText, NODE_CLOCK, systemReason, unlessCode } from "#base";
 import { type DataReserve, NodeDisk } from "#storage";
 import { Deadlines } from "./deadlines.js";
-import { DirectoryCalls, unless } from "./directory-calls.js";
+import { DirectoryCalls } from "./directory-calls.js";
 import { Draft, syncParent } from "./draft.js";
 import { shareWithGroup } from "./group-access.js";
 import {
@@ -144,19 +144,19 @@ export class DirectoryStore implements BackupStore {
 
   /** Returns undefined for a missing file, and for a symbolic link that leads nowhere. */
   private stat(name: string): Promise<Stats | undefined> {
-    return this.calls.run(() => unless(["ENOENT", "ELOOP", "ENOTDIR"], stat(this.localPath(name))));
+    return this.calls.run(() => unlessCode(["ENOENT", "ELOOP", "ENOTDIR"], stat(this.localPath(name))));
   }
 
   /** Node's `rm` would report EPERM as "not a directory". */
   private unlink(name: string): Promise<void> {
-    return this.calls.run(() => unless(["ENOENT"], unlink(this.localPath(name))));
+    return this.calls.run(() => unlessCode(["ENOENT"], unlink(this.localPath(name))));
   }
 
   /** The parent is fsynced even if the directory exists, because its creator may have crashed before that. */
   private makeDirectory(name: string): Promise<void> {
     const path = this.localPath(name);
     return this.calls.run(async () => {
-      await unless(["EEXIST"], mkdir(path, DIRECTORY_PERMISSIONS));
+      await unlessCode(["EEXIST"], mkdir(path, DIRECTORY_PERMISSIONS));
       await shareWithGroup(this.location, path);
       await syncParent(this.disk, path);
     });
@@ -173,7 +173,7 @@ export class DirectoryStore implements BackupStore {
     }
     // Another member may have removed the directory or added a file, and it may be a mount point or a symlink.
     const expected = ["ENOENT", "ENOTEMPTY", "EEXIST", "EBUSY", "ENOTDIR"];
-    await this.calls.run(() => unless(expected, rmdir(this.localPath(directory))));
+    await this.calls.run(() => unlessCode(expected, rmdir(this.localPath(directory))));
     return true;
   }
 }

@@ -3,9 +3,9 @@
 
 import { rename } from "node:fs/promises";
 import { dirname } from "node:path";
-import { crc32c, type Disk, type DiskFile, UNSYNCED_BYTES_MAX } from "#base";
+import { crc32c, type Disk, type DiskFile, UNSYNCED_BYTES_MAX, unlessCode } from "#base";
 import { openUncached, writeInChunks } from "#storage";
-import { type DirectoryCalls, unless } from "./directory-calls.js";
+import type { DirectoryCalls } from "./directory-calls.js";
 import type { Chunks } from "./store.js";
 
 const READ_BYTES = 1 << 20;
@@ -112,5 +112,5 @@ export class Draft {
 
 /** Makes a name durable. Some network file systems cannot fsync a directory, and leave that to their server. */
 export async function syncParent(disk: Disk, path: string): Promise<void> {
-  await unless(["EINVAL", "ENOTSUP"], disk.syncDirectory(dirname(path)));
+  await unlessCode(["EINVAL", "ENOTSUP"], disk.syncDirectory(dirname(path)));
 }

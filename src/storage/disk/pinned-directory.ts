@@ -6,7 +6,7 @@
 
 import * as fs from "node:fs";
 import { promisify } from "node:util";
-import { DiskError, errorCode } from "#base";
+import { DiskError, unlessCode } from "#base";
 
 const open = promisify(fs.open);
 const close = promisify(fs.close);
@@ -32,7 +32,7 @@ export class PinnedDirectory {
   static async open(path: string): Promise<PinnedDirectory | undefined> {
     // Windows cannot open a directory, and does not rename one that contains open files.
     if (process.platform === "win32") return undefined;
-    const fd = await open(path, "r").catch(ignoreMissing);
+    const fd = await unlessCode(["ENOENT"], open(path, "r"));
     if (fd === undefined) return undefined;
     const pinned = new PinnedDirectory(path, fd);
     let isStable = false;
@@ -48,7 +48,7 @@ export class PinnedDirectory {
   async isReplaced(): Promise<boolean> {
     const [own, named] = await Promise.all([
       fstat(this.fd, { bigint: true }),
-      stat(this.path, { bigint: true }).catch(ignoreMissing),
+      unlessCode(["ENOENT"], stat(this.path, { bigint: true })),
     ]);
     return named !== undefined && (named.ino !== own.ino || named.dev !== own.dev);
   }
@@ -56,9 +56,4 @@ export class PinnedDirectory {
   close(): Promise<void> {
     return close(this.fd);
   }
-}
-
-function ignoreMissing(error: unknown): undefined {
-  if (errorCode(error) !== "ENOENT") throw error;
-  return undefined;
 }
