@@ -144,16 +144,15 @@ export class Archiver {
     this.isClosing = true;
     clock.clearTimer(this.timer);
     clock.clearTimer(this.keepTimer);
-    let isFinished = false;
-    const finish = async (): Promise<void> => {
+    const finish = async (): Promise<boolean> => {
       await this.running;
       log.timeline.mark();
       this.isUrgent = true;
-      isFinished = this.currentState().lagMs === undefined || (await this.tryRound());
+      return this.currentState().lagMs === undefined || this.tryRound();
     };
-    if (this.directory !== undefined) await withDeadline(finish(), clock, FINISH_MS);
+    const isFinished = this.directory === undefined || (await withDeadline(finish(), clock, FINISH_MS));
     store.close();
-    if (this.directory !== undefined && !isFinished && !log.isStopped())
+    if (!isFinished && !log.isStopped())
       logger.warn("stopping before all writes are archived", { location: store.location });
   }
 

@@ -83,12 +83,8 @@ export function memberLogOf(
     },
     async confirm() {
       if (!replica.hasLeader) return false;
-      let isConfirmed = false;
-      const reading = confirmed(replica).then((error) => {
-        isConfirmed = error === undefined;
-      });
-      await withDeadline(reading, clock, CONFIRM_MS);
-      return isConfirmed;
+      const reading = confirmed(replica).then((error) => error === undefined);
+      return withDeadline(reading, clock, CONFIRM_MS, () => false);
     },
     // The default action of an alarm request lists the alarms.
     proposeNothing: () => proposeOwn(replica, Operation.Alarm, {}),
@@ -96,12 +92,8 @@ export function memberLogOf(
       tasks.archive.lastSegment = file;
     },
     async announcementOf(memberId) {
-      let file: string | undefined;
-      const asking = tasks.askPeerStatus(BigInt(`0x${memberId}`)).then((peerStatus) => {
-        if (typeof peerStatus === "object") file = peerStatus.lastSegment;
-      });
-      await withDeadline(asking, clock, ASK_MS);
-      return file;
+      const status = await withDeadline(tasks.askPeerStatus(BigInt(`0x${memberId}`)), clock, ASK_MS);
+      return typeof status === "object" ? status.lastSegment : undefined;
     },
   };
 }
