@@ -349,14 +349,14 @@ export class Archiver {
     this.adopt(directory);
     this.see(tip);
     if (!this.wantsToWrite()) return "done";
-    const writer = new HistoryWriter(log, store, encoding, directory, tip);
-    const isComplete = await writer.append(applied, completeMs, this.currentState().isUntidy);
-    if (writer.tip !== tip) this.shortcuts?.onWritten(writer.tip);
-    this.see(writer.tip);
-    if (!isComplete) return "unreadable";
+    const writer = new HistoryWriter(log, store, encoding, directory);
+    const written = await writer.append(tip, applied, completeMs, this.currentState().isUntidy);
+    if (written.tip !== tip) this.shortcuts?.onWritten(written.tip);
+    this.see(written.tip);
+    if (!written.isComplete) return "unreadable";
     this.covered = applied.index;
     this.tipChangedAtMs = this.options.clock.now();
-    if (await this.tidier.delete(empty.filter(({ path }) => path !== writer.tip.path)))
+    if (await this.tidier.delete(empty.filter(({ path }) => path !== written.tip.path)))
       this.emptySegments = 0;
     return "done";
   }
@@ -415,10 +415,7 @@ export class Archiver {
       id === undefined ? random() : Number.parseInt(id.slice(0, 8), 16),
     );
     const directory = `${archiveDirectory(log.clusterId)}/${name}`;
-    const { tip } = await HistoryWriter.begin(log, store, encoding, directory, entry, {
-      ...applied,
-      timeMs: completeMs,
-    });
+    const tip = await new HistoryWriter(log, store, encoding, directory).begin(entry, applied, completeMs);
     // Whoever else has begun it may run on a copy of the data, so the next round has to compare the logs.
     const end = await findEnd(store, directory);
     const isAlone = end?.tip.path === tip.path && end.segments.length === 1;

@@ -6,7 +6,7 @@ import type { Mark } from "#server";
 import type { BackupStore, Encoding } from "../store/index.js";
 import type { MemberLog } from "./member-log.js";
 import { type SegmentFacts, type SegmentFile, segmentPath } from "./names.js";
-import { encodeSegment, entryChecksum } from "./segment.js";
+import { encodeSegment, entryChecksum, type Segment } from "./segment.js";
 
 /** A backlog is split into segments of about this size, so that it needs little memory. */
 const SEGMENT_BYTES = 8 * 1024 * 1024;
@@ -14,48 +14,34 @@ const SEGMENT_BYTES = 8 * 1024 * 1024;
 const READ_BYTES = 1024 * 1024;
 
 export class HistoryWriter {
-  /**
-   * @param directory that of the history
-   * @param tip the segment that reaches furthest
-   */
+  /** @param directory that of the history */
   constructor(
     private readonly log: MemberLog,
     private readonly store: BackupStore,
     private readonly encoding: Encoding,
-    readonly directory: string,
-    public tip: SegmentFile,
+    private readonly directory: string,
   ) {}
 
   /** Writes the first segment of a history, which is empty and follows `entry`. */
-  static async begin(
-    log: MemberLog,
-    store: BackupStore,
-    encoding: Encoding,
-    directory: string,
-    entry: Entry,
-    { index, revision, timeMs }: Mark,
-  ): Promise<HistoryWriter> {
+  begin(entry: Entry, { index, revision }: Mark, timeMs: number): Promise<SegmentFile> {
     const checksum = entryChecksum(entry);
-    const facts = { sequence: 0, first: index + 1, last: index, revision, timeMs, checksum };
-    const writer = new HistoryWriter(log, store, encoding, directory, {
-      ...facts,
-      writer: log.memberId,
-      path: "",
-      bytes: 0,
-    });
-    await writer.write(facts, [], []);
-    return writer;
+    return this.write({ sequence: 0, first: index + 1, last: index, revision, timeMs, checksum }, checksum);
   }
 
   /**
    * Archives the entries up to `applied`. The caller has checked that the log contains the tip's last entry.
+   * @param tip the segment that reaches furthest
    * @param completeMs everything committed before this time is in `applied`; undefined without a quorum
    * @param isUntidy whether empty segments remain. They then get sequence numbers, which bounds a group's size.
-   * @returns false if the log lacks some of the entries. Those before them are archived.
+   * @returns the new tip, and whether the log had all entries. Those before a missing one are archived.
    */
-  async append(applied: Mark, completeMs: number | undefined, isUntidy: boolean): Promise<boolean> {
+  async append(
+    tip: SegmentFile,
+    applied: Mark,
+    completeMs: number | undefined,
+    isUntidy: boolean,
+  ): Promise<{ tip: SegmentFile; isComplete: boolean }> {
     for (;;) {
-      const { tip } = this;
       const { entries, reached } = await this.collect(tip.last + 1, applied.index);
       const isFinal = reached === applied.index;
       const timeMs = (isFinal ? completeMs : undefined) ?? tip.timeMs;
@@ -63,8 +49,8 @@ export class HistoryWriter {
       if (last === undefined) {
         const sequence = tip.sequence + Number(isUntidy);
         const empty = { ...tip, sequence, first: tip.last + 1, revision: applied.revision, timeMs };
-        if (timeMs !== tip.timeMs) await this.write(empty, [], []);
-        return isFinal;
+        if (timeMs !== tip.timeMs) tip = await this.write(empty, tip.checksum);
+        return { tip, isComplete: isFinal };
       }
       const marks = this.log.timeline
         .marksAfter(tip.last)
@@ -75,8 +61,9 @@ export class HistoryWriter {
         marks.push({ ...applied, index: last.index, isLate: true });
       const revision = isFinal ? applied.revision : (marks.at(-1)?.revision ?? tip.revision);
       const range = { sequence: tip.sequence + 1, first: tip.last + 1, last: last.index };
-      await this.write({ ...range, revision, timeMs, checksum: entryChecksum(last) }, entries, marks);
-      if (isFinal) return true;
+      const facts = { ...range, revision, timeMs, checksum: entryChecksum(last) };
+      tip = await this.write(facts, tip.checksum, entries, marks);
+      if (isFinal) return { tip, isComplete: true };
     }
   }
 
@@ -98,13 +85,14 @@ export class HistoryWriter {
 
   private async write(
     facts: Omit<SegmentFacts, "writer">,
-    entries: readonly Entry[],
-    marks: readonly Mark[],
-  ): Promise<void> {
+    previous: Segment["previous"],
+    entries: readonly Entry[] = [],
+    marks: readonly Mark[] = [],
+  ): Promise<SegmentFile> {
     const own = { ...facts, writer: this.log.memberId };
     const plainPath = segmentPath(this.directory, own);
-    const content = encodeSegment({ path: plainPath, previous: this.tip.checksum, entries, marks });
+    const content = encodeSegment({ path: plainPath, previous, entries, marks });
     const path = plainPath + this.encoding.suffix;
-    this.tip = { ...own, path, bytes: await this.store.write(path, this.encoding.encode([content])) };
+    return { ...own, path, bytes: await this.store.write(path, this.encoding.encode([content])) };
   }
 }
