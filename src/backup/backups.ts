@@ -171,8 +171,8 @@ export class Backups {
       policy: settings,
       history: () => server.history.current,
       isClosed: () => this.isClosed,
-      followed: () => this.archiver?.followed ?? [],
-      evidence: () => ({ aloneAfter: aloneAfter(), foreign: this.archiver?.foreignNames ?? [] }),
+      followed: () => this.archiver?.finder.followed ?? [],
+      evidence: () => ({ aloneAfter: aloneAfter(), foreign: this.archiver?.finder.foreignNames ?? [] }),
       clock,
       logger,
       random,
@@ -294,13 +294,14 @@ export class Backups {
     const { archiver, server } = this;
     const runningMs = this.clock.now() - this.startedAtMs;
     if (server.tasks.timeline.isClockInDoubt) return true;
-    const isUnsure = archiver !== undefined && (archiver.directory === undefined || archiver.isDeferring);
+    const isUnsure =
+      archiver !== undefined && (archiver.finder.directory === undefined || archiver.finder.isDeferring);
     if (isUnsure && runningMs < ARCHIVE_WAIT_MS) return true;
     return server.history.current === null && runningMs < HISTORY_ID_WAIT_MS;
   }
 
   private async isDue(): Promise<boolean> {
-    const subject = `${this.server.history.current?.id} ${this.archiver?.directory}`;
+    const subject = `${this.server.history.current?.id} ${this.archiver?.finder.directory}`;
     if (this.isStillQuiet(subject)) return false;
     this.quiet = undefined;
     const { own, isInTurn, allowsOutOfTurn } = await this.survey();
@@ -333,7 +334,7 @@ export class Backups {
   private async write(): Promise<string | undefined> {
     const { archiver, server, keeper } = this;
     // The state is confirmed afterwards, so it is not from before the directory's first entry.
-    const directory = archiver?.directory;
+    const directory = archiver?.finder.directory;
     let madeAt = await this.confirmState();
     // After a wait, as for an election, the state is newer than that time, and could not serve as its base.
     if (this.clock.wallTime() - madeAt > CONFIRM_MS_MAX) madeAt = await this.confirmState();

@@ -201,7 +201,7 @@ test.each([1, 3])(
     await cluster.run(PROMISED_MS);
     const [first, second] = await cluster.catalog();
     expect([first, second?.cause]).toEqual([before, "new"]);
-    expect(cluster.members[0].archiver.foreignNames).toEqual([before.id]);
+    expect(cluster.members[0].archiver.finder.foreignNames).toEqual([before.id]);
   },
 );
 
@@ -278,7 +278,7 @@ test("a cluster without a history ID begins its archive after a wait, and contin
   cluster.members[0].restart();
   await cluster.run(2 * PROMISED_MS, () => cluster.commit());
   await expectComplete(cluster);
-  expect(cluster.members[0].archiver.followed).toEqual(["archive-c/000001-new-00000000"]);
+  expect(cluster.members[0].archiver.finder.followed).toEqual(["archive-c/000001-new-00000000"]);
 });
 
 test("a member soon joins a directory that a stalled member has begun after its own", async () => {
@@ -287,14 +287,14 @@ test("a member soon joins a directory that a stalled member has begun after its 
   stalled.kill();
   await cluster.run(10_000, () => cluster.commit());
   // All that the stalled member has seen is the first directory, before it had a segment.
-  const files = new Map([[`${first.archiver.directory}/unfinished`, new Uint8Array(0)]]);
+  const files = new Map([[`${first.archiver.finder.directory}/unfinished`, new Uint8Array(0)]]);
   stalled.restart({ files });
   await cluster.run(3000, () => cluster.commit());
   for (const [name, content] of files) cluster.files.set(name, content);
   stalled.restart();
   await cluster.run(30_000, () => cluster.commit());
-  expect(stalled.archiver.directory).toContain("/000002-");
-  expect(first.archiver.directory).toBe(stalled.archiver.directory);
+  expect(stalled.archiver.finder.directory).toContain("/000002-");
+  expect(first.archiver.finder.directory).toBe(stalled.archiver.finder.directory);
 });
 
 test("members without a history ID begin only one directory", async () => {
@@ -324,7 +324,7 @@ test.each([0, 1])(
       };
     }
     const following = (): FakeMember | undefined =>
-      cluster.members.find(({ archiver }) => archiver.directory);
+      cluster.members.find(({ archiver }) => archiver.finder.directory);
     while (following() === undefined) await cluster.run(100, () => cluster.commit());
     await following()!.backUp("etcd-first");
     await cluster.run(3 * PROMISED_MS, () => cluster.commit());
@@ -395,7 +395,7 @@ test("a member notices that the base of its directory was deleted", async () => 
 test("a backup from before the archive was deleted is no base of the next directory", async () => {
   const cluster = await started(1);
   const [{ archiver }] = cluster.members;
-  const directory = archiver.directory!;
+  const directory = archiver.finder.directory!;
   cluster.files.clear();
   await cluster.run(PROMISED_MS, () => cluster.commit());
   await archiver.addBase(directory, { name: "etcd-slow", index: 1, revision: 1, timeMs: cluster.timeMs });
@@ -435,10 +435,12 @@ test.each([1, 3])(
       one.commit();
       for (const member of two.members) member.tick();
     });
-    const history = (await one.catalog()).find(({ id }) => one.members[0].archiver.directory?.endsWith(id))!;
+    const history = (await one.catalog()).find(({ id }) =>
+      one.members[0].archiver.finder.directory?.endsWith(id),
+    )!;
     const segments = one.segmentsOf(history, history.segments[0].first - 1);
     expect(segments.at(-1)?.entries.at(-1)?.index).toBeGreaterThan(one.entries.length - 100);
-    expect(one.members[0].archiver.foreignNames).toContain("000001-new-aaaaaaaa");
+    expect(one.members[0].archiver.finder.foreignNames).toContain("000001-new-aaaaaaaa");
   },
 );
 
@@ -474,13 +476,14 @@ test.each([1, 3].flatMap((size) => [0, 1000, 2000, 3000].map((ms) => [size, ms])
       for (const cluster of [one, two]) cluster.commit();
       for (const member of two.members) member.tick();
       for (const { archiver } of two.members)
-        if (archiver.directory === one.members[0].archiver.directory) expect(archiver.isDeferring).toBe(true);
+        if (archiver.finder.directory === one.members[0].archiver.finder.directory)
+          expect(archiver.finder.isDeferring).toBe(true);
     });
     const [first, second] = await one.catalog();
     const entries = first.segments.flatMap((file) => decodeSegment(one.files.get(file.path)!, file).entries);
     expect(entries.filter(({ data }) => Buffer.from(data).includes("b"))).toEqual([]);
     expect(second.segments.at(-1)?.last).toBeGreaterThan(two.entries.length - 100);
-    const { followed, foreignNames } = two.members[0].archiver;
+    const { followed, foreignNames } = two.members[0].archiver.finder;
     expect([followed, foreignNames]).toEqual([[`archive-c/${second.id}`], [first.id]]);
   },
 );

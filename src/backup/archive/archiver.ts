@@ -1,7 +1,6 @@
-// Runs --backup-continuous on one member. When a segment is due (schedule.ts), it finds the end of the archive,
-// and continues the newest directory whose last entry is also in its own log. Not even the history ID proves
-// that, because a copy of the data directory has it too. If there is no such directory, it begins one, which
-// is named after the history ID, and asks for a full backup.
+// Runs --backup-continuous on one member. When a segment is due (schedule.ts), it finds the end of the archive
+// (tip-finder.ts), and continues it. If no directory is of its own log, it begins one, which is named after the
+// history ID, and asks for a full backup.
 //
 // One round runs at a time, and what it knows about the archive comes from its listing, unless all is going well
 // (shortcuts.ts). So a crash, a lost response or a second writer needs no special handling. A failed round is
@@ -10,9 +9,8 @@
 import { type Clock, errorText, type Logger, systemErrorText, type Timer, withDeadline } from "#base";
 import type { Mark } from "#server";
 import { stemOf } from "../backup-files.js";
-import { isNamedAfter } from "../labels.js";
 import type { BackupStore, Encoding } from "../store/index.js";
-import { type End, findEnd, findEndAgain, rivalsAmong, Tidier } from "./archive-end.js";
+import { type End, findEnd, Tidier } from "./archive-end.js";
 import { HistoryWriter } from "./history-writer.js";
 import { listHistories, listHistory } from "./listing.js";
 import type { MemberLog } from "./member-log.js";
@@ -34,8 +32,8 @@ import {
   UNTIDY_SEGMENTS,
   WRITER_WAIT_MS,
 } from "./schedule.js";
-import { entryChecksum } from "./segment.js";
 import { Shortcuts } from "./shortcuts.js";
+import { TipFinder } from "./tip-finder.js";
 
 const POLL_MS = 250;
 /** How often the writer takes new entries from Raft's log, which may hold as few as 5,000. */
@@ -44,11 +42,6 @@ const RETRY_MS = 1000;
 const WARNING_INTERVAL_MS = 30_000;
 /** How long a member that stops tries to archive its last entries. */
 export const FINISH_MS = 3000;
-/** How many of the newest directories a member considers, besides those named after its history. */
-const CANDIDATES_MAX = 4;
-/** How often a member that follows a directory looks for a newer one. */
-const SEARCH_MS = 300_000;
-const FIRST_SEARCH_MS = 15_000;
 
 export interface ArchiverOptions {
   /** The member whose entries are archived. */
@@ -73,27 +66,15 @@ export interface ArchiverOptions {
 
 export class Archiver {
   readonly counts = { failures: 0, gaps: 0 };
-  /** The directory that this member last recognized as its own. */
-  directory: string | undefined;
-  /** It has left the tip to its writer after a start. If it is a copy, its backups do not fit that directory. */
-  isDeferring = false;
-  private readonly recognized = new Set<string>();
-  /** The stems of the backups that were last seen to be bases of `directory`. */
+  readonly finder: TipFinder;
+  /** The stems of the backups that were last seen to be bases of `finder.directory`. */
   private bases = new Set<string>();
-  /** The end of the archive as this member last saw it, and when that changed. */
-  private tip: SegmentFile | undefined;
   private tipChangedAtMs = 0;
   /** The entries after the tip up to this index need no segment. */
   private covered = 0;
   private blockedSinceMs: number | undefined;
-  private readonly foreign = new Set<string>();
-  /** The paths of the rival segments that were compared with the log, which is costly for old entries. */
-  private checkedRivals: readonly string[] = [];
   private emptySegments = 0;
   private startedAtMs = 0;
-  private adoptedAtMs = 0;
-  /** Undefined if the next round has to search all directories. */
-  private searchedAtMs: number | undefined;
   /** Entries from before a start are of unknown age, and those before a stop cannot wait. */
   private isUrgent = true;
   private unsavedBase: string | undefined;
@@ -106,20 +87,13 @@ export class Archiver {
   private readonly shortcuts: Shortcuts | undefined;
 
   constructor(private readonly options: ArchiverOptions) {
-    this.tidier = new Tidier(options.store, options.clock, options.logger);
-    if (options.isBilled) this.shortcuts = new Shortcuts(options.log, options.store, options.clock);
-  }
-
-  /** The directories that this process has found to be of its own log and history. */
-  get followed(): string[] {
-    return [...this.recognized].filter(
-      (directory) => this.mayContinue(directory) && !this.foreign.has(directory),
-    );
-  }
-
-  /** The names of the directories that have an entry which is not in this member's log. */
-  get foreignNames(): string[] {
-    return [...this.foreign].map(lastPart);
+    const { log, store, clock, logger } = options;
+    this.tidier = new Tidier(store, clock, logger);
+    if (options.isBilled) this.shortcuts = new Shortcuts(log, store, clock);
+    this.finder = new TipFinder(log, store, clock, this.shortcuts, () => {
+      this.bases = new Set();
+      options.onMissing();
+    });
   }
 
   /** How long ago this member applied the oldest entry that it has not seen in the archive. */
@@ -129,7 +103,7 @@ export class Archiver {
 
   /** The time up to which the archive is complete, as far as this member knows; 0 without a directory. */
   get completeMs(): number {
-    return this.directory === undefined ? 0 : (this.tip?.timeMs ?? 0);
+    return this.finder.directory === undefined ? 0 : (this.finder.tip?.timeMs ?? 0);
   }
 
   start(): void {
@@ -150,7 +124,8 @@ export class Archiver {
       this.isUrgent = true;
       return this.currentState().lagMs === undefined || this.tryRound();
     };
-    const isFinished = this.directory === undefined || (await withDeadline(finish(), clock, FINISH_MS));
+    const isFinished =
+      this.finder.directory === undefined || (await withDeadline(finish(), clock, FINISH_MS));
     store.close();
     if (!isFinished && !log.isStopped())
       logger.warn("stopping before all writes are archived", { location: store.location });
@@ -159,11 +134,11 @@ export class Archiver {
   /** Whether none of these full backups is a base of the directory that this member follows. */
   async lacksBase(backups: readonly { readonly name: string }[]): Promise<boolean> {
     await this.saveBase();
-    const { directory } = this;
+    const { directory } = this.finder;
     if (directory === undefined) return false;
     // What was seen earlier may have been deleted since.
     const { bases } = await listHistory(this.options.store, directory);
-    if (directory === this.directory) this.bases = new Set(bases.map(({ name }) => stemOf(name)));
+    if (directory === this.finder.directory) this.bases = new Set(bases.map(({ name }) => stemOf(name)));
     return !this.hasBase(backups);
   }
 
@@ -172,11 +147,11 @@ export class Archiver {
     return backups.some(({ name }) => this.bases.has(stemOf(name)));
   }
 
-  /** @param directory the value of `directory` before the backup's state was taken */
+  /** @param directory the value of `finder.directory` before the backup's state was taken */
   async addBase(directory: string, base: Omit<Base, "path">): Promise<void> {
     this.unsavedBase = basePath(directory, base);
     await this.saveBase();
-    if (directory === this.directory) this.bases.add(stemOf(base.name));
+    if (directory === this.finder.directory) this.bases.add(stemOf(base.name));
   }
 
   private async saveBase(): Promise<void> {
@@ -196,14 +171,14 @@ export class Archiver {
   private keepEntries(): void {
     const { clock, log } = this.options;
     if (log.isStopped()) return;
-    const isWriter = this.tip?.writer === log.memberId && this.lagMs < 2 * WRITER_WAIT_MS;
-    log.keepFrom(isWriter ? this.tip?.last : undefined);
+    const isWriter = this.finder.tip?.writer === log.memberId && this.lagMs < 2 * WRITER_WAIT_MS;
+    log.keepFrom(isWriter ? this.finder.tip?.last : undefined);
     this.keepTimer = clock.setTimer(isWriter ? KEEP_MS : POLL_MS, () => this.keepEntries());
   }
 
   private wantsToWrite(): boolean {
-    if (this.tip === undefined) return true;
-    if (!this.isClosing && this.shortcuts?.mustWait(this.tip)) return false;
+    if (this.finder.tip === undefined) return true;
+    if (!this.isClosing && this.shortcuts?.mustWait(this.finder.tip)) return false;
     return this.isUrgent || isDue(this.currentState());
   }
 
@@ -211,8 +186,8 @@ export class Archiver {
     const { clock, log } = this.options;
     return {
       ...log.place(),
-      wroteLast: this.tip?.writer === log.memberId,
-      lagMs: log.timeline.ageAfter(Math.max(this.tip?.last ?? 0, this.covered)),
+      wroteLast: this.finder.tip?.writer === log.memberId,
+      lagMs: log.timeline.ageAfter(Math.max(this.finder.tip?.last ?? 0, this.covered)),
       idleMs: clock.now() - this.tipChangedAtMs,
       isUntidy: this.emptySegments >= UNTIDY_SEGMENTS,
     };
@@ -230,7 +205,7 @@ export class Archiver {
       return true;
     } catch (error) {
       this.counts.failures++;
-      this.searchedAtMs = undefined;
+      this.finder.searchedAtMs = undefined;
       // The other members get their full time to continue once the destination is back.
       this.blockedSinceMs = undefined;
       if (this.isClosing || clock.now() - (this.warnedAtMs ?? -WARNING_INTERVAL_MS) < WARNING_INTERVAL_MS)
@@ -249,74 +224,28 @@ export class Archiver {
   private async round(): Promise<boolean> {
     const { clock, log, store } = this.options;
     if (await this.hearsOfProgress()) return true;
-    const known = await this.knownEnd();
+    const known = await this.finder.knownEnd();
     if (known !== undefined && (await this.follow(known)) === "done") return true;
-    this.searchedAtMs = undefined;
+    this.finder.searchedAtMs = undefined;
     const directories = await listHistories(store, log.clusterId);
     let unreadable: End | undefined;
-    for (const [place, directory] of directories.entries()) {
-      const isLikely = place < CANDIDATES_MAX || this.hasOwnName(directory) || directory === this.directory;
-      if (!isLikely || !this.mayContinue(directory) || this.foreign.has(directory)) continue;
-      const end = this.compared(await findEnd(store, directory));
-      if (end === undefined) continue;
+    for await (const end of this.finder.candidates(directories)) {
       const outcome = await this.follow(end);
-      if (outcome === "done") this.searchedAtMs = clock.now();
+      if (outcome === "done") this.finder.searchedAtMs = clock.now();
       if (outcome === "done" || outcome === "retry") return outcome === "done";
-      if (outcome === "foreign") this.foreign.add(directory);
+      if (outcome === "foreign") this.finder.foreign.add(end.directory);
       else unreadable ??= end;
     }
     return this.beginIfBlocked(directories[0], unreadable?.tip);
   }
 
-  /** Returns the end as it was last seen, or undefined if all directories have to be searched. */
-  private lastEnd(): End | undefined {
-    const { directory, tip, searchedAtMs } = this;
-    if (directory === undefined || !tip?.path.startsWith(directory) || !this.mayContinue(directory))
-      return undefined;
-    if (searchedAtMs === undefined) return undefined;
-    // A member that stalled while this directory was begun may begin another, so its writer looks sooner.
-    const soonMs = Math.min(SEARCH_MS, Math.max(FIRST_SEARCH_MS, searchedAtMs - this.adoptedAtMs));
-    const waitMs = tip.writer === this.options.log.memberId ? soonMs : SEARCH_MS;
-    if (this.options.clock.now() - searchedAtMs >= waitMs) return undefined;
-    return { directory, tip, segments: [tip] };
-  }
-
   /** Whether the writer reports a segment after which this member has nothing to do. */
   private async hearsOfProgress(): Promise<boolean> {
-    const last = this.isUrgent ? undefined : this.lastEnd();
+    const last = this.isUrgent ? undefined : this.finder.lastEnd();
     const tip = last && (await this.shortcuts?.askWriter(last.directory, last.tip));
     if (tip === undefined) return false;
     this.see(tip);
     return !this.wantsToWrite();
-  }
-
-  /** Finds the end with at most one listing, as long as the same member keeps writing the same directory. */
-  private async knownEnd(): Promise<End | undefined> {
-    const { log, store } = this.options;
-    const last = this.lastEnd();
-    if (last === undefined || this.shortcuts?.mayContinue(last.tip)) return last;
-    const end = this.compared(await findEndAgain(store, last.directory, last.tip));
-    // A writer that seems to have stopped may have begun another directory.
-    return end?.tip.path === last.tip.path && last.tip.writer !== log.memberId ? undefined : end;
-  }
-
-  /** If the archive was deleted while this member wrote without a listing, its segments have no base. */
-  private compared(end: End | undefined): End | undefined {
-    if (end !== undefined && end.directory === this.directory && this.shortcuts?.onListed(end)) {
-      this.bases = new Set();
-      this.options.onMissing();
-    }
-    return end;
-  }
-
-  /** After --force-new-cluster, the log still has the entries of the parent's directories. */
-  private mayContinue(directory: string): boolean {
-    return this.options.log.history()?.cause !== "force-new-cluster" || this.hasOwnName(directory);
-  }
-
-  private hasOwnName(directory: string): boolean {
-    const history = this.options.log.history();
-    return history !== null && isNamedAfter(directory, history.id);
   }
 
   /** Continues a directory if it is this member's and a segment is due. */
@@ -331,21 +260,21 @@ export class Archiver {
     if (applied === undefined) return "retry";
     // These files were listed before the confirmation, so this cluster's log would have reached them by now.
     // A disk that was rolled back can have the tip, and still lack the entries of a full backup after it.
-    const reached = Math.max(tip.last, directory === this.directory ? 0 : baseIndex);
+    const reached = Math.max(tip.last, directory === this.finder.directory ? 0 : baseIndex);
     if (reached > applied.index) return completeMs === undefined ? "retry" : "foreign";
     const empty = segments.filter(isEmptySegment);
     this.emptySegments = empty.length;
-    if (directory === this.directory) {
+    if (directory === this.finder.directory) {
       // Reading an old entry is costly, so a member that lists for every segment does it only before it writes.
-      const isNews = this.shortcuts !== undefined && tip.path !== this.tip?.path;
-      if (isNews && (await this.isInLog(tip)) === false) return "foreign";
+      const isNews = this.shortcuts !== undefined && tip.path !== this.finder.tip?.path;
+      if (isNews && (await this.finder.isInLog(tip)) === false) return "foreign";
       this.see(tip);
       if (!this.wantsToWrite()) return "done";
     }
-    const isInLog = await this.isInLog(tip);
+    const isInLog = await this.finder.isInLog(tip);
     if (isInLog !== true) return isInLog === undefined ? "unreadable" : "foreign";
-    if (await this.isForked(segments)) return "foreign";
-    if (directory !== this.directory) log.timeline.observe(tip.timeMs);
+    if (await this.finder.isForked(segments)) return "foreign";
+    if (directory !== this.finder.directory) log.timeline.observe(tip.timeMs);
     this.adopt(directory);
     this.see(tip);
     if (!this.wantsToWrite()) return "done";
@@ -359,21 +288,6 @@ export class Archiver {
     if (await this.tidier.delete(empty.filter(({ path }) => path !== written.tip.path)))
       this.emptySegments = 0;
     return "done";
-  }
-
-  /** Whether a copy of the cluster has added other entries. No restore gets past them, even if the tip is ours. */
-  private async isForked(segments: readonly SegmentFile[]): Promise<boolean> {
-    const rivals = rivalsAmong(segments);
-    for (const rival of rivals)
-      if (!this.checkedRivals.includes(rival.path) && (await this.isInLog(rival)) === false) return true;
-    if (rivals.length > 0) this.checkedRivals = rivals.map(({ path }) => path);
-    return false;
-  }
-
-  /** Whether the log has the last entry of a segment; undefined if it no longer reaches back that far. */
-  private async isInLog({ last, checksum }: SegmentFile): Promise<boolean | undefined> {
-    const [entry] = await this.options.log.read(last, last, 1);
-    return entry && entryChecksum(entry) === checksum;
   }
 
   /** @param unreadable the tip of a directory that this member's log no longer reaches back to */
@@ -408,7 +322,7 @@ export class Archiver {
     if (blockedMs < 0 || !mayBegin(log.place(), isGap, blockedMs)) return false;
     // The name of a deleted directory is not used again, because a backup in progress would become its base.
     const numberOf = (path = ""): number => parseHistoryId(lastPart(path))?.number ?? 0;
-    const number = Math.max(numberOf(newest), numberOf(this.directory)) + 1;
+    const number = Math.max(numberOf(newest), numberOf(this.finder.directory)) + 1;
     const name = historyId(
       number,
       isGap ? "gap" : "new",
@@ -416,7 +330,7 @@ export class Archiver {
     );
     const directory = `${archiveDirectory(log.clusterId)}/${name}`;
     const tip = await new HistoryWriter(log, store, encoding, directory).begin(entry, applied, completeMs);
-    // Whoever else has begun it may run on a copy of the data, so the next round has to compare the logs.
+    // Another member that has begun it may run on a copy of the data, so the next round has to compare the logs.
     const end = await findEnd(store, directory);
     const isAlone = end?.tip.path === tip.path && end.segments.length === 1;
     if (isAlone) {
@@ -448,20 +362,14 @@ export class Archiver {
   }
 
   private adopt(directory: string): void {
-    if (directory !== this.directory) [this.bases, this.adoptedAtMs] = [new Set(), this.options.clock.now()];
-    this.directory = directory;
-    this.recognized.add(directory);
-    this.foreign.delete(directory);
+    if (directory !== this.finder.directory) this.bases = new Set();
+    this.finder.adopt(directory);
   }
 
   private see(tip: SegmentFile): void {
-    const { clock, log } = this.options;
-    if (tip.path === this.tip?.path) return;
-    if (tip.writer !== log.memberId) log.timeline.observe(tip.timeMs);
-    this.tip = tip;
-    this.isDeferring = this.shortcuts?.mustWait(tip) === true;
+    if (!this.finder.see(tip)) return;
     // Another member is making progress, and may get past the entries that this one lacks.
     this.blockedSinceMs = undefined;
-    this.tipChangedAtMs = clock.now();
+    this.tipChangedAtMs = this.options.clock.now();
   }
 }

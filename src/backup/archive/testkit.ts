@@ -146,7 +146,7 @@ export class FakeMember {
   /** Saves a stand-in for a full backup of the applied state, as a base of the member's history. */
   async backUp(name: string): Promise<void> {
     this.cluster.files.set(name, new Uint8Array(0));
-    await this.archiver.addBase(this.archiver.directory!, { ...this.timeline.mark()!, name });
+    await this.archiver.addBase(this.archiver.finder.directory!, { ...this.timeline.mark()!, name });
   }
 
   private log(): MemberLog {
