@@ -5,7 +5,8 @@
 // and causes a page fault on each page afterwards. With 300 MB in use, that costs a 15 ms pause and 75 ms of
 // CPU time, which a member that writes large values would pay several times per second.
 //
-// On a system without a shell, such as the container image, the optional package koffi makes the call.
+// On a system without a shell, such as the container image, the optional package koffi makes the call. It is not
+// the first choice: loading it takes about as long as that one spawn, and more memory than the shell.
 
 import { spawn } from "node:child_process";
 import { open } from "node:fs/promises";
