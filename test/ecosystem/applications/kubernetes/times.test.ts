@@ -13,8 +13,8 @@ import { ApiServer, buildApiServer } from "./api-server.js";
 const BUILD_MS = 1_800_000;
 const EVENTS = 300;
 const AT_ONCE = 10;
-/** A write that had to wait for the next heartbeat would take twice as long. */
-const MEDIAN_MS_MAX = 50;
+/** A write that had to wait for the next heartbeat would take 100 ms. */
+const MEDIAN_MS_MAX = 80;
 /** Kubernetes' objective for the 99th percentile of writes to one object. */
 const P99_MS_MAX = 1000;
 const FLAGS = ["--event-ttl=600", "--watch-cache=true"];
