@@ -5,16 +5,19 @@ import { describe, expect, test, vi } from "vitest";
 import { NODE_CLOCK, Panic, SeededRandom, utf8, WireWriter } from "#base";
 import { decodeRangeRequest, ErrStopped, messageBytes, Operation, type RpcError, rpcpb } from "#proto";
 import { MemoryDisk } from "#storage";
-import { until } from "#testing";
+import { ManualClock, until } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { Life } from "./testkit.js";
 
-/**
- * Puts until one is refused. That is a matter of time and not of their number: a small commit of the database
- * waits for a second.
- */
-async function putUntilRefused(life: Life, acknowledged: string[], name: string): Promise<RpcError> {
-  for (let i = 0, began = performance.now(); performance.now() < began + 60_000; i++) {
+/** Puts until one is rejected. Time passes between them, because a small database commit waits for a second. */
+async function putUntilRefused(
+  life: Life,
+  clock: ManualClock,
+  acknowledged: string[],
+  name: string,
+): Promise<RpcError> {
+  for (let i = 0; i < 1000; i++) {
+    clock.advance(20);
     const key = `${name}${i}`;
     const error = await life.put(key);
     if (error !== undefined) return error;
@@ -40,10 +43,9 @@ describe("a disk that fails", () => {
       }
       disk.plan = (operation) =>
         operation.kind === kind && operation.path.endsWith(".wal") ? { fail: code } : {};
-      const refused = await putUntilRefused(life, acknowledged, "late");
+      const refused = await life.put("late");
       // The very first put fails, and not by a timeout.
-      expect(refused.message).toBe("etcdserver: server stopped");
-      expect(acknowledged).toHaveLength(20);
+      expect(refused?.message).toBe("etcdserver: server stopped");
       expect(life.fatal).toHaveLength(1);
       expect(String(life.fatal[0])).toMatch(new RegExp(`wal: write failed: .*\\.wal.*${code}`));
       // It stays rejected, and the disk's recovery changes nothing.
@@ -110,12 +112,13 @@ test("no space for the next WAL segment raises NOSPACE, which stops growth but a
     isFull && operation.kind === "write" && operation.path.endsWith(".tmp") && operation.bytes > 4096
       ? { fail: "ENOSPC" }
       : {};
-  const life = await Life.begin(disk, { segmentBytes: 16 * 1024 });
+  const clock = new ManualClock();
+  const life = await Life.begin(disk, { clock, segmentBytes: 16 * 1024 });
   const { alarms } = life.server.state;
   expect(await life.put("first")).toBeUndefined();
   isFull = true;
   const acknowledged: string[] = [];
-  const refused = await putUntilRefused(life, acknowledged, "k");
+  const refused = await putUntilRefused(life, clock, acknowledged, "k");
   expect(refused.message).toBe("etcdserver: mvcc: database space exceeded");
   expect(alarms.names()).toEqual(["NOSPACE"]);
   expect(life.fatal).toEqual([]);
@@ -130,21 +133,25 @@ test("no space for the next WAL segment raises NOSPACE, which stops growth but a
 
 test("no space for the database raises NOSPACE; nothing is lost, and writes resume once there is space", async () => {
   const disk = new FaultyDisk();
-  const life = await Life.begin(disk);
+  const clock = new ManualClock();
+  const life = await Life.begin(disk, { clock });
   const { alarms } = life.server.state;
   const fill = (): void => {
     disk.plan = ({ kind, path }) => (kind === "write" && path.endsWith("/db") ? { fail: "ENOSPC" } : {});
   };
   const acknowledged: string[] = [];
   fill();
-  const refused = await putUntilRefused(life, acknowledged, "k");
+  const refused = await putUntilRefused(life, clock, acknowledged, "k");
   expect(refused.message).toBe("etcdserver: mvcc: database space exceeded");
   expect(life.has(acknowledged[0])).toBe(true);
   disk.plan = () => ({});
-  await until(() => alarms.names().length === 0, "the alarm ends by itself");
+  await until(() => {
+    clock.advance(100);
+    return alarms.names().length === 0;
+  }, "the alarm ends by itself");
   expect(await life.put("later")).toBeUndefined();
   fill();
-  await putUntilRefused(life, acknowledged, "again");
+  await putUntilRefused(life, clock, acknowledged, "again");
   await life.server.stop();
   expect(life.fatal).toEqual([]);
   disk.plan = () => ({});
