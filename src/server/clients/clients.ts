@@ -109,12 +109,18 @@ export class Clients {
     return isRetried ? { ...error, code: StatusCode.Unavailable } : error;
   }
 
-  /** Returns the memory of a session's watchers, if its client has asked for more during a shortage. */
+  /**
+   * Returns the memory of a connection's watchers whose clients have asked for more during a shortage.
+   * @param account the connection's account, which is the session of its last call
+   */
   leakedBytes(account: Account | undefined): number {
-    const share = account instanceof Session ? account.share : undefined;
+    if (!(account instanceof Session)) return 0;
     const { ledger } = this.holdings;
-    if (share === undefined || !ledger.rejectedClients.has(share.client)) return 0;
-    return ledger.scarcity(share, "watchers") === "memory" ? share.bytes.watchers : 0;
+    let bytes = 0;
+    for (const { share } of account.siblings.values())
+      if (ledger.rejectedClients.has(share.client) && ledger.scarcity(share, "watchers") === "memory")
+        bytes += share.bytes.watchers;
+    return bytes;
   }
 
   private sessionsOf(slot: ConnectionSlot, peer: Peer): Sessions {
@@ -135,7 +141,7 @@ export class Clients {
     if (sessions.last !== undefined && sessions.lastToken === token && sessions.lastEpoch === epoch)
       return sessions.last;
     const user = this.authorizer.identify(call)?.user || nameOf(call);
-    const session = sessions.byUser.get(user) ?? this.open(user, hostOf(call));
+    const session = sessions.byUser.get(user) ?? this.open(sessions, user, hostOf(call));
     sessions.byUser.set(user, session);
     slot.account = session;
     sessions.last = session;
@@ -144,10 +150,11 @@ export class Clients {
     return session;
   }
 
-  private open(user: string, address: string): Session {
+  private open({ byUser }: Sessions, user: string, address: string): Session {
     const usage = this.usage.client(user, address);
     usage.connections++;
-    return new Session(user, address, this.holdings.newShare(user, address), usage, this.usage, this.clock);
+    const share = this.holdings.newShare(user, address);
+    return new Session(byUser, user, address, share, usage, this.usage, this.clock);
   }
 }
 

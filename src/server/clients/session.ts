@@ -50,6 +50,8 @@ export class Session implements Account {
   private nextReplaced = 0;
 
   constructor(
+    /** All sessions of its connection, including this one. */
+    readonly siblings: ReadonlyMap<string, Session>,
     readonly user: string,
     readonly address: string,
     readonly share: Share,
