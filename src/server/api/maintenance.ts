@@ -100,7 +100,8 @@ export class MaintenanceService {
     const isChange = request.action !== rpcpb.AlarmRequest_AlarmAction.GET;
     if (responder.authorizer.authorizeAs(call, isChange ? "root" : "user") === undefined) return;
     if (!isKnown(request)) return failWith(call, ErrUnknownMethod);
-    const checksHealth = request.memberID === PROBE_MEMBER_ID || sessionOf(call)?.checksHealth;
+    const session = sessionOf(call);
+    const checksHealth = request.memberID === PROBE_MEMBER_ID || session?.checksHealth;
     if (isChange || !checksHealth) return responder.propose(call, Operation.Alarm, request);
     // Every `etcdctl endpoint health` ends by listing the alarms. It must fail for a member whose disk hangs, or is
     // full without an alarm, as it does in etcd, because its success is taken as permission to stop another member.
@@ -110,9 +111,12 @@ export class MaintenanceService {
       // A liveness probe would restart an only voter, and lose the data of its deleted files. `doctor` names an alarm
       // type to be told all the same.
       const isSpared = isOnlyVoter && fault !== "hung" && request.alarm === rpcpb.AlarmType.NONE;
-      if (fault === undefined || isStopped || isSpared || (fault === "full" && this.tasks.noSpace.isKnown))
-        responder.propose(call, Operation.Alarm, request);
-      else failWith(call, DISK_ERRORS[fault]);
+      const hasAlarm = fault === "full" && this.tasks.noSpace.isKnown;
+      if (fault !== undefined && !isStopped && !isSpared && !hasAlarm)
+        return failWith(call, DISK_ERRORS[fault]);
+      // Clients retry a failed call without the read, so only a check that has passed is over.
+      if (session !== undefined) session.checksHealth = false;
+      responder.propose(call, Operation.Alarm, request);
     });
   }
 

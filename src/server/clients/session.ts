@@ -41,7 +41,7 @@ export class Session implements Account {
   /** The limit that applies, as of `limitsVersion`. Both belong to throttling.ts. */
   limiter: RateLimiter | undefined = undefined;
   limitsVersion = 0;
-  /** Whether it has read `PROBE_KEY`, which is how every `etcdctl endpoint health` begins. */
+  /** Set from a read of `PROBE_KEY`, with which `etcdctl endpoint health` begins, until that check passes. */
   checksHealth = false;
   /** Whether its connection is within the client's limit. */
   isSeated = false;
