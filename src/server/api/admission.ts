@@ -70,7 +70,12 @@ export interface MethodRule extends MeteredMethod {
   readonly audit: AuditRule | undefined;
 }
 
-export type Handler<Call> = (call: Call, message: Uint8Array) => CallObserver | undefined;
+type Call = Unauthorized<unknown>;
+
+/** A method with the handler of one server. */
+export interface BoundMethod extends MethodRule {
+  readonly handle: (call: Call, message: Uint8Array) => CallObserver | undefined;
+}
 
 export class Admission {
   readonly requests = new Map<string, VersionCount>();
@@ -92,33 +97,23 @@ export class Admission {
    * Calls the handler of a method, unless the call is rejected.
    * @param message the request; empty for methods that receive a stream
    */
-  enter<Call extends Unauthorized<unknown>>(
-    method: MethodRule,
-    handler: Handler<Call>,
-    call: Call,
-    message: Uint8Array,
-  ): CallObserver | undefined {
+  enter(method: BoundMethod, call: Call, message: Uint8Array): CallObserver | undefined {
     const { authorizer, lag } = this;
     // Any member may lack the login that issued a token, or the end of an alarm.
     const needsRead =
       (authorizer.auth.enabled && authorizer.isLate(call)) || (method.grows && this.alarms.noSpace);
     const index = needsRead ? 0 : lag.neededIndex(method.needs);
     const mayHoldMessages = method.kind === "bidi" && method.needs !== "nothing";
-    if (!needsRead && index === 0 && !mayHoldMessages) return this.admit(method, handler, call, message);
+    if (!needsRead && index === 0 && !mayHoldMessages) return this.admit(method, call, message);
     this.auditor?.onEntered(call, method, message);
-    const late = this.admitLater(method, handler, call, copyBytes(message));
+    const late = this.admitLater(method, call, copyBytes(message));
     if (needsRead) this.replica.read(late);
     else if (index > 0) lag.wait(index, late);
     else late.proceed();
     return late;
   }
 
-  private admit<Call extends Unauthorized<unknown>>(
-    method: MethodRule,
-    handler: Handler<Call>,
-    call: Call,
-    message: Uint8Array,
-  ): CallObserver | undefined {
+  private admit(method: BoundMethod, call: Call, message: Uint8Array): CallObserver | undefined {
     this.auditor?.onEntered(call, method, message);
     const session = this.clients.attribute(call, method, message);
     // A login counts once its password has shown whose it is.
@@ -128,32 +123,26 @@ export class Admission {
       session.isSeated = rejection === undefined;
     }
     const limiter = method.isUrgent ? undefined : this.throttling.delayOf(session, message.length);
-    if (limiter === undefined) return this.run(method, handler, call, message);
-    return this.enterThrottled(limiter, method, handler, call, copyBytes(message));
+    if (limiter === undefined) return this.run(method, call, message);
+    return this.enterThrottled(limiter, method, call, copyBytes(message));
   }
 
-  private run<Call extends Unauthorized<unknown>>(
-    method: MethodRule,
-    handler: Handler<Call>,
-    call: Call,
-    message: Uint8Array,
-  ): CallObserver | undefined {
+  private run(method: BoundMethod, call: Call, message: Uint8Array): CallObserver | undefined {
     const rejection = this.check(call, method);
-    if (rejection === undefined) return handler(call, message);
+    if (rejection === undefined) return method.handle(call, message);
     failWith(call, rejection);
     return undefined;
   }
 
-  private enterThrottled<Call extends Unauthorized<unknown>>(
+  private enterThrottled(
     limiter: RateLimiter,
-    method: MethodRule,
-    handler: Handler<Call>,
+    method: BoundMethod,
     call: Call,
     message: Uint8Array,
   ): CallObserver {
     const late = new LateCall(
       call,
-      () => this.run(method, handler, call, message),
+      () => this.run(method, call, message),
       this.lag,
       "nothing",
       this.scheduler,
@@ -174,13 +163,8 @@ export class Admission {
   }
 
   /** Separate from `enter`, so that the usual call creates no closure. */
-  private admitLater<Call extends Unauthorized<unknown>>(
-    method: MethodRule,
-    handler: Handler<Call>,
-    call: Call,
-    message: Uint8Array,
-  ): LateCall {
-    const begin = (): CallObserver | undefined => this.admit(method, handler, call, message);
+  private admitLater(method: BoundMethod, call: Call, message: Uint8Array): LateCall {
+    const begin = (): CallObserver | undefined => this.admit(method, call, message);
     return new LateCall(call, begin, this.lag, method.needs, this.scheduler);
   }
 

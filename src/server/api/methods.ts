@@ -10,7 +10,7 @@ import type { CallObserver, RpcServer } from "#rpc";
 import { auditRuleOf } from "../audit/rules.js";
 import { subjectKindOf } from "../clients/subject.js";
 import type { Need } from "../leader-lag.js";
-import type { Access, Handler, MethodRule } from "./admission.js";
+import type { Access, BoundMethod, MethodRule } from "./admission.js";
 import type { SharingCall, UnaryCall, Unauthorized } from "./call.js";
 import { reflect } from "./reflection.js";
 import type { Services } from "./services.js";
@@ -77,11 +77,12 @@ function rowsOf<Call, Result>(kind: MethodRow["kind"]) {
   ): MethodRow => {
     const handler = (services: Services) => {
       const { admission } = services;
-      const method = methodOf(services) as unknown as Handler<Unauthorized<Call>>;
+      // On Node 20, a literal that begins with a spread would give each method a shape of its own.
+      const method = { handle: methodOf(services), ...row } as unknown as BoundMethod;
       // A unary call returns no observer. A response that is sent in chunks sets its own.
       return kind === "unary"
-        ? (call: Unauthorized<Call>, message: Uint8Array) => void admission.enter(row, method, call, message)
-        : (call: Unauthorized<Call>, message = EMPTY_BYTES) => admission.enter(row, method, call, message);
+        ? (call: Unauthorized<Call>, message: Uint8Array) => void admission.enter(method, call, message)
+        : (call: Unauthorized<Call>, message = EMPTY_BYTES) => admission.enter(method, call, message);
     };
     const isUrgent = URGENT.has(service) || URGENT.has(name);
     const subject = subjectKindOf(name);
