@@ -57,7 +57,9 @@ export interface MethodRule extends MeteredMethod {
   /** Whether a learner serves it from its own, possibly stale, state. Ranges must also be serializable. */
   readonly onLearners: boolean;
   /** Whether a standby serves it all the same. It stays a learner, so its database needs maintenance. */
-  readonly onStandbys?: boolean;
+  readonly onStandbys: boolean;
+  /** The connection of a login counts for a client only once the password has shown whose it is. */
+  readonly isLogin: boolean;
   /**
    * Whether a call may need disk space. Under the NOSPACE alarm, such a call is checked only after this
    * member has caught up. One more entry in every WAL could use up the last space of a full disk, and a
@@ -116,8 +118,7 @@ export class Admission {
   private admit(method: BoundMethod, call: Call, message: Uint8Array): CallObserver | undefined {
     this.auditor?.onEntered(call, method, message);
     const session = this.clients.attribute(call, method, message);
-    // A login counts once its password has shown whose it is.
-    if (!session.isSeated && method.name !== "Authenticate") {
+    if (!session.isSeated && !method.isLogin) {
       const rejection = this.clients.seat(call, session.share, method.kind);
       if (rejection !== undefined && !method.isUrgent) return void failWith(call, rejection);
       session.isSeated = rejection === undefined;
@@ -173,7 +174,7 @@ export class Admission {
     const { replica } = this;
     if (replica.isStopped) return ErrStopped;
     if (replica.isLearner && !method.onLearners) {
-      const isServed = method.onStandbys === true && isStandby({ id: replica.localId, isLearner: true });
+      const isServed = method.onStandbys && isStandby({ id: replica.localId, isLearner: true });
       if (!isServed) return ErrNotSupportedForLearner;
     }
     const client = metadataOf(call);

@@ -32,12 +32,13 @@ export type MethodRow =
   | Row<"serverStream", ServerStreamMethod>
   | Row<"bidi", BidiMethod>;
 
-type Traits = Pick<MethodRule, "onLearners" | "onStandbys" | "grows">;
+type Traits = Pick<MethodRule, "onLearners" | "onStandbys" | "grows" | "isLogin">;
 
-const LOCAL: Traits = { onLearners: true, grows: false };
-const VOTERS: Traits = { onLearners: false, grows: false };
-const UPKEEP: Traits = { onLearners: false, onStandbys: true, grows: false };
-const GROWTH: Traits = { onLearners: false, grows: true };
+const VOTERS: Traits = { onLearners: false, onStandbys: false, grows: false, isLogin: false };
+const LOCAL: Traits = { ...VOTERS, onLearners: true };
+const UPKEEP: Traits = { ...VOTERS, onStandbys: true };
+const GROWTH: Traits = { ...VOTERS, grows: true };
+const LOGIN: Traits = { ...VOTERS, isLogin: true };
 
 const KV = "etcdserverpb.KV";
 const CLUSTER = "etcdserverpb.Cluster";
@@ -48,8 +49,8 @@ const HEALTH = "grpc.health.v1.Health";
 /** etcd does not have this service. */
 const CLIENTS = "etcdtspb.Clients";
 
-/** The services and methods whose calls are urgent: see `MeteredMethod.isUrgent`. */
-const URGENT = new Set([MAINTENANCE, CLUSTER, HEALTH, CLIENTS, "LeaseKeepAlive", "Authenticate"]);
+/** The services and methods whose calls are urgent, besides logins: see `MeteredMethod.isUrgent`. */
+const URGENT = new Set([MAINTENANCE, CLUSTER, HEALTH, CLIENTS, "LeaseKeepAlive"]);
 
 /** The memory of a login that waits for its password check. */
 const LOGIN_BYTES = 4096;
@@ -84,20 +85,16 @@ function rowsOf<Call, Result>(kind: MethodRow["kind"]) {
         ? (call: Unauthorized<Call>, message: Uint8Array) => void admission.enter(method, call, message)
         : (call: Unauthorized<Call>, message = EMPTY_BYTES) => admission.enter(method, call, message);
     };
-    const isUrgent = URGENT.has(service) || URGENT.has(name);
-    const subject = subjectKindOf(name);
-    const audit = auditRuleOf(service, name);
-    const needs = needOf(name, access);
     const row = {
       service,
       name,
       kind,
       access,
       ...traits,
-      isUrgent,
-      needs,
-      subject,
-      audit,
+      isUrgent: traits.isLogin || URGENT.has(service) || URGENT.has(name),
+      needs: needOf(name, access),
+      subject: subjectKindOf(name),
+      audit: auditRuleOf(service, name),
       handler,
     } as MethodRow;
     return row;
@@ -135,13 +132,13 @@ export const METHODS: readonly MethodRow[] = [
   unary(CLUSTER, "MemberUpdate", "root", VOTERS, (s) => (call, m) => s.cluster.memberUpdate(call, m)),
   unary(CLUSTER, "MemberPromote", "root", VOTERS, (s) => (call, m) => s.cluster.memberPromote(call, m)),
   unary(AUTH, "AuthStatus", "open", VOTERS, (s) => (call, m) => s.auth.apply(call, m, Operation.AuthStatus)),
-  unary(AUTH, "Authenticate", "open", VOTERS, (s) => (call, m) => s.auth.authenticate(call, m)),
-  authEntry("AuthEnable", Operation.AuthEnable, VOTERS),
-  authEntry("AuthDisable", Operation.AuthDisable, VOTERS),
+  unary(AUTH, "Authenticate", "open", LOGIN, (s) => (call, m) => s.auth.authenticate(call, m)),
+  authEntry("AuthEnable", Operation.AuthEnable),
+  authEntry("AuthDisable", Operation.AuthDisable),
   unary(AUTH, "UserAdd", "request", VOTERS, (s) => (call, m) => s.auth.userAdd(call, m)),
-  authEntry("UserGet", Operation.AuthUserGet, VOTERS),
-  authEntry("UserList", Operation.AuthUserList, VOTERS),
-  authEntry("UserDelete", Operation.AuthUserDelete, VOTERS),
+  authEntry("UserGet", Operation.AuthUserGet),
+  authEntry("UserList", Operation.AuthUserList),
+  authEntry("UserDelete", Operation.AuthUserDelete),
   unary(
     AUTH,
     "UserChangePassword",
@@ -149,14 +146,14 @@ export const METHODS: readonly MethodRow[] = [
     VOTERS,
     (s) => (call, m) => s.auth.userChangePassword(call, m),
   ),
-  authEntry("UserGrantRole", Operation.AuthUserGrantRole, VOTERS),
-  authEntry("UserRevokeRole", Operation.AuthUserRevokeRole, VOTERS),
+  authEntry("UserGrantRole", Operation.AuthUserGrantRole),
+  authEntry("UserRevokeRole", Operation.AuthUserRevokeRole),
   unary(AUTH, "RoleAdd", "request", VOTERS, (s) => (call, m) => s.auth.roleAdd(call, m)),
-  authEntry("RoleGet", Operation.AuthRoleGet, VOTERS),
-  authEntry("RoleList", Operation.AuthRoleList, VOTERS),
-  authEntry("RoleDelete", Operation.AuthRoleDelete, VOTERS),
-  authEntry("RoleGrantPermission", Operation.AuthRoleGrantPermission, VOTERS),
-  authEntry("RoleRevokePermission", Operation.AuthRoleRevokePermission, VOTERS),
+  authEntry("RoleGet", Operation.AuthRoleGet),
+  authEntry("RoleList", Operation.AuthRoleList),
+  authEntry("RoleDelete", Operation.AuthRoleDelete),
+  authEntry("RoleGrantPermission", Operation.AuthRoleGrantPermission),
+  authEntry("RoleRevokePermission", Operation.AuthRoleRevokePermission),
   unary(CLIENTS, "Top", "user", LOCAL, (s) => (call, m) => s.clientsService.top(call, m)),
   unary(CLIENTS, "Throttle", "root", VOTERS, (s) => (call, m) => s.clientsService.throttle(call, m)),
   unary("etcdtspb.Timeline", "Marks", "user", VOTERS, (s) => (call, m) => s.timeline.marks(call, m)),
@@ -178,9 +175,8 @@ function reflectLater() {
 /** Registers every method of the table with `server`. */
 export function registerMethods(server: RpcServer, services: Services): void {
   server.admits = (connection) => services.clients.accept(connection);
-  for (const { service, name, kind, isUrgent, handler } of METHODS) {
+  for (const { service, name, kind, isLogin, isUrgent, handler } of METHODS) {
     // Logins can wait for minutes, and must not take the slots of a connection that a proxy's users share.
-    const isLogin = name === "Authenticate";
     const method = server.register(service, name, kind, handler(services), isLogin);
     method.isUrgent = isUrgent;
     if (isLogin) method.waitingBytes = LOGIN_BYTES;
@@ -193,10 +189,6 @@ export function pathOf({ service, name }: Pick<MethodRow, "service" | "name">): 
 }
 
 /** Creates the row of an Auth method. Its permissions are checked when its log entry is applied. */
-function authEntry<Desc extends DescMessage>(
-  name: string,
-  operation: LogOperation<Desc>,
-  traits: Traits,
-): MethodRow {
-  return unary(AUTH, name, "request", traits, (s) => (call, m) => s.auth.apply(call, m, operation));
+function authEntry<Desc extends DescMessage>(name: string, operation: LogOperation<Desc>): MethodRow {
+  return unary(AUTH, name, "request", VOTERS, (s) => (call, m) => s.auth.apply(call, m, operation));
 }
