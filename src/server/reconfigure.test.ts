@@ -35,10 +35,12 @@ test.each<[string, string[][], MemberId, boolean]>([
   const reconfigure = new Reconfigure(
     members,
     replica as unknown as Replica,
-    statistics,
-    ask,
-    { fault: async () => undefined },
-    { isKnown: false },
+    {
+      statistics,
+      askPeerStatus: ask,
+      diskCheck: { fault: async () => undefined },
+      noSpace: { isKnown: false },
+    },
     environment,
   );
   Object.assign(reconfigure, { change: async () => ({ ok: true }) });
@@ -92,10 +94,12 @@ function beside(
   const reconfigure = new Reconfigure(
     members,
     replica,
-    new MaintenanceStatistics(),
-    ask,
-    { fault: async () => ownFault },
-    { isKnown: hasAlarm },
+    {
+      statistics: new MaintenanceStatistics(),
+      askPeerStatus: ask,
+      diskCheck: { fault: async () => ownFault },
+      noSpace: { isKnown: hasAlarm },
+    },
     environment,
   );
   return Object.assign(reconfigure, { change: async () => ({ ok: true }) });
@@ -179,10 +183,12 @@ test("a leader that was replaced during a pause does not forward a promotion", a
   const reconfigure = new Reconfigure(
     members,
     replica as unknown as Replica,
-    new MaintenanceStatistics(),
-    async () => undefined,
-    { fault: async () => undefined },
-    { isKnown: false },
+    {
+      statistics: new MaintenanceStatistics(),
+      askPeerStatus: async () => undefined,
+      diskCheck: { fault: async () => undefined },
+      noSpace: { isKnown: false },
+    },
     environmentOf(new ManualClock(), { strictReconfigCheck: false }),
   );
   expect(await reconfigure.promote(2n)).toEqual({ ok: false, error: ErrNotLeader });
@@ -225,10 +231,12 @@ test.each([true, false])(
     const reconfigure = new Reconfigure(
       members,
       replica as unknown as Replica,
-      new MaintenanceStatistics(),
-      async (id) => ({ ...CURRENT, isDiskHung: id === 4n }) as PeerStatus,
-      { fault: async () => undefined },
-      { isKnown: false },
+      {
+        statistics: new MaintenanceStatistics(),
+        askPeerStatus: async (id) => ({ ...CURRENT, isDiskHung: id === 4n }) as PeerStatus,
+        diskCheck: { fault: async () => undefined },
+        noSpace: { isKnown: false },
+      },
       environmentOf(clock, { strictReconfigCheck: true }),
     );
     const ticking = setInterval(() => clock.advance(10), 1);
@@ -251,10 +259,12 @@ test("a removal is proposed with the commit index at which it was checked", asyn
   await new Reconfigure(
     { list: () => list, member: () => undefined } as unknown as Membership,
     replica as unknown as Replica,
-    new MaintenanceStatistics(),
-    async () => ({ commit: 17, last: 17 }) as PeerStatus,
-    { fault: async () => undefined },
-    { isKnown: false },
+    {
+      statistics: new MaintenanceStatistics(),
+      askPeerStatus: async () => ({ commit: 17, last: 17 }) as PeerStatus,
+      diskCheck: { fault: async () => undefined },
+      noSpace: { isKnown: false },
+    },
     environmentOf(new ManualClock(), { strictReconfigCheck: true }),
   ).remove(2n);
   expect(proposeConfChange.mock.calls[0].at(-1)).toBe(17);

@@ -45,16 +45,20 @@ type Applied = Promise<Outcome<undefined>>;
 
 type Check = (members: readonly Member[], view: Connectivity) => RpcError | undefined;
 
+interface ReconfigureTasks {
+  readonly statistics: MaintenanceStatistics;
+  readonly askPeerStatus: AskPeerStatus;
+  readonly diskCheck: Pick<DiskCheck, "fault">;
+  readonly noSpace: Pick<NoSpace, "isKnown">;
+}
+
 export class Reconfigure {
   private readonly turns = new WorkQueue();
 
   constructor(
     private readonly members: Membership,
     private readonly replica: Replica,
-    private readonly statistics: MaintenanceStatistics,
-    private readonly askPeerStatus: AskPeerStatus,
-    private readonly diskCheck: Pick<DiskCheck, "fault">,
-    private readonly noSpace: Pick<NoSpace, "isKnown">,
+    private readonly tasks: ReconfigureTasks,
     private readonly environment: Pick<Environment, "clock" | "config" | "logger">,
   ) {}
 
@@ -81,7 +85,7 @@ export class Reconfigure {
    */
   async promote(id: MemberId): Applied {
     const outcome = await this.inTurn(() => this.tryPromote(id));
-    this.statistics.onPromotion(outcome.ok ? undefined : outcome.error.message);
+    this.tasks.statistics.onPromotion(outcome.ok ? undefined : outcome.error.message);
     return outcome;
   }
 
@@ -159,7 +163,7 @@ export class Reconfigure {
   private async mayStopGoMember(urls: readonly string[], movedId?: MemberId): Promise<boolean> {
     if (urls.every(isParsedByGo)) return false;
     const others = this.members.list().filter(({ id }) => id !== this.replica.localId);
-    const statuses = await Promise.all(others.map(({ id }) => this.askPeerStatus(id)));
+    const statuses = await Promise.all(others.map(({ id }) => this.tasks.askPeerStatus(id)));
     const mayBeGo = statuses.some(
       (status, i) => status === "unsupported" || (status === undefined && others[i].id !== movedId),
     );
@@ -283,7 +287,7 @@ export class Reconfigure {
     if (id === localId) return { commit: node.commitIndex, last: node.last.index };
     if (links.activeSince(id) === undefined) return undefined;
     if (isLeader) return { commit: node.commitIndex, last: this.matchOf(id) ?? 0 };
-    const peerStatus = await this.askPeerStatus(id);
+    const peerStatus = await this.tasks.askPeerStatus(id);
     return peerStatus === "unsupported" ? undefined : peerStatus;
   }
 
@@ -298,7 +302,8 @@ export class Reconfigure {
    */
   private async unreliable(ids: readonly MemberId[], voters: readonly MemberId[]): Promise<MemberId[]> {
     const faults = await Promise.all(ids.map((id) => this.faultOf(id, voters)));
-    const isExcused = faults.includes("full") && this.noSpace.isKnown && !(await this.hasQuorumWithSpace());
+    const isExcused =
+      faults.includes("full") && this.tasks.noSpace.isKnown && !(await this.hasQuorumWithSpace());
     return ids.filter((_, i) => faults[i] === "down" || (faults[i] === "full" && !isExcused));
   }
 
@@ -314,12 +319,12 @@ export class Reconfigure {
   private async faultOf(id: MemberId, voters: readonly MemberId[]): Promise<"down" | "full" | undefined> {
     const { links, localId } = this.replica;
     if (id === localId) {
-      const fault = await this.diskCheck.fault();
+      const fault = await this.tasks.diskCheck.fault();
       return fault === undefined || fault === "full" ? fault : "down";
     }
     // A member that is reached only through its own connections cannot be probed.
     if (links.activeSince(id) === undefined) return links.reaches(id) ? "down" : undefined;
-    const peerStatus = await this.askPeerStatus(id, true);
+    const peerStatus = await this.tasks.askPeerStatus(id, true);
     if (peerStatus === "unsupported") return undefined;
     const quorum = voters.length === 0 ? 0 : quorumOf(voters.length);
     if (peerStatus?.hasLostFiles || !isElectable(peerStatus, voters, quorum)) return "down";

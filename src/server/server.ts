@@ -131,22 +131,8 @@ export class Server {
   private createReconciler(joined: Joined, { ask }: OtherMembers, environment: Environment): Reconciler {
     const { booted, replica, state, services, tasks } = this;
     const { reconfigure } = services.cluster;
-    const leadership = tasks.transferLeadership;
-    return new Reconciler(
-      {
-        booted,
-        joined,
-        history: tasks.history,
-        members: state.members,
-        replica,
-        reconfigure,
-        leadership,
-        placeLeader: tasks.placeLeader,
-        removal: tasks.removal,
-        ask,
-      },
-      environment,
-    );
+    const { members } = state;
+    return new Reconciler({ booted, joined, members, replica, reconfigure, tasks, ask }, environment);
   }
 
   private async settle(): Promise<void> {

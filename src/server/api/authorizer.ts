@@ -12,25 +12,25 @@ import { Access, ANONYMOUS, type Auth, type Identity } from "#auth";
 import type { Clock } from "#base";
 import { ErrInvalidAuthToken, type LeaseId, type LogOperation, type RequestOp, type RpcError } from "#proto";
 import type { Replica, Waiter } from "#replica";
+import type { State } from "#state";
 import type { Scheduler } from "../clients/scheduler.js";
 import { type Caller, failWith, type Unauthorized } from "./call.js";
 import { metadataOf } from "./client-metadata.js";
+import { earlyDenial } from "./early-denial.js";
 
 export class Authorizer {
+  readonly auth: Auth;
+
   constructor(
-    readonly auth: Auth,
+    private readonly state: Pick<State, "alarms" | "auth" | "members">,
     private readonly replica: Replica,
     private readonly scheduler: Scheduler,
     private readonly clock: Clock,
     /** Whether a client certificate identifies the user (--client-cert-auth). */
     private readonly clientCertAuth: boolean,
-    /** Rejects a request that some member would apply although the others reject it (see early-denial.ts). */
-    private readonly earlyDenial: (
-      user: Identity,
-      operation: LogOperation,
-      body: Uint8Array,
-    ) => RpcError | undefined,
-  ) {}
+  ) {
+    this.auth = state.auth;
+  }
 
   /** Whether the token was issued by a log entry that this member has not applied yet. */
   isLate(caller: Caller): boolean {
@@ -123,7 +123,7 @@ export class Authorizer {
   writerOf(caller: Caller, operation: LogOperation, body: Uint8Array): Identity | RpcError {
     const identity = this.identify(caller);
     if (identity === undefined) return ErrInvalidAuthToken;
-    return this.earlyDenial(identity, operation, body) ?? identity;
+    return earlyDenial(this.state, identity, operation, body) ?? identity;
   }
 
   private judge(caller: Caller, check: (user: Identity) => RpcError | undefined): RpcError | undefined {

@@ -4,7 +4,6 @@
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Clock, concatBytes, EMPTY_BYTES, prefixEnd, utf8 } from "#base";
-import type { Environment } from "#config";
 import { ANY_CLIENT, type ClientUsage, limitFault, normalAddress, type Rates, weightOf } from "#fairness";
 import { clientspb, encodeHeaderExtension, messageBytes, Operation, rpcpb, StatusCode } from "#proto";
 import type { Clients } from "../clients/clients.js";
@@ -25,18 +24,14 @@ interface Ranked {
 }
 
 export class ClientsService {
-  private readonly clock: Clock;
-
   constructor(
     private readonly clients: Clients,
     private readonly throttling: Throttling,
     private readonly watch: Pick<WatchService, "streams">,
     private readonly quotas: Quotas | undefined,
     private readonly responder: Responder,
-    { clock }: Pick<Environment, "clock">,
-  ) {
-    this.clock = clock;
-  }
+    private readonly clock: Clock,
+  ) {}
 
   top(call: UnaryCall, message: Uint8Array): void {
     const request = decodeMessage(clientspb.TopRequestSchema, message);

@@ -2,37 +2,21 @@
 // file decodes requests and encodes responses; ../reconfigure.ts checks and proposes the changes.
 
 import type { Member, Membership } from "#cluster";
-import type { Environment } from "#config";
 import { asksForStandby, messageBytes, type Outcome, rpcpb } from "#proto";
 import { auditOf } from "../audit/audited-call.js";
-import { Reconfigure } from "../reconfigure.js";
-import type { BackgroundTasks } from "../tasks/create-tasks.js";
+import type { Leader } from "../leader.js";
+import type { Reconfigure } from "../reconfigure.js";
 import { decodeMessage, replyAfter, type UnaryCall } from "./call.js";
 import { metadataOf } from "./client-metadata.js";
 import { NO_REVISION, type Responder } from "./responder.js";
 
 export class ClusterService {
-  readonly reconfigure: Reconfigure;
-
   constructor(
     private readonly members: Membership,
+    readonly reconfigure: Reconfigure,
+    private readonly leader: Leader,
     private readonly responder: Responder,
-    private readonly tasks: Pick<
-      BackgroundTasks,
-      "askPeerStatus" | "diskCheck" | "leader" | "noSpace" | "statistics"
-    >,
-    environment: Pick<Environment, "clock" | "config" | "logger">,
-  ) {
-    this.reconfigure = new Reconfigure(
-      members,
-      responder.replica,
-      tasks.statistics,
-      tasks.askPeerStatus,
-      tasks.diskCheck,
-      tasks.noSpace,
-      environment,
-    );
-  }
+  ) {}
 
   memberList(call: UnaryCall, message: Uint8Array): void {
     const { linearizable } = decodeMessage(rpcpb.MemberListRequestSchema, message);
@@ -65,7 +49,7 @@ export class ClusterService {
   /** Only the leader can promote a learner, so other members forward the request. */
   memberPromote(call: UnaryCall, message: Uint8Array): void {
     const { ID } = decodeMessage(rpcpb.MemberPromoteRequestSchema, message);
-    const promoted = this.tasks.leader.ask(
+    const promoted = this.leader.ask(
       () => this.reconfigure.promote(ID),
       (ask, urls) => ask.promote(urls, ID, metadataOf(call).token ?? ""),
       call,

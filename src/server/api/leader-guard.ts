@@ -15,7 +15,6 @@ export interface EndableStream {
 }
 
 export class LeaderGuard {
-  private readonly intervalMs: number;
   private readonly streams = new Set<EndableStream>();
   /** The number of consecutive checks that found no leader. */
   private leaderless = 0;
@@ -25,10 +24,8 @@ export class LeaderGuard {
   constructor(
     private readonly replica: Pick<Replica, "hasLeader" | "isOverrun">,
     private readonly clock: Clock,
-    electionTimeoutMs: number,
-  ) {
-    this.intervalMs = electionTimeoutMs;
-  }
+    private readonly electionTimeoutMs: number,
+  ) {}
 
   add(stream: EndableStream): void {
     this.streams.add(stream);
@@ -43,7 +40,7 @@ export class LeaderGuard {
 
   private watch(): void {
     this.isWatching = true;
-    this.clock.setTimer(this.intervalMs, () => this.check());
+    this.clock.setTimer(this.electionTimeoutMs, () => this.check());
   }
 
   private check(): void {

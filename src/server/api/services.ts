@@ -12,13 +12,13 @@ import { Holdings } from "../clients/holdings.js";
 import { Scheduler } from "../clients/scheduler.js";
 import { Throttling } from "../clients/throttling.js";
 import { Quotas } from "../quotas/quotas.js";
+import { Reconfigure } from "../reconfigure.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { Admission } from "./admission.js";
 import { AuthService } from "./auth.js";
 import { Authorizer } from "./authorizer.js";
 import { ClientsService } from "./clients.js";
 import { ClusterService } from "./cluster.js";
-import { earlyDenial } from "./early-denial.js";
 import { HealthService } from "./health.js";
 import { KvService } from "./kv.js";
 import { LeaderGuard } from "./leader-guard.js";
@@ -54,17 +54,9 @@ export class Services {
     environment: Environment & Audited,
   ) {
     const { auditLog, clock, config, logger } = environment;
-    const { alarms, auth, leases, members, store } = state;
+    const { alarms, leases, members, store } = state;
     const scheduler = new Scheduler(replica, environment);
-    const { clientCertAuth } = config.clientTls;
-    const authorizer = new Authorizer(
-      auth,
-      replica,
-      scheduler,
-      clock,
-      clientCertAuth,
-      (user, operation, body) => earlyDenial(state, user, operation, body),
-    );
+    const authorizer = new Authorizer(state, replica, scheduler, clock, config.clientTls.clientCertAuth);
     const responder = new Responder(store, authorizer, replica, scheduler);
     const leaderGuard = new LeaderGuard(replica, clock, config.electionTimeoutMs);
     this.scheduler = scheduler;
@@ -87,7 +79,8 @@ export class Services {
     this.kv = new KvService(store, leases, members, responder, tasks, this.quotas, environment);
     this.lease = new LeaseService(leases, responder, tasks, leaderGuard, clock, this.holdings);
     this.watch = new WatchService(state.watch, authorizer, leaderGuard, clock, this.holdings);
-    this.cluster = new ClusterService(members, responder, tasks, environment);
+    const reconfigure = new Reconfigure(members, replica, tasks, environment);
+    this.cluster = new ClusterService(members, reconfigure, tasks.leader, responder);
     this.auth = new AuthService(state, responder, passwords, environment, this.clients);
     this.maintenance = new MaintenanceService(state, responder, tasks, this.health, environment);
     this.timeline = new TimelineService(tasks.timeline, tasks.history, responder);
@@ -97,7 +90,7 @@ export class Services {
       this.watch,
       this.quotas,
       responder,
-      environment,
+      clock,
     );
   }
 

@@ -11,12 +11,9 @@ import type { Audited } from "../audit/audit-log.js";
 import { outcomeOf } from "../audit/outcome.js";
 import { describePeerUrls } from "../audit/rules.js";
 import type { Booted } from "../boot/boot.js";
-import type { MemberHistory } from "../history/member-history.js";
 import { parseRecord } from "../history/record.js";
 import type { Reconfigure } from "../reconfigure.js";
-import type { PlaceLeader } from "../tasks/place-leader.js";
-import type { Removal } from "../tasks/removal.js";
-import type { TransferLeadership } from "../tasks/transfer-leadership.js";
+import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { awaitPromotion } from "./await-promotion.js";
 import { type Change, decideChange } from "./decide-change.js";
 import { Guard } from "./guard.js";
@@ -52,13 +49,10 @@ const METHOD_OF_CHANGE = {
 export interface ReconcilerParts {
   readonly booted: Pick<Booted, "clusterId" | "localId">;
   readonly joined: Joined;
-  readonly history: Pick<MemberHistory, "claim">;
   readonly members: Membership;
   readonly replica: Replica;
   readonly reconfigure: Pick<Reconfigure, "add" | "promote" | "remove" | "update">;
-  readonly leadership: Pick<TransferLeadership, "transfer">;
-  readonly placeLeader: Pick<PlaceLeader, "successorAmong">;
-  readonly removal: Pick<Removal, "onReported">;
+  readonly tasks: Pick<BackgroundTasks, "history" | "placeLeader" | "removal" | "transferLeadership">;
   readonly ask: AskReport;
 }
 
@@ -86,7 +80,7 @@ export class Reconciler {
   ) {
     this.list = listOf(environment.config);
     this.nextWarningAt = environment.clock.now() + ROUND_MS;
-    this.guard = new Guard(parts.joined, parts.replica, parts.removal, environment);
+    this.guard = new Guard(parts.joined, parts.replica, parts.tasks.removal, environment);
   }
 
   /** Runs until the replica stops. */
@@ -236,7 +230,7 @@ export class Reconciler {
       return false;
     }
     if (change.do !== "transfer leadership") return this.take(change);
-    const to = await this.parts.placeLeader.successorAmong(change.candidates.map(({ id }) => id));
+    const to = await this.parts.tasks.placeLeader.successorAmong(change.candidates.map(({ id }) => id));
     const member = change.candidates.find(({ id }) => id === to);
     return member !== undefined && this.take({ do: change.do, member });
   }
@@ -265,8 +259,8 @@ export class Reconciler {
   }
 
   private async propose(change: Step): Promise<RpcError | undefined> {
-    const { reconfigure, leadership } = this.parts;
-    if (change.do === "transfer leadership") return leadership.transfer(change.member.id);
+    const { reconfigure, tasks } = this.parts;
+    if (change.do === "transfer leadership") return tasks.transferLeadership.transfer(change.member.id);
     const outcome = await (change.do === "add"
       ? reconfigure.add(change.entry.peerUrls, true, change.id)
       : reconfigure[change.do](change.member.id, change.member.peerUrls));
@@ -304,8 +298,8 @@ export class Reconciler {
   }
 
   private get lineage(): Lineage {
-    const { booted, history } = this.parts;
-    return { clusterId: booted.clusterId, claim: parseRecord(history.claim) ?? null };
+    const { booted, tasks } = this.parts;
+    return { clusterId: booted.clusterId, claim: parseRecord(tasks.history.claim) ?? null };
   }
 
   private logWait(reason: string, level: "info" | "warn" = "info"): void {
