@@ -1,7 +1,7 @@
 // Encodes and validates the JSON of auto-join's reports and file, and of the history record. IDs are 64-bit
 // numbers, so they are written as hexadecimal strings.
 
-import { hexId, isObject } from "#cluster";
+import { hexId, isObject, parseJson } from "#cluster";
 
 /** Returns the typed value, or undefined if the input has another shape. */
 export type Reader<T> = (value: unknown) => T | undefined;
@@ -12,12 +12,8 @@ export function encode(value: object): string {
 
 /** Returns undefined if the string is not JSON, or if `read` rejects it. */
 export function decode<T>(json: string, read: Reader<T>): T | undefined {
-  try {
-    return read(JSON.parse(json));
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
+  const value = parseJson(json);
+  return value === undefined ? undefined : read(value);
 }
 
 export const text: Reader<string> = (value) => (typeof value === "string" ? value : undefined);

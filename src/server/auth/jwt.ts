@@ -6,6 +6,7 @@
 
 import { Identity, type Login, type TokenProvider } from "#auth";
 import type { Clock } from "#base";
+import { parseObject } from "#cluster";
 import { ErrTokenVerifyOnly, type RpcError } from "#proto";
 import type { JwtSigner } from "./jwt-keys.js";
 
@@ -86,10 +87,5 @@ function encodePart(value: object): string {
 }
 
 function decodePart(part: string): Claims | undefined {
-  try {
-    const value: unknown = JSON.parse(Buffer.from(part, "base64url").toString());
-    return typeof value === "object" && value !== null ? (value as Claims) : undefined;
-  } catch {
-    return undefined; // not JSON: no token of ours
-  }
+  return parseObject(Buffer.from(part, "base64url").toString());
 }

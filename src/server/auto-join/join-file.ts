@@ -2,10 +2,18 @@
 // outdated data aside. Both survive a crash at any step: the file is replaced atomically, and a move is
 // recorded in it before it begins.
 
-import { type Disk, type Logger, utf8, utf8Text } from "#base";
+import { type Disk, type Logger, utf8 } from "#base";
 import { ConfigError, dataDirOf, type EtcdConfig } from "#config";
 import type { MemberId } from "#proto";
-import { type DataDirPaths, dataDirPaths, isWalFile, openDataDir, parentOf } from "#storage";
+import {
+  type DataDirPaths,
+  dataDirPaths,
+  isWalFile,
+  openDataDir,
+  parentOf,
+  readText,
+  replaceFile,
+} from "#storage";
 import { HistoryFile } from "../history/history-file.js";
 import { type HistoryRecord, UPGRADED } from "../history/record.js";
 import { arrayOf, decode, encode, flag, id, objectOf, orElse, text } from "../json.js";
@@ -57,38 +65,20 @@ export class JoinFile {
 
   /** Returns undefined if there is no file. @throws ConfigError if it is corrupt */
   async read(): Promise<JoinRecord | undefined> {
-    const stat = await this.disk.stat(this.path);
-    if (stat === undefined) return undefined;
-    // The process that wrote the file may have crashed before the rename was durable.
-    await this.disk.syncDirectory(this.paths.member);
-    const file = await this.disk.open(this.path, "r");
-    const bytes = await file.read(0, stat.size).finally(() => file.close());
-    const record = decode(utf8Text(bytes), readRecord);
+    const json = await readText(this.disk, this.path);
+    if (json === undefined) return undefined;
+    const record = decode(json, readRecord);
     if (record !== undefined) return record;
     throw new ConfigError(`${this.path} is corrupt. Remedy: delete that file, which holds no keys`);
   }
 
   /** The caller holds the lock of the data directory. */
-  async write(record: JoinRecord): Promise<void> {
-    const file = await this.disk.open(`${this.path}.tmp`, "w+");
-    try {
-      await file.write(0, utf8(`${encode(record)}\n`));
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await this.disk.rename(file.path, this.path);
-    await this.disk.syncDirectory(this.paths.member);
+  write(record: JoinRecord): Promise<void> {
+    return replaceFile(this.disk, this.path, utf8(`${encode(record)}\n`));
   }
 
   /** Returns what the directory knows about the history of the data with these IDs, if anything. */
-  async claimOf({
-    clusterId,
-    id: memberId,
-  }: {
-    clusterId: bigint;
-    id: MemberId;
-  }): Promise<HistoryRecord | null> {
+  async claimOf(clusterId: bigint, memberId: MemberId): Promise<HistoryRecord | null> {
     const stored = await new HistoryFile(this.disk, this.paths, this.logger).read();
     if (stored === "unreadable") return null;
     // Like a running member, it must not be taken for a member of a cluster that was bootstrapped later.

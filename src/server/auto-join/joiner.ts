@@ -108,7 +108,8 @@ export class Joiner {
   async boot(options: BootOptions): Promise<Booted> {
     this.record = (await this.file.read()) ?? this.record;
     if (this.record.movingTo !== "") this.record = await this.file.moveAside(this.record);
-    if (this.outdated !== undefined) this.claim = await this.file.claimOf(this.outdated);
+    if (this.outdated !== undefined)
+      this.claim = await this.file.claimOf(this.outdated.clusterId, this.outdated.id);
     for (;;) {
       try {
         // An outdated member leaves this call only through an Interruption.
@@ -169,7 +170,7 @@ export class Joiner {
     if (ownership === "foreign" && !this.isTakingOver && !isSurvivor) {
       this.outdated = identity;
       this.owner = owner;
-      this.claim = await this.file.claimOf(identity);
+      this.claim = await this.file.claimOf(identity.clusterId, identity.id);
       await closeAll(booted.files);
       return undefined;
     }

@@ -5,6 +5,7 @@
 import { hexId, type Member, matchMembers, mayJoin, parseMembers, parseVersion } from "#cluster";
 import { ConfigError, type EtcdConfig, listedMembers } from "#config";
 import { ETCD_VERSION } from "#proto";
+import { listText } from "../auto-join/report.js";
 import { replacementOf } from "../lost-data.js";
 import type { FirstCluster } from "./first-start.js";
 import type { BootQuestions } from "./open-files.js";
@@ -101,10 +102,6 @@ function describe(members: readonly Member[]): string {
 
 /** Formats the members as a value of --initial-cluster. A member has no name until it has started. */
 function listOf(members: readonly Member[], self: Member, ownName: string): string {
-  return members
-    .flatMap((member) => {
-      const name = member === self ? ownName : member.name || hexId(member.id);
-      return member.peerUrls.map((url) => `${name}=${url}`);
-    })
-    .join(",");
+  const nameOf = (member: Member): string => (member === self ? ownName : member.name || hexId(member.id));
+  return listText(members.map((member) => ({ ...member, name: nameOf(member) })));
 }

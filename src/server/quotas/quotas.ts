@@ -94,10 +94,7 @@ export class Quotas {
     const counters = this.store.prefixUsage!.countersOf(message, head.keyEnd - head.keyLength, head.keyEnd);
     for (const { bytes, inFlight, table } of counters)
       if (inFlight + cost > UNCHECKED_SHARE * (table.rule.limitBytes - bytes)) return undefined;
-    for (const counter of counters) counter.table.add(counter, 0, cost);
-    return () => {
-      for (const counter of counters) counter.table.add(counter, 0, -cost);
-    };
+    return this.hold(counters.map((counter) => ({ counter, bytes: cost, puts: [] })));
   }
 
   /** Returns the fullest of the visible prefixes that hold data. */

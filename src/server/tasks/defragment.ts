@@ -8,7 +8,7 @@
 // Requests are served meanwhile. Maintenance.Defragment does the same work on demand. Operators also call it
 // to get deleted secrets off the disk, so it discards the restart caches too, which hold the names of keys.
 
-import { errorText, Panic, WorkQueue } from "#base";
+import { errorText, Panic, WorkQueue, withDeadline } from "#base";
 import type { Environment } from "#config";
 import type { Store } from "#mvcc";
 import type { StorageBackend } from "#storage";
@@ -97,15 +97,11 @@ export class Defragment implements BackgroundTask {
 
   /** Resolves to false if the compaction takes too long. */
   private awaitCompaction(): Promise<boolean> {
-    const { clock } = this.environment;
-    return new Promise((resolve) => {
-      const timer = clock.setTimer(COMPACTION_WAIT_MS, () => resolve(false));
+    const finished = new Promise<boolean>((resolve) =>
       // A live call would make the compaction urgent, which cancels the slow reads that delay it.
-      this.compact.onceFinished(this.store.compactedRevision, { cancelled: true }, () => {
-        clock.clearTimer(timer);
-        resolve(true);
-      });
-    });
+      this.compact.onceFinished(this.store.compactedRevision, { cancelled: true }, () => resolve(true)),
+    );
+    return withDeadline(finished, this.environment.clock, COMPACTION_WAIT_MS, () => false);
   }
 
   private async rewrite(): Promise<void> {
