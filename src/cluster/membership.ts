@@ -22,10 +22,10 @@ import {
   parseObject,
 } from "./member.js";
 import {
-  compareVersions,
   type Downgrade,
   isBefore35,
   MIN_CLUSTER_VERSION,
+  mayBeBefore,
   minorOf,
   NO_DOWNGRADE,
   parseVersion,
@@ -47,8 +47,6 @@ const REMOVED = utf8("removed");
 const KEY_VERSION = utf8("clusterVersion");
 const KEY_DOWNGRADE = utf8("downgrade");
 const STORAGE_VERSION = utf8("storageVersion");
-/** From this cluster version on, the backend records its schema version and persists lease checkpoints. */
-const FIRST_STORAGE_VERSION = { major: 3, minor: 6, patch: 0 };
 
 export interface MemberList {
   readonly members: readonly Member[];
@@ -78,6 +76,12 @@ export class Membership {
     private readonly backend: ClusterBackend,
     private readonly maxLearners = 1,
   ) {}
+
+  static load(backend: ClusterBackend, maxLearners?: number): Membership {
+    const membership = new Membership(backend, maxLearners);
+    membership.restore();
+    return membership;
+  }
 
   /** Discards the in-memory state and reloads it from the backend. */
   restore(): void {
@@ -152,17 +156,12 @@ export class Membership {
 
   /** Whether there may be members of etcd 3.6 or older. */
   get mayBeBefore37(): boolean {
-    return this.isVersionBefore(7);
+    return mayBeBefore(this.version, 7);
   }
 
   /** Whether there may be members of etcd 3.5 or older. */
   get mayBeBefore36(): boolean {
-    return this.isVersionBefore(6);
-  }
-
-  private isVersionBefore(minor: number): boolean {
-    const version = parseVersion(this.version) ?? MIN_CLUSTER_VERSION;
-    return compareVersions(version, { major: 3, minor, patch: 0 }) < 0;
+    return mayBeBefore(this.version, 6);
   }
 
   /**
@@ -179,8 +178,7 @@ export class Membership {
 
   /** True if all members are recent enough to persist lease checkpoints. */
   get storesCheckpoints(): boolean {
-    const version = parseVersion(this.version);
-    return version !== undefined && compareVersions(version, FIRST_STORAGE_VERSION) >= 0;
+    return !this.mayBeBefore36;
   }
 
   // Changes that are applied from the Raft log.

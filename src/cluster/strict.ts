@@ -34,7 +34,7 @@ export function quorumOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
-function votersOf(members: readonly Member[]): Member[] {
+export function votersOf(members: readonly Member[]): Member[] {
   return members.filter((member) => !member.isLearner);
 }
 

@@ -27,6 +27,12 @@ export function isBefore35(version: Version | undefined): boolean {
   return version !== undefined && compareVersions(version, { major: 3, minor: 5, patch: 0 }) < 0;
 }
 
+/** Whether a cluster version is older than 3.`minor`, or is still undecided. */
+export function mayBeBefore(clusterVersion: string, minor: number): boolean {
+  const version = parseVersion(clusterVersion) ?? MIN_CLUSTER_VERSION;
+  return compareVersions(version, { major: 3, minor, patch: 0 }) < 0;
+}
+
 /** Parses X.Y.Z. A pre-release or build suffix is allowed and ignored. */
 export function parseVersion(text: string): Version | undefined {
   const match = /^(\d{1,9})\.(\d{1,9})\.(\d{1,9})(?:-[0-9A-Za-z.-]+)?(?:\+[0-9A-Za-z.-]+)?$/.exec(text);

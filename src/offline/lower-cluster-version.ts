@@ -56,8 +56,7 @@ export async function lowerClusterVersion(
   onProblem: (problem: string) => void,
 ): Promise<NonNullable<DatabaseChanges["entries"]>> {
   const database = new FileBackend(file);
-  const membership = new Membership(database);
-  membership.restore();
+  const membership = Membership.load(database);
   const version = parseVersion(membership.version);
   if (version === undefined) return [];
   const isHigher = compareVersions(version, target) > 0;

@@ -19,8 +19,7 @@ export function membersOf(dataDir: string): { version: string; names: string[] }
 
 export function membershipIn(database: string): Membership {
   return readDatabase(database, (file) => {
-    const membership = new Membership(new FileBackend(file));
-    membership.restore();
+    const membership = Membership.load(new FileBackend(file));
     return membership;
   });
 }

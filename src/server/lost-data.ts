@@ -3,7 +3,7 @@
 // the votes that it has cast.
 
 import { errorText, Panic } from "#base";
-import { hexId, type Member, type Membership } from "#cluster";
+import { hexId, type Member, type Membership, votersOf } from "#cluster";
 import { ConfigError, type Environment } from "#config";
 import { isStandby, type MemberId } from "#proto";
 import { ForgottenEntries, LostEntries } from "#raft";
@@ -25,7 +25,7 @@ function commandsFor(member: Named): { readonly remove: string; readonly add: st
  */
 export function replacementOf(member: Named, members: readonly Member[]): string {
   const { remove, add } = commandsFor(member);
-  const voters = members.filter(({ isLearner }) => !isLearner);
+  const voters = votersOf(members);
   const isNeeded = members.length > 1 && voters.length <= 2 && voters.some(({ id }) => id === member.id);
   const other = voters.length === 1 ? "learner" : "other voter";
   const removal = isNeeded

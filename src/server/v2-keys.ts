@@ -5,13 +5,12 @@
 // The WAL is not replayed exactly. Whenever the outcome of a request is unknown, the key counts as present.
 
 import { utf8Text, WireReader } from "#base";
-import { compareVersions, parseVersion } from "#cluster";
+import { mayBeBefore } from "#cluster";
 import { type Entry, EntryType, ParsedRequest, parseRequest, V2_REQUEST } from "#proto";
 import { V2_REMEDY, WRAPPED_V2_FIELD } from "#state";
 
 /** Keys are below /1; users and roles are below /2. The membership, below /0, is also in the database. */
 const CLIENT_PATH = /^\/(?:1|2\/users|2\/roles)(?:\/|$)/;
-const FIRST_WITHOUT_V2 = { major: 3, minor: 6, patch: 0 };
 const EXAMPLES_MAX = 3;
 
 /** The expiry time of each key in Unix milliseconds, by its path in the v2 store. */
@@ -19,8 +18,7 @@ type Keys = Map<string, number>;
 
 /** Whether a cluster of this version can still serve v2 keys. An undecided version is the empty string. */
 export function mayServeV2(clusterVersion: string): boolean {
-  const version = parseVersion(clusterVersion);
-  return version === undefined || compareVersions(version, FIRST_WITHOUT_V2) < 0;
+  return mayBeBefore(clusterVersion, 6);
 }
 
 /**

@@ -3,7 +3,7 @@
 // wherever the last one stopped. DESIGN.md explains the rules and has a table of cases, and reconciler.ts
 // carries out the decision.
 
-import { hexId, type Member, quorumOf } from "#cluster";
+import { hexId, type Member, quorumOf, votersOf } from "#cluster";
 import { isStandby, type MemberId } from "#proto";
 import { descendsFrom, isKin } from "./lineage.js";
 import {
@@ -81,7 +81,7 @@ export function decideChange(facts: ChangeFacts): Change {
 
 function surveyOf(facts: ChangeFacts): Survey {
   const { own, reports, connected } = facts;
-  const voters = own.members.filter(({ isLearner }) => !isLearner);
+  const voters = votersOf(own.members);
   const ours = [own, ...reports.values()].filter((one) => one.state === "empty" || isKin(own, one));
   const running = ours
     .filter((report) => report.state === "running")

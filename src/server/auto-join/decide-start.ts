@@ -2,7 +2,7 @@
 // or refuse to start. It is a pure function of the reports of the listed members. DESIGN.md explains the rules
 // and has a table of cases, and joiner.ts carries out the decision.
 
-import { type Member, quorumOf } from "#cluster";
+import { type Member, quorumOf, votersOf } from "#cluster";
 import type { MemberId } from "#proto";
 import { descendsFrom, isKin, type Lineage } from "./lineage.js";
 import type { Owner } from "./owner.js";
@@ -100,8 +100,7 @@ function decideOutdated(
   const hasQuorum = (voters: readonly Member[]): boolean =>
     voters.filter(({ id }) => kin.some((report) => report.id === id)).length >= quorumOf(voters.length);
   const isElsewhere = ({ members }: RunningReport): boolean =>
-    members.some((member) => member.id === own.id && !isAt(own, member)) &&
-    hasQuorum(members.filter(({ isLearner }) => !isLearner));
+    members.some((member) => member.id === own.id && !isAt(own, member)) && hasQuorum(votersOf(members));
   if (led.length > 0 ? led.some((one) => hasRemoved(one) || isElsewhere(one)) : successors.some(hasRemoved))
     return { do: "start over" };
   if (owner !== undefined) {
@@ -186,7 +185,7 @@ function waitForCluster({ own, responses }: StartFacts, running: readonly Runnin
   if (unsupported.length > 0) return wait("no auto-join", unsupported);
   const led = running.find(({ hasLeader }) => hasLeader);
   if (led !== undefined) {
-    const voters = led.members.filter(({ isLearner }) => !isLearner);
+    const voters = votersOf(led.members);
     const entry = entryOf(own);
     const isMember = led.members.some((member) => isAt(own, member));
     if (isMember || (entry !== undefined && isListedByQuorum(entry, voters, running))) return wait("leader");

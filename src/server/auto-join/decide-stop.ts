@@ -4,6 +4,7 @@
 // The report of another history proves only that this history exists and which addresses it claims. That
 // never stops a member that has a quorum of several voters.
 
+import { votersOf } from "#cluster";
 import { isChosen } from "../history/decide.js";
 import { descendsFrom, isKin, isSameHistory } from "./lineage.js";
 import type { Response } from "./poll.js";
@@ -101,7 +102,7 @@ function hasAbandoned(other: RunningReport, own: RunningReport): boolean {
 
 /** Returns true if the member lists a working cluster. Of two sole voters, either may have the right data. */
 function isToJoin(own: RunningReport, other: RunningReport): boolean {
-  const voters = other.members.filter(({ isLearner }) => !isLearner);
+  const voters = votersOf(other.members);
   return other.hasLeader && voters.length > 1 && hasAddress(own.list, other);
 }
 

@@ -18,8 +18,7 @@ export interface Owner extends Listed {
 
 /** @param recorded the owner according to auto-join.json, for a database that has no members yet */
 export function ownerOf({ localId, origin }: Booted, recorded: Listed | null): Owner | undefined {
-  const members = new Membership(origin.backend);
-  members.restore();
+  const members = Membership.load(origin.backend);
   const stored = members.member(localId);
   if (stored === undefined) return recorded === null ? undefined : { ...recorded, isAlone: false, peers: [] };
   // A member that was added has no name until it has published one.

@@ -3,7 +3,7 @@
 // reports to guard.ts, which stops a member that has been removed or replaced.
 
 import { sleep } from "#base";
-import { hexId, type Member, type Membership } from "#cluster";
+import { hexId, type Member, type Membership, votersOf } from "#cluster";
 import type { Environment } from "#config";
 import type { MemberId, RpcError } from "#proto";
 import type { Replica } from "#replica";
@@ -155,7 +155,7 @@ export class Reconciler {
   private warnIfStranded(): void {
     const { members, replica } = this.parts;
     const { clock, logger } = this.environment;
-    const voters = members.list().filter(({ isLearner }) => !isLearner);
+    const voters = votersOf(members.list());
     const [other, ...more] = voters.filter(({ id }) => id !== replica.localId);
     if (replica.hasLeader || replica.isStopped || voters.length !== 2 || more.length > 0) return;
     if (this.list.some((entry) => sharesUrl(entry, other))) return;

@@ -24,8 +24,7 @@ export function completeDatabase(
   maxLearners: number,
 ): void {
   const { index, term } = readApplied(backend);
-  const membership = new Membership(backend, maxLearners);
-  membership.restore();
+  const membership = Membership.load(backend, maxLearners);
   if (mayBeOf34(term, membership)) {
     if (term !== 0) writeAppliedTerm(backend, termAt(index, snapshot, entries));
     const first = snapshot === undefined ? { members: [], removed: [] } : membersOfSnapshot(snapshot);

@@ -34,9 +34,7 @@ export class MismatchedFilesError extends Error {
  * @param self this member; its ID is unknown without the WAL
  */
 function remedyFor(backend: StorageBackend, dataDir: DataDir, self: Partial<Named>): string {
-  const membership = new Membership(backend);
-  membership.restore();
-  const members = membership.list();
+  const members = Membership.load(backend).list();
   const known = members.find(({ id, name }) => id === self.id || name === self.name);
   if (known !== undefined && members.length > 1) return replacementOf(known, members);
   if (members.length > 0)
@@ -152,8 +150,7 @@ export function checkDataMatchesLog(
     );
   if (applied.index > last)
     refuse(`${database} has applied index ${applied.index}, but ${log} ends at ${last}`);
-  const known = new Membership(backend);
-  known.restore();
+  const known = Membership.load(backend);
   const term = termAt(applied.index, snapshot, contents.entries);
   if (!mayBeOf34(applied.term, known) && applied.term !== term)
     refuse(

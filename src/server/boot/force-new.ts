@@ -164,8 +164,7 @@ function replayChanges(
     put() {},
     delete() {},
   };
-  const membership = new Membership(readOnly, config.maxLearners);
-  membership.restore();
+  const membership = Membership.load(readOnly, config.maxLearners);
   const applied = readApplied(backend);
   const { voters, learners } = readConfState(backend);
   const ids = new Set([...voters, ...learners]);

@@ -54,8 +54,7 @@ export function isJustRecovered({ snapshot, contents, localId }: Origin): boolea
 }
 
 async function describe(recovered: BboltBackend): Promise<{ snapshot: Snapshot; history: History }> {
-  const members = new Membership(recovered);
-  members.restore();
+  const members = Membership.load(recovered);
   const { index, term } = readApplied(recovered);
   return {
     snapshot: new Snapshot(index, term, readConfState(recovered), encodeV2Store(members.state())),

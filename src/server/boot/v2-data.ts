@@ -14,9 +14,7 @@ export function checkNoV2Keys(
   { backend, clock, config, logger }: MemberFiles,
   { snapshot, contents }: { readonly snapshot: Snapshot | undefined; readonly contents: WalContents },
 ): void {
-  const membership = new Membership(backend);
-  membership.restore();
-  if (!mayServeV2(membership.version)) return;
+  if (!mayServeV2(Membership.load(backend).version)) return;
   const keys = findV2Keys(snapshot?.data, contents.entries, clock.wallTime());
   if (keys.length === 0) return;
   if (config.discardV2Keys !== true) throw new ConfigError(v2KeysProblem(dataDirOf(config), keys));

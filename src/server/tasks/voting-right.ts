@@ -2,7 +2,7 @@
 // the other members for what they know about it, and carries out the decision of voting/judge.ts: vote, keep
 // waiting, or stop with an error. voting/DESIGN.md explains why.
 
-import { hexId, type Member, type Membership, parseMembers } from "#cluster";
+import { hexId, type Member, type Membership, parseMembers, votersOf } from "#cluster";
 import type { Environment } from "#config";
 import type { PeerAddress, PeerStatus } from "#peer";
 import { EntryType, type MemberId } from "#proto";
@@ -180,7 +180,7 @@ export class VotingRight implements BackgroundTask {
     const { last, configuration } = replica.node;
     const { incoming, outgoing } = configuration.voters;
     const halves = [incoming.ids, outgoing.ids].filter((ids) => ids.length > 0);
-    const learned = this.booted.learned.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
+    const learned = votersOf(this.booted.learned).map(({ id }) => id);
     return {
       ...atStart,
       id: replica.localId,
