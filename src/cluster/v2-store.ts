@@ -27,16 +27,17 @@ import type { MemberList, MembershipState } from "./membership.js";
 
 const HISTORY_PLACES = 1000;
 
-interface Node {
+export interface V2Node {
   readonly Path: string;
   readonly CreatedIndex: number;
   readonly ModifiedIndex: number;
   readonly ExpireTime: string;
   readonly Value: string;
-  readonly Children: Readonly<Record<string, Node>> | null;
+  /** Null for a key, and an object for a directory. */
+  readonly Children: Readonly<Record<string, V2Node>> | null;
 }
 
-function nodeOf(path: string, index: number, value: string, children: Node["Children"]): Node {
+function nodeOf(path: string, index: number, value: string, children: V2Node["Children"]): V2Node {
   return {
     Path: path,
     CreatedIndex: index,
@@ -51,10 +52,10 @@ function nodeOf(path: string, index: number, value: string, children: Node["Chil
 export function encodeV2Store(state: MembershipState): Uint8Array {
   /** Nodes are numbered as if they had been created one after another. */
   let index = 0;
-  const leaf = (path: string, value: string): Node => nodeOf(path, ++index, value, null);
-  const directory = (path: string, children: Record<string, Node>): Node =>
+  const leaf = (path: string, value: string): V2Node => nodeOf(path, ++index, value, null);
+  const directory = (path: string, children: Record<string, V2Node>): V2Node =>
     nodeOf(path, Math.max(1, index), "", children);
-  const memberNode = (member: Member): Node => {
+  const memberNode = (member: Member): V2Node => {
     const path = `/0/members/${hexId(member.id)}`;
     const raftAttributes = leaf(`${path}/raftAttributes`, raftAttributesJson(member));
     if (!isStarted(member)) return directory(path, { raftAttributes });
@@ -62,7 +63,7 @@ export function encodeV2Store(state: MembershipState): Uint8Array {
     return directory(path, { attributes, raftAttributes });
   };
   const members = state.members.map((member) => [hexId(member.id), memberNode(member)]);
-  const zero: Record<string, Node> = { members: directory("/0/members", Object.fromEntries(members)) };
+  const zero: Record<string, V2Node> = { members: directory("/0/members", Object.fromEntries(members)) };
   if (state.removed.length > 0) {
     const removed = state.removed.map(hexId).map((id) => [id, leaf(`/0/removed_members/${id}`, "")]);
     zero["removed_members"] = directory("/0/removed_members", Object.fromEntries(removed));
@@ -87,8 +88,8 @@ export function encodeV2Store(state: MembershipState): Uint8Array {
 
 /** Returns the members in the data of a Raft snapshot, or undefined unless they are those of its configuration. */
 export function membersOfSnapshot({ data, confState }: Snapshot): MemberList | undefined {
-  const root = parseObject(utf8Text(data))?.["Root"] as Node | undefined;
-  const childrenOf = (name: string): [string, Node][] =>
+  const root = parseObject(utf8Text(data))?.["Root"] as V2Node | undefined;
+  const childrenOf = (name: string): [string, V2Node][] =>
     Object.entries(root?.Children?.["0"]?.Children?.[name]?.Children ?? {});
   const members = childrenOf("members").flatMap(([id, { Children }]) => {
     const fieldsOf = (name: string) => parseObject(Children?.[name]?.Value ?? "");

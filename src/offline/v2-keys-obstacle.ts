@@ -2,9 +2,9 @@
 // --takeover` runs this check in advance. It neither changes nor locks the directory, so the member may be
 // running.
 
-import { decodeEntry, type Entry, EntryType, ParsedRequest, parseRequest, V2_REQUEST } from "#proto";
+import { decodeEntry, type Entry } from "#proto";
 import { findV2Keys, mayServeV2, v2KeysProblem } from "#server";
-import { WRAPPED_V2_FIELD } from "#state";
+import { v2RequestIn } from "#state";
 import { dataDirPaths, NodeDisk, RecordType, readSnapFile, walkWal } from "#storage";
 
 /**
@@ -31,15 +31,8 @@ export async function v2KeysObstacle(
     // An entry overwrites any uncommitted entries at or after its index.
     while ((entries.at(-1)?.index ?? 0) >= entry.index) entries.pop();
     // The other entries could take gigabytes.
-    if (entry.index >= first && isV2Request(entry)) entries.push(entry);
+    if (entry.index >= first && v2RequestIn(entry) !== undefined) entries.push(entry);
   });
   const keys = findV2Keys(snapshot?.data, entries, Date.now());
   return keys.length === 0 ? undefined : v2KeysProblem("the data directory", keys);
-}
-
-function isV2Request({ type, data }: Entry): boolean {
-  if (type !== EntryType.Normal || data.length === 0) return false;
-  const request = new ParsedRequest();
-  parseRequest(data, request);
-  return request.field === V2_REQUEST || request.field === WRAPPED_V2_FIELD;
 }

@@ -4,10 +4,10 @@
 //
 // The WAL is not replayed exactly. Whenever the outcome of a request is unknown, the key counts as present.
 
-import { utf8Text, WireReader } from "#base";
-import { mayBeBefore } from "#cluster";
-import { type Entry, EntryType, ParsedRequest, parseRequest, V2_REQUEST } from "#proto";
-import { V2_REMEDY, WRAPPED_V2_FIELD } from "#state";
+import { utf8Text } from "#base";
+import { mayBeBefore, type V2Node } from "#cluster";
+import type { Entry } from "#proto";
+import { V2_REMEDY, type V2Request, v2RequestIn } from "#state";
 
 /** Keys are below /1; users and roles are below /2. The membership, below /0, is also in the database. */
 const CLIENT_PATH = /^\/(?:1|2\/users|2\/roles)(?:\/|$)/;
@@ -33,14 +33,10 @@ export function findV2Keys(
 ): string[] {
   const keys: Keys = new Map();
   const json = snapshotData === undefined ? "" : utf8Text(snapshotData);
-  if (/"Path":"\/[12]\//.test(json)) collect((JSON.parse(json) as { Root: StoreNode }).Root, keys);
-  const parsed = new ParsedRequest();
-  for (const { type, data } of entries) {
-    if (type !== EntryType.Normal || data.length === 0) continue;
-    parseRequest(data, parsed);
-    if (parsed.field === V2_REQUEST) replay(decodeWrite(data), keys);
-    else if (parsed.field === WRAPPED_V2_FIELD)
-      replay(decodeWrite(data.subarray(parsed.start, parsed.end)), keys);
+  if (/"Path":"\/[12]\//.test(json)) collect((JSON.parse(json) as { Root: V2Node }).Root, keys);
+  for (const entry of entries) {
+    const request = v2RequestIn(entry);
+    if (request !== undefined) replay(request, keys);
   }
   const paths = [...keys].filter(([, expiresMs]) => expiresMs > unixMs).map(([path]) => path);
   return paths.map((path) => path.replace(/^\/1/, "").replace(/^\/2\/(user|role)s\//, "$1 ")).sort();
@@ -53,14 +49,7 @@ export function v2KeysProblem(place: string, keys: readonly string[]): string {
   return `${place} contains keys of the v2 API (${examples.join(", ")}), which etcd-ts cannot serve and would destroy. Remedy: ${V2_REMEDY}`;
 }
 
-interface StoreNode {
-  readonly Path: string;
-  readonly ExpireTime: string;
-  /** Null for a key, and an object for a directory. */
-  readonly Children: Readonly<Record<string, StoreNode>> | null;
-}
-
-function collect({ Path, ExpireTime, Children }: StoreNode, keys: Keys): void {
+function collect({ Path, ExpireTime, Children }: V2Node, keys: Keys): void {
   for (const child of Object.values(Children ?? {})) collect(child, keys);
   if (Children !== null || !CLIENT_PATH.test(Path)) return;
   // A key without a TTL has Go's zero time, which is in the year 1.
@@ -68,19 +57,7 @@ function collect({ Path, ExpireTime, Children }: StoreNode, keys: Keys): void {
   keys.set(Path, expiresMs > 0 ? expiresMs : Number.POSITIVE_INFINITY);
 }
 
-interface Write {
-  method: string;
-  path: string;
-  isDirectory: boolean;
-  isRecursive: boolean;
-  /** The request takes effect only if the key has a certain value or index. */
-  compares: boolean;
-  /** The request takes effect only if the key exists (true) or does not exist (false). */
-  prevExist: boolean | undefined;
-  expiresMs: number;
-}
-
-function replay(write: Write, keys: Keys): void {
+function replay(write: V2Request, keys: Keys): void {
   const { method, path, compares, prevExist, expiresMs } = write;
   if (!CLIENT_PATH.test(path)) return;
   if (method === "DELETE") {
@@ -96,31 +73,4 @@ function replay(write: Write, keys: Keys): void {
     const isCertain = method === "PUT" && !compares && prevExist !== false;
     keys.set(key, isCertain ? expiresMs : Math.max(before ?? 0, expiresMs));
   }
-}
-
-/** Decodes the fields of an etcdserverpb.Request that decide whether a key exists afterwards. */
-function decodeWrite(data: Uint8Array): Write {
-  const write: Write = {
-    method: "",
-    path: "",
-    isDirectory: false,
-    isRecursive: false,
-    compares: false,
-    prevExist: undefined,
-    expiresMs: Number.POSITIVE_INFINITY,
-  };
-  const reader = new WireReader(data);
-  while (!reader.done) {
-    const tag = reader.tag();
-    if (tag === 0x12) write.method = utf8Text(reader.bytes());
-    else if (tag === 0x1a) write.path = utf8Text(reader.bytes());
-    else if (tag === 0x28) write.isDirectory = reader.bool();
-    else if (tag === 0x32) write.compares = reader.bytes().length > 0 || write.compares;
-    else if (tag === 0x38) write.compares = reader.bool() || write.compares;
-    else if (tag === 0x40) write.prevExist = reader.bool();
-    else if (tag === 0x48) write.expiresMs = Number(reader.bigInt64()) / 1e6 || Number.POSITIVE_INFINITY;
-    else if (tag === 0x60) write.isRecursive = reader.bool();
-    else reader.skip(tag);
-  }
-  return write;
 }

@@ -10,5 +10,7 @@ export {
   setVersionInV2,
   V2_OPERATION,
   V2_REMEDY,
+  type V2Request,
+  v2RequestIn,
   WRAPPED_V2_FIELD,
 } from "./v2-request.js";

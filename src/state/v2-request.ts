@@ -70,32 +70,59 @@ export function applyV2Request(data: Uint8Array, members: Membership, discardsKe
     );
 }
 
-/** Returns the member whose name and client URLs a v2 request publishes, if any. */
-export function publisherInV2(data: Uint8Array): MemberId | undefined {
-  return memberIn(decodeV2Request(data).path);
-}
-
 export function memberIn(path: string): MemberId | undefined {
   const id = ATTRIBUTES.exec(path)?.[1];
   return id === undefined ? undefined : BigInt(`0x${id}`);
 }
 
-export function decodeV2Request(data: Uint8Array): { method: string; path: string; value: string } {
-  const texts = ["", "", ""];
-  const r = new WireReader(data, 0, data.length);
-  while (!r.done) {
-    const tag = r.tag();
-    // Fields 2, 3 and 4 are method, path and value.
-    if (tag !== 0x12 && tag !== 0x1a && tag !== 0x22) {
-      r.skip(tag);
-      continue;
-    }
-    const end = r.delimited();
-    texts[(tag >>> 3) - 2] = utf8Text(data.subarray(r.pos, end));
-    r.pos = end;
+/** The fields of an etcdserverpb.Request that decide what a key holds afterwards. */
+export interface V2Request {
+  method: string;
+  path: string;
+  value: string;
+  isDirectory: boolean;
+  isRecursive: boolean;
+  /** The request takes effect only if the key has a certain value or index. */
+  compares: boolean;
+  /** The request takes effect only if the key exists (true) or does not exist (false). */
+  prevExist: boolean | undefined;
+  expiresMs: number;
+}
+
+export function decodeV2Request(data: Uint8Array): V2Request {
+  const request: V2Request = {
+    method: "",
+    path: "",
+    value: "",
+    isDirectory: false,
+    isRecursive: false,
+    compares: false,
+    prevExist: undefined,
+    expiresMs: Number.POSITIVE_INFINITY,
+  };
+  const reader = new WireReader(data);
+  while (!reader.done) {
+    const tag = reader.tag();
+    if (tag === 0x12) request.method = utf8Text(reader.bytes());
+    else if (tag === 0x1a) request.path = utf8Text(reader.bytes());
+    else if (tag === 0x22) request.value = utf8Text(reader.bytes());
+    else if (tag === 0x28) request.isDirectory = reader.bool();
+    else if (tag === 0x32) request.compares = reader.bytes().length > 0 || request.compares;
+    else if (tag === 0x38) request.compares = reader.bool() || request.compares;
+    else if (tag === 0x40) request.prevExist = reader.bool();
+    else if (tag === 0x48) request.expiresMs = Number(reader.bigInt64()) / 1e6 || Number.POSITIVE_INFINITY;
+    else if (tag === 0x60) request.isRecursive = reader.bool();
+    else reader.skip(tag);
   }
-  const [method, path, value] = texts;
-  return { method, path, value };
+  return request;
+}
+
+/** Returns the bare or wrapped v2 request of an entry, if it has one. Any request is parsed into `parsed`. */
+export function v2RequestIn({ type, data }: Entry, parsed = new ParsedRequest()): V2Request | undefined {
+  if (type !== EntryType.Normal || data.length === 0) return undefined;
+  parseRequest(data, parsed);
+  if (parsed.field === WRAPPED_V2_FIELD) return decodeV2Request(data.subarray(parsed.start, parsed.end));
+  return parsed.field === V2_REQUEST ? decodeV2Request(data) : undefined;
 }
 
 /**
@@ -103,14 +130,12 @@ export function decodeV2Request(data: Uint8Array): { method: string; path: strin
  * after it has received entries from a leader. Such an entry therefore proves that the member once had a log,
  * whether or not the entry is known to be committed.
  */
-export function publisherIn({ type, data }: Entry): MemberId | undefined {
-  if (type !== EntryType.Normal || data.length === 0) return undefined;
+export function publisherIn(entry: Entry): MemberId | undefined {
   const request = new ParsedRequest();
-  parseRequest(data, request);
-  if (request.field === V2_REQUEST) return publisherInV2(data);
-  if (request.field === WRAPPED_V2_FIELD) return publisherInV2(data.subarray(request.start, request.end));
+  const v2 = v2RequestIn(entry, request);
+  if (v2 !== undefined) return memberIn(v2.path);
   const operation = Operation.ClusterMemberAttrSet;
   return request.field === operation.field
-    ? operation.decode(data, request.start, request.end).memberID
+    ? operation.decode(entry.data, request.start, request.end).memberID
     : undefined;
 }
