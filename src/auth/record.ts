@@ -16,6 +16,7 @@ export const PermissionType = { Read: 0, Write: 1, ReadWrite: 2 } as const;
 
 export interface KeyRange {
   readonly key: Uint8Array;
+  /** Empty for a single key, and one zero byte for all keys from `key` on. */
   readonly rangeEnd: Uint8Array;
 }
 

@@ -3,23 +3,16 @@
 // index of its log entry.
 
 import { compareBytes, utf8 } from "#base";
+import type { Backend } from "#proto";
 
-export type AuthBucket = "auth" | "authUsers" | "authRoles";
-
-/** The subset of the backend interface that the auth module uses. */
-export interface AuthBackend {
-  get(bucket: AuthBucket, key: Uint8Array): Uint8Array | undefined;
-  put(bucket: AuthBucket, key: Uint8Array, value: Uint8Array): void;
-  delete(bucket: AuthBucket, key: Uint8Array): void;
-  scan(bucket: AuthBucket, visit: (key: Uint8Array, value: Uint8Array) => boolean): void;
-}
+export type AuthBackend = Pick<Backend, "get" | "put" | "delete" | "scan">;
 
 export class Records<T extends { readonly name: string }> {
   private readonly byName = new Map<string, T>();
 
   constructor(
     private readonly backend: AuthBackend,
-    private readonly bucket: AuthBucket,
+    private readonly bucket: "authUsers" | "authRoles",
     private readonly encode: (record: T) => Uint8Array,
     private readonly decode: (value: Uint8Array) => T,
   ) {}

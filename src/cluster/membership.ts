@@ -9,7 +9,7 @@
 //   meta             storageVersion -> "X.Y.0"
 
 import { EMPTY_BYTES, panic, utf8, utf8Text } from "#base";
-import type { ConfChange, MemberId, Outcome } from "#proto";
+import type { Backend, ConfChange, MemberId, Outcome } from "#proto";
 import { judge } from "./conf-change.js";
 import {
   byId,
@@ -33,15 +33,7 @@ import {
   versionText,
 } from "./version.js";
 
-export type ClusterBucket = "members" | "members_removed" | "cluster" | "meta";
-
-/** The subset of the backend interface that this module uses. */
-export interface ClusterBackend {
-  get(bucket: ClusterBucket, key: Uint8Array): Uint8Array | undefined;
-  put(bucket: ClusterBucket, key: Uint8Array, value: Uint8Array): void;
-  delete(bucket: ClusterBucket, key: Uint8Array): void;
-  scan(bucket: ClusterBucket, visit: (key: Uint8Array, value: Uint8Array) => boolean): void;
-}
+type ClusterBackend = Pick<Backend, "get" | "put" | "delete" | "scan">;
 
 const REMOVED = utf8("removed");
 const KEY_VERSION = utf8("clusterVersion");

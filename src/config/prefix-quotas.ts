@@ -8,14 +8,10 @@ const PATTERN_BYTES_MAX = 200;
 /** Hardly a key fits into less, so such a size has probably lost its unit. */
 const LIMIT_BYTES_MIN = 1000;
 
-export interface PrefixQuota {
-  /** A key prefix, in which each `*` is followed by `/`, and matches everything up to the next `/`. */
-  readonly pattern: Uint8Array;
-  readonly limitBytes: number;
-}
-
-/** @throws ValueError */
-export function parsePrefixQuotas(items: readonly string[] = []): PrefixQuota[] {
+/** Returns the rules for mvcc/prefix-table.ts. @throws ValueError */
+export function parsePrefixQuotas(
+  items: readonly string[] = [],
+): { pattern: Uint8Array; limitBytes: number }[] {
   if (items.length > PATTERNS_MAX)
     throw new ValueError(
       `--prefix-quotas takes at most ${PATTERNS_MAX} patterns; cover similar prefixes with *, as in /tenants/*/=500MB`,

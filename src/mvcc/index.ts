@@ -5,14 +5,13 @@
 export { CompactionProgress } from "./compaction.js";
 export { LEASE_GRANT_COST, putCost, txnCost } from "./cost.js";
 export { type Estimate, isFlat } from "./estimate.js";
-export type { HashReader, RevisionHash } from "./hash.js";
+export type { RevisionHash } from "./hash.js";
 export { PUT_COST, RECORD_COST, txnPartsMax, writeLimits } from "./limits.js";
 export type { EventSink, Leases } from "./ports.js";
 export type { PrefixCounter } from "./prefix-table.js";
 export type { RangeReader, RangeSource } from "./range.js";
 export { rangeStreamRejection } from "./range-stream.js";
 export { keyOfRecord } from "./record.js";
-export type { StoreCounters } from "./state.js";
 export { STEP_KEYS } from "./step-budget.js";
 export { ApplyResult, Store, type StoreOptions, type WriteTrace } from "./store.js";
 export { isTxnReadOnly, isTxnSerializable } from "./txn.js";

@@ -16,7 +16,6 @@ export { RivalError } from "./auto-join/rival-error.js";
 export { waitText } from "./auto-join/wait-texts.js";
 export { type Booted, type BootOptions, boot } from "./boot/boot.js";
 export { completeDatabase } from "./boot/complete-database.js";
-export { MismatchedFilesError } from "./boot/data-matches-log.js";
 export type { FirstCluster } from "./boot/first-start.js";
 export { checkInitialCluster } from "./boot/initial-cluster.js";
 export { installRecovered, RECOVERED_DATABASE } from "./boot/recovered-database.js";

@@ -5,7 +5,7 @@
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { EMPTY_BYTES } from "#base";
-import { ErrCorrupt, ErrNoSpace, messageBytes, type RpcError, rpcpb } from "#proto";
+import { type Backend, ErrCorrupt, ErrNoSpace, messageBytes, type RpcError, rpcpb } from "#proto";
 
 export type AlarmType = rpcpb.AlarmType;
 /**
@@ -21,12 +21,6 @@ export const AlarmType: typeof rpcpb.AlarmType = {
   2: "CORRUPT",
 };
 
-export interface AlarmBucket {
-  put(bucket: "alarm", key: Uint8Array, value: Uint8Array): void;
-  delete(bucket: "alarm", key: Uint8Array): void;
-  scan(bucket: "alarm", visit: (key: Uint8Array, value: Uint8Array) => boolean | undefined): void;
-}
-
 export interface Alarm {
   readonly memberId: bigint;
   readonly type: AlarmType;
@@ -39,14 +33,13 @@ export class Alarms {
   noSpace = false;
   corrupt = false;
 
-  constructor(private readonly backend: AlarmBucket) {}
+  constructor(private readonly backend: Pick<Backend, "put" | "delete" | "scan">) {}
 
   restore(): void {
     this.active = [];
     this.backend.scan("alarm", (key) => {
       const alarm = fromBinary(rpcpb.AlarmMemberSchema, key);
       this.active.push({ memberId: alarm.memberID, type: alarm.alarm });
-      return undefined;
     });
     this.refresh();
   }

@@ -2,7 +2,7 @@
 // A write that has been proposed is logged when its entry is applied or times out instead, because it takes
 // effect even if its client has left by then.
 
-import { type Auth, Identity } from "#auth";
+import { type Auth, Identity, type KeyRange } from "#auth";
 import { BytePages, copyInto, EMPTY_BYTES, utf8, WireError } from "#base";
 import { isTxnReadOnly, type WriteTrace } from "#mvcc";
 import {
@@ -21,7 +21,7 @@ import { AUDIT_SPLIT_BYTES } from "../limits.js";
 import type { AuditLog } from "./audit-log.js";
 import { LineWriter } from "./line-writer.js";
 import { type AuditOutcome, outcomeOf, type Status } from "./outcome.js";
-import type { KeyRange, ReadPrefixes } from "./read-prefixes.js";
+import type { ReadPrefixes } from "./read-prefixes.js";
 import type { AuditRule } from "./rules.js";
 import { stepsOf, type TxnStep } from "./txn-steps.js";
 

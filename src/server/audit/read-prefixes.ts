@@ -1,12 +1,7 @@
 // Decides whether a read is logged: it is if its range overlaps a prefix of --audit-log-read-prefixes.
 
+import type { KeyRange } from "#auth";
 import { compareBytes, utf8 } from "#base";
-
-export interface KeyRange {
-  readonly key: Uint8Array;
-  /** Empty for a single key, and one zero byte for all keys from `key` on. */
-  readonly rangeEnd: Uint8Array;
-}
 
 export class ReadPrefixes {
   private readonly prefixes: readonly Uint8Array[];

@@ -1,10 +1,10 @@
 // Flattens a transaction into the list of comparisons and operations that its audit line shows.
 
+import type { KeyRange } from "#auth";
 import { EMPTY_BYTES } from "#base";
 import type { WriteTrace } from "#mvcc";
 import { DeleteRangeRequest, NO_LEASE, PutRequest, RangeRequest, type TxnRequest } from "#proto";
 import type { LineWriter } from "./line-writer.js";
-import type { KeyRange } from "./read-prefixes.js";
 
 type Branch = "success" | "failure";
 
