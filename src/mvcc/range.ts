@@ -16,10 +16,10 @@
 import { copyBytes, EMPTY_BYTES, panic, varintSize, type WireWriter } from "#base";
 import {
   beginMessage,
+  decodeKeyValue,
   ErrCompacted,
   ErrFutureRev,
   endMessage,
-  KeyValue,
   type LeaseId,
   NO_LEASE,
   RangeRequest,
@@ -31,7 +31,7 @@ import { KeyCursor } from "./keys/cursor.js";
 import type { KeyRevision } from "./keys/history.js";
 import { LARGE_RECORD_BYTES, RECORD_COST, STEP_BYTES_PER_KEY } from "./limits.js";
 import { RangeSort } from "./range-sort.js";
-import { readRecord, valueOfRecord } from "./record.js";
+import { valueOfRecord } from "./record.js";
 import { RecordLengths } from "./record-lengths.js";
 import type { Pin, StoreState } from "./state.js";
 
@@ -41,8 +41,6 @@ const TAG_COUNT = 0x20;
 
 const Phase = { Scan: 0, Gather: 1, Merge: 2, Count: 3, Done: 4 } as const;
 type Phase = (typeof Phase)[keyof typeof Phase];
-
-const scratch = new KeyValue();
 
 /** A range read that runs in steps. */
 export interface RangeSource {
@@ -333,7 +331,7 @@ export class RangeReader implements Pin, RangeSource {
     else if (revision !== undefined && req.sortTarget !== SortTarget.Value) {
       writeBareKey(out, key, revision.created, main, revision.version, NO_LEASE);
     } else {
-      const kv = readRecord(this.examine(main, sub), scratch);
+      const kv = decodeKeyValue(this.examine(main, sub));
       // Only results that are sorted by value include the lease. The other keys-only results omit it, as if
       // they came from the index.
       const lease = req.sortTarget === SortTarget.Value ? kv.lease : NO_LEASE;

@@ -4,7 +4,7 @@
 // them.
 
 import { EMPTY_BYTES, WireReader, WireWriter } from "#base";
-import { KeyValue, type LeaseId, NO_LEASE } from "#proto";
+import { type LeaseId, NO_LEASE } from "#proto";
 import type { KeyEntries } from "./keys/entry.js";
 import type { KeyRevision } from "./keys/history.js";
 
@@ -62,7 +62,6 @@ export class RecordWriter {
 }
 
 const reader = new WireReader();
-const NOTHING = new KeyValue().value;
 
 /** Returns a view of the value in a record. */
 export function valueOfRecord(record: Uint8Array): Uint8Array {
@@ -93,26 +92,6 @@ function fieldOfRecord(record: Uint8Array, wanted: number, start = 0, end = reco
     reader.skip(tag);
   }
   return record.subarray(0, 0);
-}
-
-/** Decodes a record into `into`, overwriting every field. The key and value are views of the record. */
-export function readRecord(record: Uint8Array, into: KeyValue): KeyValue {
-  const r = reader;
-  r.reset(record, 0, record.length);
-  into.key = into.value = NOTHING;
-  into.createRevision = into.modRevision = into.version = 0;
-  into.lease = NO_LEASE;
-  while (!r.done) {
-    const tag = r.tag();
-    if (tag === TAG_KEY) into.key = r.bytes();
-    else if (tag === TAG_CREATE_REVISION) into.createRevision = r.int64();
-    else if (tag === TAG_MOD_REVISION) into.modRevision = r.int64();
-    else if (tag === TAG_VERSION) into.version = r.int64();
-    else if (tag === TAG_VALUE) into.value = r.bytes();
-    else if (tag === TAG_LEASE) into.lease = r.bigInt64();
-    else r.skip(tag);
-  }
-  return into;
 }
 
 /** The fields of a record that the key index needs. Each `read` overwrites them. */

@@ -18,12 +18,12 @@ import {
   CompareResult,
   CompareTarget,
   DeleteRangeRequest,
+  decodeKeyValue,
   ErrCompacted,
   ErrFutureRev,
   ErrKeyNotFound,
   ErrLeaseNotFound,
   endMessage,
-  KeyValue,
   type LeaseId,
   NO_LEASE,
   PutRequest,
@@ -38,7 +38,7 @@ import { KeyRevision } from "./keys/history.js";
 import { STEP_BYTES_PER_KEY } from "./limits.js";
 import type { Leases } from "./ports.js";
 import { exclusiveEndOf, RangeReader, readStored } from "./range.js";
-import { readRecord, valueOfRecord } from "./record.js";
+import { valueOfRecord } from "./record.js";
 import type { StoreState } from "./state.js";
 import type { WriteTxn } from "./write-txn.js";
 
@@ -155,7 +155,7 @@ export class TxnRunner {
   private leaseAt(ref: number, revision: KeyRevision): LeaseId {
     const { index } = this.state;
     if (index.entries.main(ref) === revision.main) return index.leaseOf(ref);
-    return readRecord(this.recordAt(revision), new KeyValue()).lease;
+    return decodeKeyValue(this.recordAt(revision)).lease;
   }
 
   private check(req: TxnRequest): RpcError | undefined {
