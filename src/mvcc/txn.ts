@@ -30,7 +30,7 @@ import {
   RangeRequest,
   type RequestOp,
   type RpcError,
-  type TxnRequest,
+  TxnRequest,
   writeRevisionHeader,
 } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
@@ -44,6 +44,8 @@ import type { WriteTxn } from "./write-txn.js";
 
 const TAG_SUCCEEDED = 0x10;
 const TAG_RESPONSES = 0x1a;
+const NO_REVISION = new KeyRevision();
+
 export class TxnRunner {
   /** The branch chosen for each transaction (true means success), in pre-order. */
   readonly path: boolean[] = [];
@@ -101,7 +103,7 @@ export class TxnRunner {
     const ops = succeeded ? req.success : req.failure;
     for (let i = 0; i < ops.length; i++) {
       const op = ops[i];
-      if (isTxn(op)) yield* this.decide(op);
+      if (op instanceof TxnRequest) yield* this.decide(op);
     }
   }
 
@@ -109,7 +111,7 @@ export class TxnRunner {
     const { index } = this.state;
     const ref = index.find(compare.key);
     if (ref === 0 || !index.resolve(ref, this.write.readRevision, this.revision))
-      return holdsForMissing(compare);
+      return this.holdsForMissing(compare);
     return this.holdsFor(compare, ref, this.revision);
   }
 
@@ -125,21 +127,35 @@ export class TxnRunner {
       if (fails) return false;
       if (isFound) hasKeys = true;
     }
-    return hasKeys || holdsForMissing(compare);
+    return hasKeys || this.holdsForMissing(compare);
   }
 
+  /** For a key that does not exist, a value comparison always fails, and all numeric fields count as 0. */
+  private holdsForMissing(compare: Compare): boolean {
+    return compare.target !== CompareTarget.Value && this.holdsFor(compare, 0, NO_REVISION);
+  }
+
+  /**
+   * If the operand that is set does not match the target, the target is compared with zero. The numbers are the
+   * protobuf field numbers of Compare.target_union.
+   */
   private holdsFor(compare: Compare, ref: number, revision: KeyRevision): boolean {
+    const { unionField } = compare;
     switch (compare.target) {
       case CompareTarget.Version:
-        return outcome(compare, revision.version - wantedNumber(compare));
+        return outcome(compare, revision.version - (unionField === 4 ? compare.version : 0));
       case CompareTarget.Create:
-        return outcome(compare, revision.created - wantedNumber(compare));
+        return outcome(compare, revision.created - (unionField === 5 ? compare.createRevision : 0));
       case CompareTarget.Mod:
-        return outcome(compare, revision.main - wantedNumber(compare));
-      case CompareTarget.Value:
-        return outcome(compare, compareBytes(valueOfRecord(this.recordAt(revision)), wantedValue(compare)));
-      case CompareTarget.Lease:
-        return outcome(compare, orderOf(this.leaseAt(ref, revision), wantedLease(compare)));
+        return outcome(compare, revision.main - (unionField === 6 ? compare.modRevision : 0));
+      case CompareTarget.Value: {
+        const value = valueOfRecord(this.recordAt(revision));
+        return outcome(compare, compareBytes(value, unionField === 7 ? compare.value : EMPTY_BYTES));
+      }
+      case CompareTarget.Lease: {
+        const lease = ref === 0 ? NO_LEASE : this.leaseAt(ref, revision);
+        return outcome(compare, orderOf(lease, unionField === 8 ? compare.lease : NO_LEASE));
+      }
       default:
         return outcome(compare, 0);
     }
@@ -164,7 +180,7 @@ export class TxnRunner {
       let error: RpcError | undefined;
       if (op instanceof RangeRequest) error = this.checkRange(op);
       else if (op instanceof PutRequest) error = this.putRejection(op, this.state.index.find(op.key));
-      else if (isTxn(op)) error = this.check(op);
+      else if (op instanceof TxnRequest) error = this.check(op);
       if (error !== undefined) return error;
     }
     return undefined;
@@ -207,7 +223,7 @@ export class TxnRunner {
       if (op instanceof PutRequest) write.put(op, this.state.index.find(op.key), out);
       else if (op instanceof DeleteRangeRequest)
         this.deleted[this.deletes++] = yield* write.deleteRange(op, out);
-      else if (isTxn(op)) yield* this.execute(op, out);
+      else if (op instanceof TxnRequest) yield* this.execute(op, out);
       else if (op !== undefined && out !== undefined) yield* this.range(op, out);
       if (out !== undefined) {
         endMessage(out, inner);
@@ -251,34 +267,6 @@ function responseTag(op: RequestOp): number {
   return op instanceof DeleteRangeRequest ? 0x1a : 0x22;
 }
 
-function isTxn(op: RequestOp): op is TxnRequest {
-  return (
-    op !== undefined &&
-    !(op instanceof RangeRequest) &&
-    !(op instanceof PutRequest) &&
-    !(op instanceof DeleteRangeRequest)
-  );
-}
-
-/**
- * Evaluates a comparison for a key that does not exist. A value comparison always fails, and all numeric
- * fields count as 0.
- */
-function holdsForMissing(compare: Compare): boolean {
-  switch (compare.target) {
-    case CompareTarget.Value:
-      return false;
-    case CompareTarget.Lease:
-      return outcome(compare, orderOf(NO_LEASE, wantedLease(compare)));
-    case CompareTarget.Version:
-    case CompareTarget.Create:
-    case CompareTarget.Mod:
-      return outcome(compare, -wantedNumber(compare));
-    default:
-      return outcome(compare, 0);
-  }
-}
-
 /**
  * Applies the comparison operator. `order` is negative, zero or positive if the key's field is less than,
  * equal to or greater than the operand.
@@ -296,28 +284,6 @@ function outcome(compare: Compare, order: number): boolean {
     default:
       return true; // etcd treats an unknown operator as true.
   }
-}
-
-// If the operand that is set does not match the target, the target is compared with zero. The numbers are the
-// protobuf field numbers of Compare.target_union.
-
-function wantedNumber(compare: Compare): number {
-  switch (compare.target) {
-    case CompareTarget.Version:
-      return compare.unionField === 4 ? compare.version : 0;
-    case CompareTarget.Create:
-      return compare.unionField === 5 ? compare.createRevision : 0;
-    default:
-      return compare.unionField === 6 ? compare.modRevision : 0;
-  }
-}
-
-function wantedValue(compare: Compare): Uint8Array {
-  return compare.unionField === 7 ? compare.value : EMPTY_BYTES;
-}
-
-function wantedLease(compare: Compare): bigint {
-  return compare.unionField === 8 ? compare.lease : NO_LEASE;
 }
 
 function orderOf(a: bigint, b: bigint): number {
