@@ -14,7 +14,7 @@
 // current revision to at least that marker, because the newest record may have been deleted.
 
 import { ErrCompacted, ErrFutureRev, type RpcError } from "#proto";
-import { type HashCache, RevisionHasher } from "./hash.js";
+import { type RevisionHash, RevisionHasher } from "./hash.js";
 import { KeyCompaction } from "./keys/compaction.js";
 import { FINISHED_COMPACTION, SCHEDULED_COMPACTION, writeMark } from "./meta.js";
 import { keyOfRecord } from "./record.js";
@@ -32,6 +32,8 @@ export const CompactionProgress = {
   Finished: 3,
 } as const;
 export type CompactionProgress = (typeof CompactionProgress)[keyof typeof CompactionProgress];
+
+const HASHES_KEPT = 10;
 
 class Job {
   readonly hasher = new RevisionHasher();
@@ -54,15 +56,14 @@ class Job {
 export class Compactor {
   /** The revision of the last finished compaction, or -1 if there was none. */
   finishedRevision = -1;
+  /** The hashes of the most recent compactions, oldest first, by which members can be compared later. */
+  hashes: RevisionHash[] = [];
   private jobs: Job[] = [];
   private left = 0;
   private readonly mainsToDelete: number[] = [];
   private readonly subsToDelete: number[] = [];
 
-  constructor(
-    private readonly state: StoreState,
-    private readonly hashes: HashCache,
-  ) {}
+  constructor(private readonly state: StoreState) {}
 
   /**
    * Schedules a compaction of the history before `revision`. The decision becomes durable with the next
@@ -81,6 +82,7 @@ export class Compactor {
    */
   resume(finishedRevision: number, scheduledRevision: number): void {
     this.jobs = [];
+    this.hashes = [];
     this.finishedRevision = finishedRevision;
     this.state.compactedRevision = finishedRevision;
     if (scheduledRevision > finishedRevision) this.schedule(scheduledRevision, false);
@@ -119,11 +121,12 @@ export class Compactor {
     this.finishedRevision = job.revision;
     writeMark(this.state.backend, FINISHED_COMPACTION, job.revision);
     if (!job.isHashComplete) return;
-    this.hashes.add({
+    this.hashes.push({
       hash: job.hasher.sum,
       revision: job.revision,
       compactRevision: job.previousRevision,
     });
+    if (this.hashes.length > HASHES_KEPT) this.hashes.shift();
   }
 
   private readonly visit = (main: number, sub: number, tombstone: boolean, value: Uint8Array): boolean => {

@@ -18,16 +18,11 @@ import { STEP_BYTES_PER_KEY } from "./limits.js";
 import type { Pin, StoreState } from "./state.js";
 
 const BUCKET_NAME = utf8("key");
-const HASHES_KEPT = 10;
 
 /** Accumulates the checksum of the records, which must be added in order. */
 export class RevisionHasher {
-  sum: number;
+  sum = crc32c(0, BUCKET_NAME);
   private readonly key = new Uint8Array(18);
-
-  constructor() {
-    this.sum = crc32c(0, BUCKET_NAME);
-  }
 
   add(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
     const size = writeRevisionKey(this.key, main, sub, tombstone);
@@ -42,29 +37,6 @@ export interface RevisionHash {
   readonly revision: number;
   /** The compaction revision at the time of the computation, or -1 if there was none. */
   readonly compactRevision: number;
-}
-
-/** The hashes computed by the most recent compactions, retained so that members can be compared later. */
-export class HashCache {
-  private readonly hashes: RevisionHash[] = [];
-
-  find(revision: number): RevisionHash | undefined {
-    return this.hashes.find((hash) => hash.revision === revision);
-  }
-
-  add(hash: RevisionHash): void {
-    this.hashes.push(hash); // Compaction revisions only increase, so the array stays sorted.
-    if (this.hashes.length > HASHES_KEPT) this.hashes.shift();
-  }
-
-  clear(): void {
-    this.hashes.length = 0;
-  }
-
-  /** Returns the hashes, oldest first. */
-  all(): readonly RevisionHash[] {
-    return this.hashes.slice();
-  }
 }
 
 /** Computes one HashKV request in steps. When `step` returns true, either `result` or `error` is set. */
@@ -83,7 +55,7 @@ export class HashReader implements Pin {
   /** @param revision the revision to hash up to, or 0 for the current one */
   constructor(
     private readonly state: StoreState,
-    cache: HashCache,
+    cached: readonly RevisionHash[],
     revision: number,
   ) {
     this.pinnedRevision = state.compactedRevision;
@@ -91,7 +63,7 @@ export class HashReader implements Pin {
     this.asOf = revision === 0 ? state.currentRevision : revision;
     // For an explicit revision, prefer the hash cached by a compaction, even if a later compaction has passed
     // that revision.
-    this.result = revision === 0 ? undefined : cache.find(revision);
+    this.result = revision === 0 ? undefined : cached.find((hash) => hash.revision === revision);
     if (this.result !== undefined) return;
     if (revision > 0 && revision < state.compactedRevision) this.error = ErrCompacted;
     else if (revision > state.currentRevision) this.error = ErrFutureRev;

@@ -24,7 +24,7 @@ import {
 } from "#proto";
 import { type CompactionProgress, Compactor } from "./compaction.js";
 import { type Estimate, Estimator } from "./estimate.js";
-import { HashCache, HashReader, type RevisionHash } from "./hash.js";
+import { HashReader, type RevisionHash } from "./hash.js";
 import { KeyRevision } from "./keys/history.js";
 import { type WriteLimits, writeLimits } from "./limits.js";
 import type { EventSink, Leases } from "./ports.js";
@@ -91,7 +91,6 @@ export class Store implements History {
   private hasEmptyKey = false;
   private readonly reader: RangeReader;
   private readonly estimator: Estimator;
-  private readonly hashes = new HashCache();
   private readonly compactor: Compactor;
   private readonly result = new ApplyResult();
   private readonly revision = new KeyRevision();
@@ -115,7 +114,7 @@ export class Store implements History {
     this.write = this.txns.write;
     this.reader = new RangeReader(this.state);
     this.estimator = new Estimator(this.state, limits);
-    this.compactor = new Compactor(this.state, this.hashes);
+    this.compactor = new Compactor(this.state);
   }
 
   /**
@@ -150,7 +149,6 @@ export class Store implements History {
 
   private restoreFrom(built: BuiltIndex): void {
     this.keysBeforeWrite = -1;
-    this.hashes.clear();
     restoreState(this.state, this.compactor, built);
     this.hasEmptyKey = built.index.isLive(built.index.find(EMPTY_BYTES));
   }
@@ -403,12 +401,12 @@ export class Store implements History {
 
   /** Starts a HashKV that is computed in steps. A `revision` of 0 means the current revision. */
   hashKv(revision: number): HashReader {
-    return new HashReader(this.state, this.hashes, revision);
+    return new HashReader(this.state, this.compactor.hashes, revision);
   }
 
   /** Returns the hashes computed by the most recent compactions, oldest first. */
   compactionHashes(): readonly RevisionHash[] {
-    return this.hashes.all();
+    return this.compactor.hashes.slice();
   }
 
   readEventsFrom(revision: number, visit: RecordVisitor, sub = 0): void {
