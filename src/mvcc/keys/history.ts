@@ -119,22 +119,6 @@ export class KeyHistory {
     }
   }
 
-  /**
-   * Visits every revision in a list, oldest first. It is meant for tests and debugging, not for serving
-   * requests.
-   */
-  forEach(list: number, visit: (main: number, sub: number, tombstone: boolean) => void): void {
-    if (list === 0) return;
-    const slab = this.memory.slabOf(list);
-    const at = offsetOf(list);
-    this.forEach(slab.u32[at * 2], visit);
-    for (let cell = slab.u32[at * 2 + 2]; cell < slab.u32[at * 2 + 3]; cell++) {
-      const cellAt = at + HEADER_UNITS + cell * 2;
-      const subAndTombstone = slab.u32[cellAt * 2 + 2];
-      visit(slab.f64[cellAt], subAndTombstone >>> 1, (subAndTombstone & 1) === 1);
-    }
-  }
-
   /** Drops the cells that compaction at `revision` removes from `block`, the oldest remaining block. */
   private cut(list: number, newer: number, block: number, revision: number): number {
     const slab = this.memory.slabOf(block);
@@ -253,7 +237,7 @@ function searchCells(slab: Slab, at: number, atRevision: number): number {
   return low;
 }
 
-function readCell(slab: Slab, at: number, cell: number, into: KeyRevision): void {
+export function readCell(slab: Slab, at: number, cell: number, into: KeyRevision): void {
   const first = slab.u32[at * 2 + 2];
   const cellAt = at + HEADER_UNITS + cell * 2;
   const subAndTombstone = slab.u32[cellAt * 2 + 2];

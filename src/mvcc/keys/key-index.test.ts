@@ -4,6 +4,7 @@ import { crc32 } from "node:zlib";
 import { describe, expect, test, vi } from "vitest";
 import { EMPTY_BYTES, printable, type Random, runSteps, SeededRandom, utf8 } from "#base";
 import { seeds } from "#testing";
+import { describeKey } from "../testing/describe-key.js";
 import { NaiveIndex } from "../testing/naive-index.js";
 import { KeyCompaction } from "./compaction.js";
 import { KeyCursor } from "./cursor.js";
@@ -67,7 +68,7 @@ class Pair {
     for (const { key } of this.naive.keys) {
       const expected = this.naive.remaining(key, this.compacted);
       const ref = this.real.find(key);
-      expect(ref === 0 ? "" : this.real.describeKey(ref), printable(key)).toBe(expected);
+      expect(ref === 0 ? "" : describeKey(this.real, ref), printable(key)).toBe(expected);
       if (expected !== "") any++;
       if (this.naive.at(key, this.main) !== undefined) live++;
     }
@@ -151,7 +152,7 @@ describe("small histories", () => {
     pair.put(key, 2, 0);
     pair.tombstone(key, 3, 0);
     pair.compact(3, 10);
-    expect(pair.real.describeKey(pair.real.find(key))).toBe("3.0t");
+    expect(describeKey(pair.real, pair.real.find(key))).toBe("3.0t");
     pair.compact(4, 10);
     expect(pair.real.find(key)).toBe(0);
     expect(pair.real.keys).toBe(0);
@@ -230,7 +231,7 @@ describe("large indexes", () => {
       check(Math.ceil(revision / 2));
       expect(compaction.keptAny).toBe(revision !== 120_001); // a tombstone at 120 000 is the newest before
     }
-    expect(index.describeKey(index.find(key))).toBe("199998.7 200000.7");
+    expect(describeKey(index, index.find(key))).toBe("199998.7 200000.7");
     expect(index.entries.memory.bytesUsed).toBeLessThan(200);
   });
 });

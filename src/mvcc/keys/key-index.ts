@@ -248,21 +248,6 @@ export class KeyIndex {
     return bytesUsed < bytesReserved / 2;
   }
 
-  /**
-   * Formats a key's revisions for tests and debugging, oldest first, as `main.sub` with a `t` after
-   * tombstones.
-   */
-  describeKey(ref: number): string {
-    let text = "";
-    this.history.forEach(this.entries.older(ref), (main, sub, tombstone) => {
-      text += `${main}.${sub}${tombstone ? "t" : ""} `;
-    });
-    const revision = new KeyRevision();
-    this.entries.read(ref, revision);
-    const { main, sub, tombstone } = revision;
-    return `${text}${main}.${sub}${tombstone ? "t" : ""}`;
-  }
-
   private get parts() {
     return [this.entries.memory, this.table, this.order, this.leases];
   }

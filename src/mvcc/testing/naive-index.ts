@@ -51,7 +51,7 @@ export class NaiveIndex {
 
   /**
    * Returns the revisions of a key that survive a compaction at `revision`, in the format of
-   * `KeyIndex.describeKey`.
+   * `describeKey`.
    */
   remaining(key: Uint8Array, revision: number): string {
     const found = this.keys.find((each) => compareBytes(each.key, key) === 0);

@@ -10,8 +10,8 @@ import { createHmac, randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
 import { availableParallelism } from "node:os";
 import type { Secret } from "#base";
-import { type Account, Gate, OWN_ACCOUNT, QUANTUM, type Work } from "#fairness";
-import { ErrNoBcrypt, ErrPasswordTooLong, ErrRequestTooManyRequests, type RpcError } from "#proto";
+import { type Account, Gate, QUANTUM, type Work } from "#fairness";
+import { ErrNoBcrypt, ErrPasswordTooLong, type RpcError } from "#proto";
 
 export const BCRYPT_COST_DEFAULT = 10;
 const BCRYPT_COST_MIN = 4;
@@ -52,12 +52,6 @@ export interface Claimant {
   /** Called if the request is dropped from the queue. It returns the error to fail it with. */
   rejection(): RpcError;
 }
-
-const NO_CLIENT: Claimant = {
-  account: OWN_ACCOUNT,
-  call: { cancelled: false },
-  rejection: () => ErrRequestTooManyRequests,
-};
 
 type Bcrypt = typeof import("@node-rs/bcrypt");
 
@@ -118,7 +112,7 @@ export class PasswordHasher {
   }
 
   /** Returns the `hashedPassword` for a log entry, which is the bcrypt string in base64, or an error. */
-  async hash(password: Secret, claimant = NO_CLIENT): Promise<string | RpcError> {
+  async hash(password: Secret, claimant: Claimant): Promise<string | RpcError> {
     if (Buffer.byteLength(password.reveal()) > PASSWORD_BYTES_MAX) return ErrPasswordTooLong;
     const text = await this.inTurn(claimant, ({ hash }) => hash(password.reveal(), this.cost));
     // Versions 2y and 2a are the same algorithm. Go's etcd writes 2a.
@@ -129,7 +123,7 @@ export class PasswordHasher {
    * @param passwordHash the bcrypt string. An empty one matches nothing, but takes equally long to check.
    * @returns whether the password is correct. An empty password never is.
    */
-  async verify(password: Secret, passwordHash: Secret, claimant = NO_CLIENT): Promise<boolean | RpcError> {
+  async verify(password: Secret, passwordHash: Secret, claimant: Claimant): Promise<boolean | RpcError> {
     this.key ??= randomBytes(32);
     // No hash contains the separator byte, so no other pair produces the same input.
     const mark = createHmac("sha256", this.key)
