@@ -35,13 +35,8 @@ export class KeyEntries {
   /** The length of the common prefix that the last `compare` call found. */
   matched = 0;
 
-  /** Allocates a block for `key`, without a revision. */
-  create(key: Uint8Array): number {
-    return this.createFrom(key, 0, key.length);
-  }
-
   /** Allocates a block for the key `source[from, to)`, without a revision. */
-  createFrom(source: Uint8Array, from: number, to: number): number {
+  create(source: Uint8Array, from = 0, to = source.length): number {
     const length = to - from;
     assert(length < 2 ** (32 - FLAG_BITS), "a key of a gigabyte");
     const ref = this.memory.allocate(unitsFor(length));

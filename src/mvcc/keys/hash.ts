@@ -228,13 +228,7 @@ export class KeyTable {
   }
 
   private doubleDirectory(): void {
-    const old = this.directory;
-    const directory: Segment[] = new Array(old.length * 2);
-    for (let i = 0; i < old.length; i++) {
-      directory[i * 2] = old[i];
-      directory[i * 2 + 1] = old[i];
-    }
-    this.directory = directory;
+    this.directory = this.directory.flatMap((segment) => [segment, segment]);
     this.depth++;
   }
 }

@@ -155,7 +155,7 @@ export class KeyIndex {
   ): void {
     const { arrivals, entries } = this;
     if (arrivals === undefined) panic("a record for an index that is not being restored", { main, sub });
-    const ref = entries.createFrom(bytes, start, end);
+    const ref = entries.create(bytes, start, end);
     const { record } = this;
     record.main = main;
     record.sub = sub;

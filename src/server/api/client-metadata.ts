@@ -2,9 +2,8 @@
 // require a leader. Calls with identical headers share one `Metadata` object, so the result is computed once
 // and cached on it.
 
-import type { Waiter } from "#replica";
 import type { Metadata } from "#rpc";
-import type { Caller, Unauthorized } from "./call.js";
+import type { Caller } from "./call.js";
 
 const HAS_LEADER = "hasleader";
 const CLIENT_API_VERSION = "client-api-version";
@@ -38,10 +37,4 @@ export function metadataOf({ metadata }: Caller): ClientMetadata {
   const found = new ClientMetadata(metadata);
   metadata.derived = found;
   return found;
-}
-
-/** Lets a proposal see whether its call was cancelled, and whether its client requires a leader. */
-export function bindToCall(waiter: Waiter, call: Unauthorized<unknown>): void {
-  waiter.call = call;
-  waiter.requiresLeader = metadataOf(call).requiresLeader;
 }

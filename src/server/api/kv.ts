@@ -150,16 +150,9 @@ export class KvService {
   rangeStream(call: Unauthorized<StreamCall>, message: Uint8Array): CallObserver | undefined {
     const request = decodeRangeRequest(copyBytes(message));
     const rejection = checkRange(request);
-    if (rejection !== undefined) failWith(call, rejection);
-    else {
-      const unsupported = rangeStreamRejection(request);
-      if (unsupported === undefined) return this.openRangeStream(call, request);
-      call.fail(StatusCode.Unimplemented, unsupported);
-    }
-    return undefined;
-  }
-
-  private openRangeStream(call: Unauthorized<StreamCall>, request: RangeRequest): CallObserver {
+    if (rejection !== undefined) return void failWith(call, rejection);
+    const unsupported = rangeStreamRejection(request);
+    if (unsupported !== undefined) return void call.fail(StatusCode.Unimplemented, unsupported);
     const reply = new StreamReply(this.ranges, call, request, this.streamMessageBytes);
     if (request.serializable) reply.begin();
     else this.responder.read(call, reply, beginStream, this.costOfRead(request));

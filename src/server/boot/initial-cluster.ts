@@ -15,22 +15,15 @@ const RETRY_MS = 1000;
  * @param resolve replaces the DNS lookup, for tests
  * @throws ConfigError
  */
-export function checkInitialCluster(
+export async function checkInitialCluster(
   config: InitialCluster,
   logger: Logger,
   resolve = resolveUrl,
 ): Promise<void> {
-  return checkResolved(config, (url) => resolveWithRetries(url, resolve, logger));
-}
-
-/** Host names are resolved only if the URLs differ as strings. */
-async function checkResolved(
-  config: InitialCluster,
-  resolve: (url: string) => Promise<string>,
-): Promise<void> {
   const own = ownUrls(config);
   if (own.advertised.join() === own.listed.join()) return;
-  const resolveAll = async (urls: readonly string[]) => (await Promise.all(urls.map(resolve))).sort();
+  const resolveAll = async (urls: readonly string[]) =>
+    (await Promise.all(urls.map((url) => resolveWithRetries(url, resolve, logger)))).sort();
   const resolved = await Promise.all([resolveAll(own.advertised), resolveAll(own.listed)]).then(
     ([advertised, listed]): OwnUrls => ({ advertised, listed }),
     String,

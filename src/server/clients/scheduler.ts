@@ -19,7 +19,7 @@ import {
 } from "#proto";
 import { createGate, ReadWaiter, type Replica, Waiter } from "#replica";
 import { failWith, resume, type Unauthorized } from "../api/call.js";
-import { bindToCall } from "../api/client-metadata.js";
+import { metadataOf } from "../api/client-metadata.js";
 import { type AuditedCall, auditOf } from "../audit/audited-call.js";
 import { accountOf } from "./session.js";
 
@@ -75,7 +75,6 @@ export class Scheduler {
     workCost = 0,
     authorizer?: WriteAuthorizer,
   ): void {
-    bindToCall(waiter, call);
     this.reads.lightClients.noteDependentClient();
     const cost = costOf(body.length) + workCost;
     const write = new Write(this, call, operation, body, waiter, user, cost, authorizer);
@@ -136,7 +135,7 @@ class Write extends Waiter implements Work {
     super();
     this.account = accountOf(call);
     this.bytes = body.length;
-    this.requiresLeader = waiter.requiresLeader;
+    this.requiresLeader = metadataOf(call).requiresLeader;
   }
 
   /** A login may be proposed more than once, so the status of its call is audited instead of its entry. */

@@ -37,7 +37,7 @@ export class TransferLeadership implements BackgroundTask {
     const { clock, logger } = this.environment;
     const { localId } = replica;
     if (!replica.isLeader) return Promise.resolve(ErrNotLeader);
-    if (!this.voters().includes(to)) return Promise.resolve(ErrBadLeaderTransferee);
+    if (!replica.node.confState().voters.includes(to)) return Promise.resolve(ErrBadLeaderTransferee);
     if (to === localId) return Promise.resolve(undefined);
     logger.info("leadership transfer starting", {
       "current-leader-member-id": localId,
@@ -68,9 +68,5 @@ export class TransferLeadership implements BackgroundTask {
       this.environment.clock.clearTimer(timer);
       resolve(error);
     }
-  }
-
-  private voters(): readonly MemberId[] {
-    return this.replica.node.confState().voters;
   }
 }
