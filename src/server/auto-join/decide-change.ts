@@ -3,6 +3,7 @@
 // wherever the last one stopped. DESIGN.md explains the rules and has a table of cases, and reconciler.ts
 // carries out the decision.
 
+import { assert } from "#base";
 import { hexId, type Member, quorumOf, votersOf } from "#cluster";
 import { isStandby, type MemberId } from "#proto";
 import { descendsFrom, isKin } from "./lineage.js";
@@ -61,6 +62,7 @@ interface Survey extends ChangeFacts {
 }
 
 export function decideChange(facts: ChangeFacts): Change {
+  assert(!facts.absent.has(facts.own.id), "the leader counts itself as stopped");
   const survey = surveyOf(facts);
   const { voters, healthy } = survey;
   if (healthy.length < quorumOf(voters.length))

@@ -2,6 +2,7 @@
 // or refuse to start. It is a pure function of the reports of the listed members. DESIGN.md explains the rules
 // and has a table of cases, and joiner.ts carries out the decision.
 
+import { assert } from "#base";
 import { type Member, quorumOf, votersOf } from "#cluster";
 import type { MemberId } from "#proto";
 import { descendsFrom, isKin, type Lineage } from "./lineage.js";
@@ -75,6 +76,8 @@ export type StartDecision =
 
 export function decideStart(facts: StartFacts): StartDecision {
   const { own, responses } = facts;
+  const isPolled = own.list.every(({ name }) => name === own.name || responses.has(name));
+  assert(isPolled, "a start is decided without polling every listed member");
   const running = [...responses.values()].filter((response) => response.state === "running");
   if (own.state === "outdated") return decideOutdated(own, facts, running);
   const entrance = entranceOf(own, facts, running);

@@ -2,7 +2,7 @@
 // outdated data aside. Both survive a crash at any step: the file is replaced atomically, and a move is
 // recorded in it before it begins.
 
-import { type Disk, type Logger, utf8 } from "#base";
+import { assert, type Disk, type Logger, utf8 } from "#base";
 import { ConfigError, dataDirOf, type EtcdConfig } from "#config";
 import type { MemberId } from "#proto";
 import {
@@ -97,6 +97,7 @@ export class JoinFile {
 
   /** Moves the WAL and the database to `record.movingTo`, or completes such a move. The files must be closed. */
   async moveAside(record: JoinRecord): Promise<JoinRecord> {
+    assert(record.movingTo !== "", "the data is moved aside without a destination");
     const { disk, config } = this;
     const { member } = this.paths;
     const aside = `${member}/${record.movingTo}`;

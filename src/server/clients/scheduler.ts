@@ -4,7 +4,7 @@
 // allocates one `Write` per put and one `Read` per get.
 
 import type { Identity } from "#auth";
-import { BytePages, type Clock, copyBytes, copyInto, EMPTY_BYTES, isAlone } from "#base";
+import { assert, BytePages, type Clock, copyBytes, copyInto, EMPTY_BYTES, isAlone } from "#base";
 import type { Environment } from "#config";
 import { type Account, costOf, type PipelineGate, type Work } from "#fairness";
 import {
@@ -189,6 +189,7 @@ class Write extends Waiter implements Work {
 
   propose(): void {
     const { body, scheduler } = this;
+    assert(body.length === this.bytes, "a write is proposed without its whole request");
     this.body = EMPTY_BYTES;
     this.enteredMs = scheduler.clock.now();
     this.audit?.onProposed();

@@ -2,7 +2,7 @@
 // `Meter`, which adds the cost of a session's calls to the per-client load statistics. A connection usually
 // has one session. A proxy's connection has one for each user whose token it forwards.
 
-import { latin1Text } from "#base";
+import { assert, latin1Text } from "#base";
 import {
   type Account,
   type ClientUsage,
@@ -85,6 +85,7 @@ export class Grantee {
 
   countLeases(change: number): void {
     this.usage.leases += change;
+    assert(this.usage.leases >= 0, "a client has given back more leases than it was granted");
     this.ledger.add(this.share, "leases", change);
   }
 }

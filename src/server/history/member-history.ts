@@ -2,7 +2,7 @@
 // ID, tells the peer transport which senders have another one, and stops a member whose peers have gone on
 // without its data. decide.ts makes the decisions.
 
-import { type Backoff, backoffMs, crc32c, DiskError, utf8 } from "#base";
+import { assert, type Backoff, backoffMs, crc32c, DiskError, utf8 } from "#base";
 import { type History, hexId, type Member, type Membership } from "#cluster";
 import type { Environment } from "#config";
 import type { PeerStatus } from "#peer";
@@ -235,6 +235,8 @@ export class MemberHistory implements BackgroundTask {
   }
 
   private persist(record: HistoryRecord): void {
+    assert(this.current === null, "the history ID of a running member is replaced");
+    assert(this.writing === undefined, "two writes of the history file overlap");
     const { failure, logger } = this.environment;
     this.unwritten = record;
     this.writing = this.booted.historyFile

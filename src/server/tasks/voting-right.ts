@@ -2,6 +2,7 @@
 // the other members for what they know about it, and carries out the decision of voting/judge.ts: vote, keep
 // waiting, or stop with an error. voting/DESIGN.md explains why.
 
+import { assert } from "#base";
 import { hexId, type Member, type Membership, parseMembers, votersOf } from "#cluster";
 import type { Environment } from "#config";
 import type { PeerAddress, PeerStatus } from "#peer";
@@ -212,6 +213,7 @@ export class VotingRight implements BackgroundTask {
   }
 
   private decide(): void {
+    assert(!this.isDecided, "the right to vote is decided twice");
     const decision = judge(this.evidence, this.responses, this.timeouts);
     if (decision.do === "vote") return this.grant(decision);
     if (decision.do === "refuse") return this.reject(decision, this.known);

@@ -5,6 +5,7 @@
 // The decision is a pure function of the member's own state, its peers' responses and the time since startup.
 // tasks/voting-right.ts polls the peers and carries out the decision.
 
+import { assert } from "#base";
 import { hexId } from "#cluster";
 import type { PeerStatus } from "#peer";
 import type { MemberId } from "#proto";
@@ -89,6 +90,7 @@ export type Responses = ReadonlyMap<MemberId, PeerStatus>;
  * timeouts.
  */
 export function judge(own: Evidence, responses: Responses, timeouts: number): Decision {
+  assert(own.committedAtStart.index <= own.lastAtStart.index, "the log ends before its commit index");
   const rejection = rejectionOf(own, responses, timeouts);
   if (rejection !== undefined) return rejection;
   const witnesses = new Map([...responses].filter(([, response]) => !hasDiverged(own, response)));
