@@ -6,7 +6,7 @@
 // could end a line or change how a terminal displays it.
 
 import { createHash } from "node:crypto";
-import { sequenceLength, utf8 } from "#base";
+import { copyInto, hexId, sequenceLength, utf8 } from "#base";
 import { AUDIT_KEY_BYTES_MAX, AUDIT_NAME_BYTES_MAX } from "../limits.js";
 
 const QUOTE = 0x22;
@@ -15,8 +15,6 @@ const KEY_FIELD = new Uint8Array(utf8(',"key":'));
 const HEX = utf8("0123456789abcdef");
 /** The size of an escaped byte in JSON, in which its backslash is doubled. */
 const ESCAPE_BYTES = 5;
-/** Up to this size, a loop copies faster than creating a view. */
-const LOOP_BYTES_MAX = 64;
 const INT32_MAX = 0x7fffffff;
 
 /** The ranges of control characters, line separators, bidirectional controls and zero-width characters. */
@@ -45,12 +43,9 @@ export class LineWriter {
 
   /** Appends `bytes[start, end)`, which are already encoded. */
   copy(bytes: Uint8Array, start: number, end: number): void {
-    if (end - start > LOOP_BYTES_MAX) return this.encoded(bytes.subarray(start, end));
     this.reserve(end - start);
-    const { buf } = this;
-    let at = this.length;
-    for (let i = start; i < end; i++) buf[at++] = bytes[i];
-    this.length = at;
+    copyInto(this.buf, this.length, bytes, start, end);
+    this.length += end - start;
   }
 
   /** Closes the object and the line. */
@@ -101,7 +96,7 @@ export class LineWriter {
 
   /** Appends a member or lease ID in hex, as etcdctl prints it. */
   id(field: string, id: bigint): void {
-    this.word(field, BigInt.asUintN(64, id).toString(16));
+    this.word(field, hexId(id));
   }
 
   range(key: Uint8Array, rangeEnd?: Uint8Array): void {
