@@ -78,11 +78,44 @@ test("a stalled connection holds up no other one, and gets no more itself", () =
   const [stalled, other] = [connect(budget, "a"), connect(budget, "a")];
   const requests = [stalled, stalled, other].map((connection) => new Reservation(connection));
   for (const request of requests) claim(request, CONNECTION_SERVING_BYTES, () => {});
-  expect(requests.map(({ isServing }) => isServing)).toEqual([true, false, false]);
+  expect(requests.map(({ state }) => state)).toEqual(["serving", "claiming", "claiming"]);
   stalled.setStalled(true);
-  expect(requests.map(({ isServing }) => isServing)).toEqual([true, false, true]);
+  expect(requests.map(({ state }) => state)).toEqual(["serving", "claiming", "serving"]);
 });
 
 test("giving back more than was taken is a panic", () => {
   expect(() => connect(new MemoryBudget(), "a").giveBack(1)).toThrow(Panic);
+});
+
+const STEPS = {
+  hold: (request: Reservation) => request.hold(10),
+  reserve: (request: Reservation) => request.reserve(20),
+  claim: (request: Reservation) => request.claim(20, () => {}),
+  withdraw: (request: Reservation) => request.withdraw(),
+  release: (request: Reservation) => request.release(),
+};
+
+// Each outcome is the state, the waiting bytes and the serving bytes after one of the steps, in their order.
+test.each<[(keyof typeof STEPS)[], string[]]>([
+  [[], ["waiting 10 0", "serving 0 20", "claiming 0 0", "panic", "free 0 0"]],
+  [["hold"], ["waiting 10 0", "serving 0 20", "claiming 10 0", "panic", "free 0 0"]],
+  [
+    ["hold", "claim"],
+    ["claiming 10 0", "panic", "panic", "waiting 10 0", "free 0 0"],
+  ],
+  [["reserve"], ["waiting 10 0", "serving 0 20", "panic", "panic", "free 0 0"]],
+])("the transitions of a reservation after %j, while the budget is full", (before, outcomes) => {
+  for (const [i, [name, step]] of Object.entries(STEPS).entries()) {
+    const budget = new MemoryBudget();
+    new Reservation(connect(budget, "other")).reserve(2 * budget.serving.limit);
+    const memory = connect(budget, "a");
+    const request = new Reservation(memory);
+    for (const earlier of before) STEPS[earlier](request);
+    if (outcomes[i] === "panic") expect(() => step(request), name).toThrow(Panic);
+    else {
+      step(request);
+      expect(`${request.state} ${memory.waiting.bytes} ${memory.serving.bytes}`, name).toBe(outcomes[i]);
+      expect(memory.claims.has(request), name).toBe(request.state === "claiming");
+    }
+  }
 });

@@ -108,7 +108,7 @@ export class ConnectionMemory {
 
   private grantOldest(): void {
     const [[reservation, { bytes, onGranted }]] = this.claims;
-    this.claims.delete(reservation);
+    reservation.withdraw();
     this.budget.claimants.charge(this.owner.account, bytes);
     reservation.reserve(bytes);
     this.awaitTurn();
@@ -116,16 +116,25 @@ export class ConnectionMemory {
   }
 }
 
-/** The memory of one request. */
+/**
+ * The memory of one request. `release` makes it free from every state.
+ *
+ *   state     counts as  hold      reserve  claim                withdraw
+ *   free      nothing    waiting   serving  serving or claiming  -
+ *   waiting   waiting    waiting   serving  serving or claiming  -
+ *   claiming  waiting    claiming  -        -                    waiting
+ *   serving   serving    waiting   serving  -                    -
+ */
 export class Reservation {
+  state: "free" | "waiting" | "claiming" | "serving" = "free";
   bytes = 0;
-  isServing = false;
 
   constructor(private readonly memory: ConnectionMemory) {}
 
   /** Counts the request as waiting, with this size. Returns false if it has grown, and should be rejected. */
   hold(bytes: number): boolean {
-    if (this.isServing) this.release();
+    if (this.state === "serving") this.release();
+    if (this.state === "free") this.state = "waiting";
     const more = bytes - this.bytes;
     const isAdmitted = more <= 0 || this.memory.waiting.admits(more);
     if (more !== 0) this.memory.waiting.add(more);
@@ -135,37 +144,41 @@ export class Reservation {
 
   /** Counts the request as being served, with this size, even if the budget is full. */
   reserve(bytes: number): void {
-    if (!this.isServing) this.hold(0);
+    assert(this.state !== "claiming", "a request that has claimed its memory waits for its turn");
+    if (this.state === "waiting") this.release();
     assert(bytes >= this.bytes, "a reservation does not shrink");
     this.memory.serving.add(bytes - this.bytes);
     this.bytes = bytes;
-    this.isServing = true;
+    this.state = "serving";
   }
 
   /** Reserves the memory and returns true, or else does so in the connection's turn and calls `onGranted`. */
   claim(bytes: number, onGranted: () => void): boolean {
-    const { memory } = this;
-    assert(!this.isServing, "a request does not wait for the class that it is in");
+    const { memory, state } = this;
+    assert(state === "free" || state === "waiting", "a request claims its memory once");
     if (memory.claims.size === 0 && memory.admits(bytes)) {
       this.reserve(bytes);
       return true;
     }
+    this.state = "claiming";
     memory.claims.set(this, { bytes, onGranted });
     memory.awaitTurn();
     return false;
   }
 
   withdraw(): void {
+    assert(this.state === "claiming", "only a pending claim is withdrawn");
     this.memory.claims.delete(this);
+    this.state = "waiting";
   }
 
   /** Gives back the memory, and withdraws a claim. */
   release(): void {
-    const { bytes, isServing, memory } = this;
+    const { bytes, memory, state } = this;
+    if (state === "claiming") this.withdraw();
     this.bytes = 0;
-    this.isServing = false;
-    if (isServing) return memory.giveBack(bytes);
-    this.withdraw();
-    if (bytes > 0) memory.waiting.add(-bytes);
+    this.state = "free";
+    if (state === "serving") memory.giveBack(bytes);
+    else if (bytes > 0) memory.waiting.add(-bytes);
   }
 }

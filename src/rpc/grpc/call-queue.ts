@@ -80,7 +80,7 @@ export class CallQueue {
       this.callsInFlight < BUDGETS.callsInFlight &&
       this.bytesInFlight < BUDGETS.callBytesInFlight &&
       (this.unreservedBytes < BUDGETS.smallMessageBytes ||
-        call.reservation.isServing ||
+        call.reservation.state === "serving" ||
         this.memory.serving.admits(memoryOf(call)))
     );
   }
@@ -100,7 +100,7 @@ export class CallQueue {
   add(call: QueuedCall): boolean {
     const { reservation } = call;
     const overtakes = this.mayOvertake(call);
-    if (!reservation.isServing) {
+    if (reservation.state !== "serving") {
       call.unclaimedBytes = call.messageBytes;
       const isSpared = overtakes || (this.isShort && call.messageBytes <= BUDGETS.smallMessageBytes);
       if (!call.isCompressed && this.memory.admits(memoryOf(call))) reservation.reserve(memoryOf(call));
@@ -142,7 +142,7 @@ export class CallQueue {
     if (call.method.isUrgent) this.urgentInFlight += by;
     this.callsInFlight += by;
     this.bytesInFlight += by * call.messageBytes;
-    if (call.reservation.isServing) return;
+    if (call.reservation.state === "serving") return;
     if (by === 1 && this.memory.serving.admits(memoryOf(call))) call.reservation.reserve(memoryOf(call));
     else this.unreservedBytes += by * memoryOf(call);
     assert(this.unreservedBytes >= 0, "a call leaves the class in which it was dispatched");

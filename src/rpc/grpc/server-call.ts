@@ -557,7 +557,7 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
     const { owner, reservation, upload } = this;
     if (upload !== undefined)
       return upload.onArrived(Math.max(length, BUDGETS.smallMessageBytes) + BUDGETS.callOverheadBytes);
-    if (reservation.isServing || reservation.hold(bytes.length + BUDGETS.callOverheadBytes)) return;
+    if (reservation.state === "serving" || reservation.hold(bytes.length + BUDGETS.callOverheadBytes)) return;
     // A renewal or another small message may happen to span two frames.
     if (need <= BUDGETS.urgentCallBytes || owner.assemblyBytes <= BUDGETS.smallMessageBytes) return;
     if (this.dispatched) this.onFault(StatusCode.Unavailable, "grpc: too many bytes of unfinished messages");
