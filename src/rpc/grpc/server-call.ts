@@ -20,11 +20,10 @@ import type { CallQueue } from "./call-queue.js";
 import { OK_TRAILERS, RESPONSE_HEADERS, statusBlock } from "./grpc-status.js";
 import { GrpcStream, MESSAGE_PREFIX_BYTES, type PartialMessage } from "./grpc-stream.js";
 import type { Metadata } from "./metadata.js";
+import type { MethodSpec } from "./method.js";
 import type { RequestHead } from "./request-head.js";
 import type { InboxCall, StreamInbox } from "./stream-inbox.js";
 import { writeUnaryResponse } from "./unary-response.js";
-
-export type MethodKind = "unary" | "serverStream" | "clientStream" | "bidi";
 
 /** The optional callbacks of a streaming handler. A message view is valid only until the callback returns. */
 export interface CallObserver {
@@ -62,44 +61,10 @@ export interface CallTimer {
   onHandled(call: ServerCall, code: StatusCode, tookMs: number, text: string): void;
 }
 
-/** The counters of one method, for /metrics. */
-export class MethodStats {
-  started = 0;
-  messagesReceived = 0;
-  messagesSent = 0;
-  /** The number of finished calls, indexed by status code. */
-  readonly handled: number[] = new Array(17).fill(0);
-}
-
-export class Method {
-  /** "/service/name", as in :path. */
-  readonly path: string;
-  /**
-   * True if the handler is called with the request message, and false if it is called when the call opens.
-   */
-  readonly takesOneMessage: boolean;
-  /** Whether the method's calls count against their connection's `callsInFlight`. */
-  readonly isBounded: boolean;
-  /** Whether the method's calls overtake those in their connection's queue. */
-  isUrgent = false;
-  /** Whether its handler cleans up after a cancellation. It must still respond, to release its memory. */
-  cleansUp = false;
-  /** What a call that waits for others takes beyond its request, unless it competes. */
-  waitingBytes = 0;
-  readonly stats = new MethodStats();
+export interface Method extends MethodSpec {
+  readonly handler: Handler;
   /** Set by the metrics to measure the latency of calls. */
-  timer: CallTimer | undefined = undefined;
-  constructor(
-    readonly service: string,
-    readonly name: string,
-    readonly kind: MethodKind,
-    readonly handler: Handler,
-    readonly waitsForOthers: boolean,
-  ) {
-    this.path = `/${service}/${name}`;
-    this.takesOneMessage = kind === "unary" || kind === "serverStream";
-    this.isBounded = kind === "unary" && !waitsForOthers;
-  }
+  timer: CallTimer | undefined;
 }
 
 /** The messages of Go's gRPC for a request that cannot be decoded, on a unary call and on a stream. */

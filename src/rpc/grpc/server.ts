@@ -7,7 +7,8 @@ import { type Clock, type Logger, NODE_CLOCK, SILENT } from "#base";
 import { BUDGETS, DEFAULTS } from "../budgets.js";
 import { ConnectionGroup } from "../http2/connection-group.js";
 import { ErrorCode } from "../http2/protocol.js";
-import { type Handler, Method, type MethodKind } from "./server-call.js";
+import { type MethodKind, MethodStats } from "./method.js";
+import type { Handler, Method } from "./server-call.js";
 import { ServerConnection, type ServerConnectionOptions } from "./server-connection.js";
 
 export interface RpcServerOptions extends ServerConnectionOptions {
@@ -59,7 +60,21 @@ export class RpcServer {
     handler: Handler,
     waitsForOthers = false,
   ): Method {
-    const method = new Method(service, name, kind, handler, waitsForOthers);
+    const method: Method = {
+      service,
+      name,
+      path: `/${service}/${name}`,
+      kind,
+      handler,
+      waitsForOthers,
+      takesOneMessage: kind === "unary" || kind === "serverStream",
+      isBounded: kind === "unary" && !waitsForOthers,
+      isUrgent: false,
+      cleansUp: false,
+      waitingBytes: 0,
+      stats: new MethodStats(),
+      timer: undefined,
+    };
     this.methods.set(method.path, method);
     return method;
   }
