@@ -4,11 +4,9 @@
 
 import { copyBytes, isAlone } from "#base";
 import { StatusCode } from "#proto";
-import { BUDGETS } from "../budgets.js";
-import type { Http2Connection } from "../http2/connection.js";
 import { ErrorCode } from "../http2/protocol.js";
 import { CallStatus, RpcStatusError, statusOfReset } from "./call-status.js";
-import { GrpcStream } from "./grpc-stream.js";
+import { type GrpcConnection, GrpcStream } from "./grpc-stream.js";
 import type { ResponseHead } from "./response-head.js";
 
 export interface ClientObserver {
@@ -27,12 +25,11 @@ export class ClientCall extends GrpcStream {
   private held = false;
 
   constructor(
-    private readonly owner: Http2Connection & { readonly maxSendBytes: number },
+    connection: GrpcConnection,
     id: number,
     private readonly observer: ClientObserver,
-    maxReceiveBytes: number,
   ) {
-    super(owner, id, maxReceiveBytes);
+    super(connection, id);
   }
 
   /**
@@ -42,24 +39,22 @@ export class ClientCall extends GrpcStream {
    */
   send(message: Uint8Array, start = 0, end = message.length): boolean {
     if (this.ended || this.localClosed || this.closed) return false;
-    if (end - start > this.owner.maxSendBytes) {
-      const sizes = `${end - start} vs. ${this.owner.maxSendBytes}`;
+    if (end - start > this.connection.maxSendBytes) {
+      const sizes = `${end - start} vs. ${this.connection.maxSendBytes}`;
       this.abort(StatusCode.ResourceExhausted, `trying to send message larger than max (${sizes})`);
       return false;
     }
-    this.owner.group.counters.messageBytesSent += end - start;
+    this.connection.group.counters.messageBytesSent += end - start;
     this.writeMessage(message, start, end);
-    if (this.closed || this.queuedBytes < BUDGETS.streamQueueHighBytes) return !this.closed;
-    this.owesDrain = true;
-    return false;
+    return !this.closed && this.hasRoom();
   }
 
   /** Half-closes the call: no more messages will be sent. */
   end(): void {
     if (this.localClosed || this.closed) return;
     this.localClosed = true;
-    this.owner.sender.end(this, "end-data");
-    this.owner.touch();
+    this.connection.sender.end(this, "end-data");
+    this.connection.touch();
   }
 
   /** Resets the stream, and ends the call with the status Canceled. */
@@ -80,7 +75,7 @@ export class ClientCall extends GrpcStream {
 
   release(): void {
     this.held = false;
-    this.owner.replenishStreamWindow(this);
+    this.connection.replenishStreamWindow(this);
   }
 
   // -- for the transport --------------------------------------------------------------------------------
@@ -88,11 +83,12 @@ export class ClientCall extends GrpcStream {
   /** Handles the response headers or the trailers. */
   onHead(head: ResponseHead, last: boolean): void {
     if (head.malformed !== undefined) {
-      return this.owner.streamError(this, ErrorCode.ProtocolError, head.malformed);
+      return this.connection.streamError(this, ErrorCode.ProtocolError, head.malformed);
     }
     if (last) this.remoteClosed = true;
     if (this.head !== undefined || (last && head.grpcStatus >= 0)) {
-      if (!last) return this.owner.streamError(this, ErrorCode.ProtocolError, "trailers without END_STREAM");
+      if (!last)
+        return this.connection.streamError(this, ErrorCode.ProtocolError, "trailers without END_STREAM");
       return this.finish(
         this.partial === undefined ? head.status() : new CallStatus(StatusCode.Internal, "unexpected EOF"),
       );
@@ -107,7 +103,7 @@ export class ClientCall extends GrpcStream {
 
   override receiveData(buf: Buffer, start: number, end: number, last: boolean): void {
     if (this.head === undefined) {
-      return this.owner.streamError(this, ErrorCode.ProtocolError, "DATA before the response headers");
+      return this.connection.streamError(this, ErrorCode.ProtocolError, "DATA before the response headers");
     }
     super.receiveData(buf, start, end, last);
   }
@@ -124,7 +120,7 @@ export class ClientCall extends GrpcStream {
 
   /** Called when a GOAWAY excludes this stream, which means that the server has not processed it. */
   onUnprocessed(reason: string): void {
-    this.owner.resetStream(this, ErrorCode.Cancel);
+    this.connection.resetStream(this, ErrorCode.Cancel);
     this.conclude(new CallStatus(StatusCode.Unavailable, reason, undefined, true));
   }
 
@@ -137,7 +133,7 @@ export class ClientCall extends GrpcStream {
   }
 
   override onSent(): void {
-    if (this.remoteClosed && !this.closed) this.owner.forget(this);
+    if (this.remoteClosed && !this.closed) this.connection.forget(this);
   }
 
   protected override get replenishes(): boolean {
@@ -156,15 +152,15 @@ export class ClientCall extends GrpcStream {
   /** Resets the stream, and ends the call with a status that the client generated. */
   private abort(code: StatusCode, text: string): void {
     if (this.ended) return;
-    this.owner.resetStream(this, ErrorCode.Cancel);
+    this.connection.resetStream(this, ErrorCode.Cancel);
     this.conclude(new CallStatus(code, text));
   }
 
   /** Ends the call because the server has finished. Request bytes that are still queued are dropped. */
   private finish(status: CallStatus): void {
     if (!this.closed) {
-      if (this.localClosed && !this.hasQueued && this.remoteClosed) this.owner.forget(this);
-      else this.owner.resetStream(this, this.remoteClosed ? ErrorCode.NoError : ErrorCode.Cancel);
+      if (this.localClosed && !this.hasQueued && this.remoteClosed) this.connection.forget(this);
+      else this.connection.resetStream(this, this.remoteClosed ? ErrorCode.NoError : ErrorCode.Cancel);
     }
     this.conclude(status);
   }

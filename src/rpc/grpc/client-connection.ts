@@ -46,6 +46,7 @@ const NO_METADATA: CallMetadata = [];
 
 export class ClientConnection extends Http2Connection {
   protected override readonly reader: FrameReader = new IncomingFrames(this, false).reader;
+  readonly maxReceiveBytes: number;
   readonly maxSendBytes: number;
   /** Called once the server's SETTINGS have arrived. */
   onUsable: (() => void) | undefined = undefined;
@@ -75,6 +76,7 @@ export class ClientConnection extends Http2Connection {
     private readonly options: ClientConnectionOptions,
   ) {
     super(socket, group);
+    this.maxReceiveBytes = options.maxReceiveBytes;
     this.maxSendBytes = options.maxSendBytes;
     this.keepalive = new Keepalive(options.keepaliveTimeMs, options.keepaliveTimeoutMs, false);
     const at = this.out.reserve(PREFACE.length);
@@ -185,7 +187,7 @@ export class ClientConnection extends Http2Connection {
     const id = this.nextStreamId;
     this.nextStreamId += 2;
     this.lastStreamId = id;
-    const call = new ClientCall(this, id, observer, this.options.maxReceiveBytes);
+    const call = new ClientCall(this, id, observer);
     this.streams.add(call);
     if (this.isBackground && this.streams.size === 1) this.socket.ref();
     this.group.counters.streamsOpened++;

@@ -21,7 +21,13 @@ import { gunzipMessage } from "./gunzip.js";
 /** Bodies of at least this size are queued without a copy. */
 const KEPT_BODY_BYTES = 8 * 1024;
 
-export abstract class GrpcStream extends Http2Stream {
+/** A connection with limits on the size of a message. */
+export interface GrpcConnection extends Http2Connection {
+  readonly maxReceiveBytes: number;
+  readonly maxSendBytes: number;
+}
+
+export abstract class GrpcStream<Connection extends GrpcConnection = GrpcConnection> extends Http2Stream {
   /** The number of complete messages received. */
   messagesReceived = 0;
   /** The call has ended for its owner. Further messages are dropped, and nothing can be sent. */
@@ -32,9 +38,8 @@ export abstract class GrpcStream extends Http2Stream {
   partial: PartialMessage | undefined = undefined;
 
   constructor(
-    private readonly connection: Http2Connection,
+    protected readonly connection: Connection,
     id: number,
-    private readonly maxReceiveBytes: number,
   ) {
     super(id);
   }
@@ -58,7 +63,7 @@ export abstract class GrpcStream extends Http2Stream {
     if (this.partial !== undefined) pos = this.continuePartial(buf, start, end, this.partial);
     while (this.partial === undefined && end - pos >= MESSAGE_PREFIX_BYTES && this.wantsMessages) {
       const length = readUint32(buf, pos + 1);
-      if (length > this.maxReceiveBytes || length > end - pos - MESSAGE_PREFIX_BYTES) break;
+      if (length > this.connection.maxReceiveBytes || length > end - pos - MESSAGE_PREFIX_BYTES) break;
       const message = new Uint8Array(buf.buffer, buf.byteOffset + pos + MESSAGE_PREFIX_BYTES, length);
       this.deliver(buf[pos], message);
       pos += MESSAGE_PREFIX_BYTES + length;
@@ -87,8 +92,8 @@ export abstract class GrpcStream extends Http2Stream {
     let pos = partial.append(buf, start, end);
     if (!partial.bodyExpected && partial.length === MESSAGE_PREFIX_BYTES) {
       const length = readUint32(partial.bytes, 1);
-      if (length > this.maxReceiveBytes) {
-        const sizes = `${length} vs. ${this.maxReceiveBytes}`;
+      if (length > this.connection.maxReceiveBytes) {
+        const sizes = `${length} vs. ${this.connection.maxReceiveBytes}`;
         this.failReceive(`grpc: received message larger than max (${sizes})`);
         return end;
       }
@@ -131,7 +136,7 @@ export abstract class GrpcStream extends Http2Stream {
 
   /** Decompresses a message. Returns undefined if that has failed the call. */
   protected decompress(packed: Uint8Array): Uint8Array | undefined {
-    const message = gunzipMessage(packed, this.encoding, this.maxReceiveBytes);
+    const message = gunzipMessage(packed, this.encoding, this.connection.maxReceiveBytes);
     if (!(message instanceof Uint8Array)) return void this.onFault(message.code, message.message);
     this.connection.group.counters.messageBytesReceived += message.length;
     return message;
@@ -153,6 +158,13 @@ export abstract class GrpcStream extends Http2Stream {
       if (body.length > 0) copyInto(buf, bodyAt, body, 0, body.length);
     } else this.writeInParts(head, start, end, body);
     this.connection.touch();
+  }
+
+  /** Returns false if the writer must wait, in which case `onDrained` will follow. */
+  protected hasRoom(): boolean {
+    if (this.queuedBytes < BUDGETS.streamQueueHighBytes) return true;
+    this.owesDrain = true;
+    return false;
   }
 
   /** Writes the prefix of a message whose `size` bytes follow through `writeBytes`. */

@@ -8,22 +8,18 @@
 // call first, it is marked as `cancelled`, and anything that the handler does with it afterwards has no
 // effect.
 
-import { assert, EMPTY_BYTES, errorStack, errorText, Panic, WireError } from "#base";
+import { EMPTY_BYTES, errorStack, errorText, Panic, WireError } from "#base";
 import { type ConnectionMemory, type Intake, Reservation, Upload, type UploadOwner } from "#fairness";
-import { ErrRequestMemory, messageTooLarge, type RpcError, StatusCode } from "#proto";
+import { ErrRequestMemory, StatusCode } from "#proto";
 import { BUDGETS } from "../budgets.js";
-import type { Http2Connection } from "../http2/connection.js";
-import { writeHeaders } from "../http2/frame-writer.js";
-import { ErrorCode } from "../http2/protocol.js";
-import type { CallAudit, CallMeter, CallOrigin, ConnectionSlot } from "./call-meter.js";
+import type { CallAudit, CallOrigin, ConnectionSlot } from "./call-meter.js";
 import type { CallQueue } from "./call-queue.js";
-import { OK_TRAILERS, RESPONSE_HEADERS, statusBlock } from "./grpc-status.js";
-import { GrpcStream, MESSAGE_PREFIX_BYTES, type PartialMessage } from "./grpc-stream.js";
+import type { GrpcConnection, PartialMessage } from "./grpc-stream.js";
 import type { Metadata } from "./metadata.js";
 import type { MethodSpec } from "./method.js";
 import type { RequestHead } from "./request-head.js";
+import { ResponseWriter } from "./response-writer.js";
 import type { InboxCall, StreamInbox } from "./stream-inbox.js";
-import { writeUnaryResponse } from "./unary-response.js";
 
 /** The optional callbacks of a streaming handler. A message view is valid only until the callback returns. */
 export interface CallObserver {
@@ -72,15 +68,13 @@ const UNMARSHAL_UNARY = "grpc: error unmarshalling request";
 const UNMARSHAL_STREAM = "grpc: failed to unmarshal the received message";
 
 /** The part of `ServerConnection` that a call uses. */
-interface CallOwner extends Http2Connection, ConnectionSlot {
+interface CallOwner extends GrpcConnection, ConnectionSlot {
   readonly relay: object | undefined;
   readonly memory: ConnectionMemory;
   readonly intake: Intake;
   readonly queue: CallQueue;
   readonly hasMuchUnread: boolean;
   readonly inbox: StreamInbox;
-  readonly maxReceiveBytes: number;
-  readonly maxSendBytes: number;
   readonly commonName: string | undefined;
   readonly origin: CallOrigin | undefined;
   readonly onPanic: ((panic: Panic) => void) | undefined;
@@ -89,7 +83,7 @@ interface CallOwner extends Http2Connection, ConnectionSlot {
   countHead(head: RequestHead, by: 1 | -1): number;
 }
 
-export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
+export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall, UploadOwner {
   /** Free for use by the handler. */
   context: unknown = undefined;
   /**
@@ -97,14 +91,10 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
    * metrics.
    */
   agreedMs = 0;
-  /** Set by the handler to measure what the call costs. */
-  meter: CallMeter | undefined = undefined;
   /** Set by the handler to tell the log what the request is about. */
   subject: Uint8Array | undefined = undefined;
   /** Set by the handler to learn how the call ends. */
   audit: CallAudit | undefined = undefined;
-  /** The total size of the messages sent so far. */
-  sentBytes = 0;
   /** The callbacks of a streaming handler. A unary handler may set it to learn of a cancellation. */
   observer: CallObserver | undefined = undefined;
   /** The call's deadline on the server's clock, or Infinity if it has none. */
@@ -130,43 +120,40 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
   readonly reservation: Reservation;
   /** Set for a large request. */
   private upload: Upload | undefined = undefined;
-  private headersSent = false;
-  /** How many bytes are still missing from a response that `beginReply` has begun. */
-  private pieceBytesLeft = 0;
   /** When the chunk that opened the call was read, on the server's clock. */
   readonly beganMs: number;
   readonly metadata: Metadata;
 
   constructor(
-    private readonly owner: CallOwner,
+    connection: CallOwner,
     id: number,
-    readonly method: Method,
+    override readonly method: Method,
     private readonly head: RequestHead,
   ) {
-    super(owner, id, owner.maxReceiveBytes);
-    this.reservation = new Reservation(owner.memory);
+    super(connection, id);
+    this.reservation = new Reservation(connection.memory);
     this.encoding = head.encoding;
     this.contentLeft = head.contentLength;
-    this.beganMs = owner.receivedMs;
+    this.beganMs = connection.receivedMs;
     this.metadata = head.metadata;
-    if (head.timeoutMs >= 0) this.deadline = owner.group.clock.now() + head.timeoutMs;
+    if (head.timeoutMs >= 0) this.deadline = connection.group.clock.now() + head.timeoutMs;
   }
 
   /** The client's address, as `host:port`. */
   get remote(): string {
-    return this.owner.remote;
+    return this.connection.remote;
   }
 
   /** The same object for all calls of one connection. */
   get connectionSlot(): ConnectionSlot {
-    return this.owner;
+    return this.connection;
   }
 
   /**
    * The server address that the client connected to. It is undefined for a Unix socket or a lost connection.
    */
   get local(): { readonly host: string; readonly port: number } | undefined {
-    const { localAddress: host, localPort: port } = this.owner.socket;
+    const { localAddress: host, localPort: port } = this.connection.socket;
     return host === undefined || port === undefined ? undefined : { host, port };
   }
 
@@ -174,150 +161,23 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
    * The common name in the client's verified certificate: "" if it has none, undefined without a certificate.
    */
   get commonName(): string | undefined {
-    return this.owner.commonName;
+    return this.connection.commonName;
   }
 
   get origin(): CallOrigin | undefined {
-    return this.owner.origin;
+    return this.connection.origin;
   }
 
   // -- for the handler ----------------------------------------------------------------------------------
 
-  /** Completes a unary call with `message[start, end)` and OK. The bytes are copied before this returns. */
-  reply(message: Uint8Array, start = 0, end = message.length): void {
+  override reply(message: Uint8Array, start = 0, end = message.length): void {
     if (this.method.cleansUp) this.reservation.release();
-    if (this.ended) return;
-    const size = end - start;
-    const { maxSendBytes, sender } = this.owner;
-    const { out } = sender;
-    const total = MESSAGE_PREFIX_BYTES + size;
-    if (this.headersSent || out.owesTableUpdate || total > sender.sendable(this) || size > maxSendBytes) {
-      this.send(message, start, end);
-      return this.end();
-    }
-    this.countSent(size);
-    writeUnaryResponse(out, this.id, message, start, end);
-    sender.countSent(this, total);
-    this.close(StatusCode.OK, "");
-    this.leaveTable();
-    this.owner.touch();
+    super.reply(message, start, end);
   }
 
-  /**
-   * Like `reply`, but does not copy the message, which must not change until `giveBack` is called. `giveBack`
-   * is never called if the call ends before the message is sent.
-   */
-  replyLent(message: Uint8Array, giveBack: () => void): void {
-    if (!this.beginMessage(message.length)) return;
-    this.writePrefix(message.length);
-    this.owner.sender.enqueue(this, message, giveBack);
-    this.finish(StatusCode.OK, OK_TRAILERS);
-  }
-
-  /**
-   * Sends one message of a streaming response. The bytes are copied before this returns.
-   * @returns false if the call is over, or if the handler should wait for onDrain. Further messages are still
-   *   queued in the latter case.
-   */
-  send(message: Uint8Array, start = 0, end = message.length): boolean {
-    return this.sendWithBody(message, start, end, EMPTY_BYTES);
-  }
-
-  /**
-   * Like `send`, for the message that consists of `head[start, end)` followed by `body`. The body is not
-   * copied, so that many calls can share it, and must never change.
-   */
-  sendWithBody(head: Uint8Array, start: number, end: number, body: Uint8Array): boolean {
-    if (!this.beginMessage(end - start + body.length)) return false;
-    this.writeMessage(head, start, end, body);
-    return this.hasRoom;
-  }
-
-  /**
-   * Begins a unary response that is too large to build in memory. Its `length` bytes follow through
-   * `writePiece`, and the last of them completes the call. The handler must set `observer` first, for onDrain
-   * and onCancel. Until the last byte it may still `fail`, in which case the client receives no message.
-   */
-  beginReply(length: number): void {
-    if (!this.beginMessage(length)) return;
-    this.pieceBytesLeft = length;
-    this.writePrefix(length);
-    if (length === 0) this.finish(StatusCode.OK, OK_TRAILERS);
-  }
-
-  /**
-   * Writes the next bytes of the response that `beginReply` has begun. They are copied before this returns.
-   * @returns false if the call is over, or if the handler must wait for onDrain before it continues
-   */
-  writePiece(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
-    if (this.ended) return false;
-    assert(end - start <= this.pieceBytesLeft, "a reply in pieces is not longer than announced");
-    this.pieceBytesLeft -= end - start;
-    this.writeBytes(bytes, start, end);
-    this.owner.touch();
-    if (this.pieceBytesLeft === 0) this.finish(StatusCode.OK, OK_TRAILERS);
-    return this.hasRoom;
-  }
-
-  /**
-   * Counts a message and sends the response headers. Returns false if the call is over or the message too
-   * large.
-   */
-  private beginMessage(size: number): boolean {
-    if (this.ended) return false;
-    if (size > this.owner.maxSendBytes) {
-      this.failWith(messageTooLarge(size, this.owner.maxSendBytes));
-      return false;
-    }
-    this.countSent(size);
-    this.sendHeaders();
-    return true;
-  }
-
-  private countSent(size: number): void {
-    this.method.stats.messagesSent++;
-    this.owner.group.counters.messageBytesSent += size;
-    this.sentBytes += size;
-    this.meter?.onSent(size);
-  }
-
-  /** False if the handler must wait, in which case onDrain will follow. */
-  private get hasRoom(): boolean {
-    if (this.ended) return false;
-    if (this.queuedBytes < BUDGETS.streamQueueHighBytes) return true;
-    this.owesDrain = true;
-    return false;
-  }
-
-  /** Sends the response headers ahead of the first message. */
-  sendHeaders(): void {
-    if (this.headersSent || this.ended) return;
-    this.headersSent = true;
-    writeHeaders(this.owner.out, this.id, RESPONSE_HEADERS, false);
-    this.owner.touch();
-  }
-
-  /** Ends a streaming call with OK. */
-  end(): void {
-    if (this.ended) return;
-    this.sendHeaders();
-    this.finish(StatusCode.OK, OK_TRAILERS);
-  }
-
-  /** Ends the call with an error. */
-  fail(code: StatusCode, text: string): void {
+  override fail(code: StatusCode, text: string): void {
     if (this.method.cleansUp) this.reservation.release();
-    this.endWith(code, text);
-  }
-
-  private endWith(code: StatusCode, text: string): void {
-    if (this.ended) return;
-    const block = statusBlock(code, text, this.headersSent ? undefined : RESPONSE_HEADERS);
-    this.finish(code, block, text);
-  }
-
-  failWith(error: RpcError): void {
-    this.fail(error.code, error.message);
+    super.fail(code, text);
   }
 
   // -- for the transport --------------------------------------------------------------------------------
@@ -336,7 +196,7 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
 
   handleMessage(received: Uint8Array, isCompressed = false): void {
     if (this.ended) return;
-    const { clock } = this.owner.group;
+    const { clock } = this.connection.group;
     const beganMs = clock.now();
     const message = isCompressed ? this.decompress(received) : received;
     if (message === undefined) return;
@@ -350,18 +210,19 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
     const received = this.pending!;
     this.pending = undefined;
     const isLimited = this.deadline !== Number.POSITIVE_INFINITY;
-    const isLate = isLimited && this.deadline <= this.owner.group.clock.now();
+    const isLate = isLimited && this.deadline <= this.connection.group.clock.now();
     if (isLate) return this.onDeadline();
     const message = this.isCompressed ? this.decompress(received) : received;
     if (message === undefined) return;
     this.messageBytes = message.length;
     const hasGrown = this.isCompressed && message.length > BUDGETS.smallMessageBytes;
-    if (hasGrown && !this.reservation.hold(message.length)) return this.owner.refuse(this);
-    if (!this.method.isBounded && !this.reservation.hold(this.waitingBytes)) return this.owner.refuse(this);
+    if (hasGrown && !this.reservation.hold(message.length)) return this.connection.refuse(this);
+    if (!this.method.isBounded && !this.reservation.hold(this.waitingBytes))
+      return this.connection.refuse(this);
     this.dispatched = true;
     if (this.method.isBounded) {
       this.isInFlight = true;
-      this.owner.queue.countInFlight(1, this);
+      this.connection.queue.countInFlight(1, this);
     }
     this.callHandler(message);
     if (isLimited) this.armDeadline();
@@ -379,19 +240,19 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
 
   /** Whether the client is far behind with reading responses. `inTurn` waits until it has caught up. */
   get hasMuchUnread(): boolean {
-    return this.owner.hasMuchUnread;
+    return this.connection.hasMuchUnread;
   }
 
   /** Continues a handler that has waited, in its connection's next turn on the event loop. */
   inTurn(work: () => void): void {
-    this.owner.queue.resumed.push(() => {
+    this.connection.queue.resumed.push(() => {
       try {
         work();
       } catch (error) {
         this.onHandlerError(error);
       }
     });
-    this.owner.awaitTurn();
+    this.connection.awaitTurn();
   }
 
   /** @param message empty for a client-streaming method */
@@ -418,15 +279,15 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
    */
   private onHandlerError(error: unknown): void {
     if (error instanceof Panic) {
-      if (this.owner.onPanic === undefined) throw error;
-      this.owner.onPanic(error);
+      if (this.connection.onPanic === undefined) throw error;
+      this.connection.onPanic(error);
       return this.fail(StatusCode.Internal, "internal error");
     }
     if (error instanceof WireError) {
       const what = this.method.kind === "unary" ? UNMARSHAL_UNARY : UNMARSHAL_STREAM;
       return this.onFault(StatusCode.Internal, `${what}: ${error.message}`);
     }
-    this.owner.group.logger.error("a handler failed", {
+    this.connection.group.logger.error("a handler failed", {
       method: this.method.path,
       error: errorStack(error) ?? errorText(error),
     });
@@ -441,7 +302,7 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
    */
   override get resetCost(): number {
     if (this.served) return 0;
-    const waited = this.owner.group.clock.now() - this.beganMs;
+    const waited = this.connection.group.clock.now() - this.beganMs;
     if (this.dispatched && this.head.timeoutMs >= 0 && waited >= this.head.timeoutMs / 2) return 0;
     if (waited >= BUDGETS.lateResetMs) return BUDGETS.lateResetCost;
     return this.dispatched ? 1 : BUDGETS.earlyResetCost;
@@ -454,15 +315,15 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
   /** Arms the deadline, unless the handler has already responded. */
   armDeadline(): void {
     if (this.deadline === Number.POSITIVE_INFINITY || this.ended) return;
-    this.owner.group.deadlines.arm(this, this.deadline);
+    this.connection.group.deadlines.arm(this, this.deadline);
   }
 
   protected override onMessage(message: Uint8Array, isCompressed: boolean): void {
     this.method.stats.messagesReceived++;
-    const { owner, reservation } = this;
+    const { connection, reservation } = this;
     if (!this.method.takesOneMessage) {
       reservation.release();
-      return owner.inbox.receive(this, message, isCompressed);
+      return connection.inbox.receive(this, message, isCompressed);
     }
     this.pending = message;
     this.messageBytes = message.length;
@@ -472,7 +333,7 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
       this.upload?.close();
       reservation.release();
     } else if (this.upload?.onComplete() === false) return;
-    if (!owner.queue.add(this)) owner.refuse(this);
+    if (!connection.queue.add(this)) connection.refuse(this);
   }
 
   /** Further messages of a call that takes one are ignored, as in Go's gRPC. */
@@ -490,7 +351,7 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
   protected override onLength(partial: PartialMessage): void {
     if (!this.method.takesOneMessage || partial.need <= BUDGETS.smallMessageBytes) return;
     const bytes = partial.need + BUDGETS.callOverheadBytes;
-    if (this.owner.relay === undefined) this.upload = new Upload(this.owner.intake, this, bytes);
+    if (this.connection.relay === undefined) this.upload = new Upload(this.connection.intake, this, bytes);
     else {
       // A relay has waited for the memory of the body that it translated into this message.
       this.reservation.reserve(bytes);
@@ -505,28 +366,28 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
     partial.isExpected = this.upload?.isExpected ?? true;
     // A window that is granted ahead cannot be narrowed again.
     const aheadBytes = this.upload?.state === "reading" ? 0 : partial.need - partial.length;
-    this.owner.replenishStreamWindow(this, aheadBytes);
+    this.connection.replenishStreamWindow(this, aheadBytes);
   }
 
   onAdmitted(): void {
-    if (this.owner.queue.add(this)) this.owner.awaitTurn();
+    if (this.connection.queue.add(this)) this.connection.awaitTurn();
   }
 
   /** REFUSED_STREAM would carry no reason, and proxies turn it into other errors. */
   onRejected(): void {
-    this.owner.group.overloadLog.rejected(this.owner.account, "request memory");
+    this.connection.group.overloadLog.rejected(this.connection.account, "request memory");
     this.onFault(ErrRequestMemory.code, ErrRequestMemory.message);
   }
 
   protected override onGrown({ bytes, length, need }: PartialMessage): void {
-    const { owner, reservation, upload } = this;
+    const { connection, reservation, upload } = this;
     if (upload !== undefined)
       return upload.onArrived(Math.max(length, BUDGETS.smallMessageBytes) + BUDGETS.callOverheadBytes);
     if (reservation.state === "serving" || reservation.hold(bytes.length + BUDGETS.callOverheadBytes)) return;
     // A renewal or another small message may happen to span two frames.
-    if (need <= BUDGETS.urgentCallBytes || owner.assemblyBytes <= BUDGETS.smallMessageBytes) return;
+    if (need <= BUDGETS.urgentCallBytes || connection.assemblyBytes <= BUDGETS.smallMessageBytes) return;
     if (this.dispatched) this.onFault(StatusCode.Unavailable, "grpc: too many bytes of unfinished messages");
-    else owner.refuse(this);
+    else connection.refuse(this);
   }
 
   override receiveEnd(): void {
@@ -545,31 +406,20 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
   override onForgotten(): void {
     this.ended = true;
     if (this.partial !== undefined) this.dropPartial();
-    this.owner.countHead(this.head, -1);
+    this.connection.countHead(this.head, -1);
   }
 
   override onDeadline(): void {
     if (this.ended) return;
-    this.endWith(StatusCode.DeadlineExceeded, "context deadline exceeded");
+    // The handler has not responded, so one that cleans up keeps its memory.
+    super.fail(StatusCode.DeadlineExceeded, "context deadline exceeded");
     this.cancelled = true;
     this.notify("onCancel");
   }
 
   override onDrained(): void {
-    this.owner.replenishStreamWindow(this);
+    this.connection.replenishStreamWindow(this);
     this.notify("onDrain");
-  }
-
-  /**
-   * Called when the trailers have been sent. RST_STREAM stops a client that is still sending (RFC 9113 §8.1).
-   */
-  override onSent(): void {
-    if (!this.closed && this.localClosed && !this.hasQueued) this.leaveTable();
-  }
-
-  private leaveTable(): void {
-    if (this.remoteClosed) this.owner.forget(this);
-    else this.owner.resetStream(this, ErrorCode.NoError);
   }
 
   /** Fails the call without the handler's involvement, and notifies the handler so that it can clean up. */
@@ -585,27 +435,21 @@ export class ServerCall extends GrpcStream implements InboxCall, UploadOwner {
     this.notify("onCancel");
   }
 
-  /** Records the final status. Nothing can be sent after it. */
-  private close(code: StatusCode, text: string): void {
+  protected override close(code: StatusCode, text: string): void {
     this.localClosed = true;
     this.ended = true;
     if (this.isInFlight) {
-      const { queue } = this.owner;
+      const { queue } = this.connection;
       this.isInFlight = false;
       queue.countInFlight(-1, this);
-      if (queue.length > 0) this.owner.awaitTurn();
+      if (queue.length > 0) this.connection.awaitTurn();
     }
     const { cleansUp, stats, timer } = this.method;
     this.upload?.close();
     if (!cleansUp || !this.dispatched) this.reservation.release();
     stats.handled[code]++;
     this.audit?.onEnded(code, text);
-    if (timer !== undefined) timer.onHandled(this, code, this.owner.group.clock.now() - this.beganMs, text);
-  }
-
-  private finish(code: StatusCode, block: Buffer, text = ""): void {
-    this.close(code, text);
-    this.owner.sender.end(this, block);
-    this.owner.touch();
+    if (timer !== undefined)
+      timer.onHandled(this, code, this.connection.group.clock.now() - this.beganMs, text);
   }
 }
