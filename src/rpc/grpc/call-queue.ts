@@ -3,21 +3,21 @@
 // other calls wait here.
 //
 // A client that floods the server therefore fills only its own connections' queues. The memory of the calls
-// is counted in a budget that all clients share (fairness/memory-budget.ts).
+// is counted in a budget that all clients share (call-memory.ts).
 
 import { assert, copyBytes, isAlone, Ring } from "#base";
-import type { ConnectionMemory, MemoryBudget, Reservation } from "#fairness";
+import type { ConnectionMemory, MemoryBudget } from "#fairness";
 import { BUDGETS } from "../budgets.js";
+import type { CallMemory } from "./call-memory.js";
 import type { CallMeter } from "./call-meter.js";
 
 /** The part of `ServerCall` that the queue uses. */
 interface QueuedCall {
   pending: Uint8Array | undefined;
-  readonly isCompressed: boolean;
   readonly messageBytes: number;
   /** Its size, unless it has claimed its memory first. Only the other messages are a reason to stop reading. */
   unclaimedBytes: number;
-  readonly reservation: Reservation;
+  readonly memory: CallMemory;
   readonly ended: boolean;
   readonly method: { readonly isUrgent: boolean };
   readonly meter: CallMeter | undefined;
@@ -80,8 +80,8 @@ export class CallQueue {
       this.callsInFlight < BUDGETS.callsInFlight &&
       this.bytesInFlight < BUDGETS.callBytesInFlight &&
       (this.unreservedBytes < BUDGETS.smallMessageBytes ||
-        call.reservation.state === "serving" ||
-        this.memory.serving.admits(memoryOf(call)))
+        call.memory.isServing ||
+        this.memory.serving.admits(call.memory.bytes))
     );
   }
 
@@ -98,13 +98,11 @@ export class CallQueue {
 
   /** Queues a call. Returns false if there is no memory for it, not even to wait. */
   add(call: QueuedCall): boolean {
-    const { reservation } = call;
     const overtakes = this.mayOvertake(call);
-    if (reservation.state !== "serving") {
+    if (!call.memory.isServing) {
       call.unclaimedBytes = call.messageBytes;
       const isSpared = overtakes || (this.isShort && call.messageBytes <= BUDGETS.smallMessageBytes);
-      if (!call.isCompressed && this.memory.admits(memoryOf(call))) reservation.reserve(memoryOf(call));
-      else if (!reservation.hold(memoryOf(call)) && !isSpared) return false;
+      if (!call.memory.onQueued() && !isSpared) return false;
     }
     this.bytes += call.unclaimedBytes;
     if (overtakes) call.pending = copyBytes(call.pending!);
@@ -142,13 +140,7 @@ export class CallQueue {
     if (call.method.isUrgent) this.urgentInFlight += by;
     this.callsInFlight += by;
     this.bytesInFlight += by * call.messageBytes;
-    if (call.reservation.state === "serving") return;
-    if (by === 1 && this.memory.serving.admits(memoryOf(call))) call.reservation.reserve(memoryOf(call));
-    else this.unreservedBytes += by * memoryOf(call);
+    if (!call.memory.isServing) this.unreservedBytes += by * call.memory.bytes;
     assert(this.unreservedBytes >= 0, "a call leaves the class in which it was dispatched");
   }
-}
-
-function memoryOf({ messageBytes }: QueuedCall): number {
-  return messageBytes + BUDGETS.callOverheadBytes;
 }

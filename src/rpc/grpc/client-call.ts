@@ -145,7 +145,7 @@ export class ClientCall extends GrpcStream {
     if (message !== undefined) this.observer.onMessage(message);
   }
 
-  protected override onFault(code: StatusCode, text: string): void {
+  override onFault(code: StatusCode, text: string): void {
     this.abort(code, text);
   }
 

@@ -47,7 +47,7 @@ export abstract class GrpcStream<Connection extends GrpcConnection = GrpcConnect
   /** Receives a complete message. The view is valid only until this method returns. */
   protected abstract onMessage(message: Uint8Array, isCompressed: boolean): void;
   /** Called when the peer violates the gRPC protocol or a limit. The call must end with this status. */
-  protected abstract onFault(code: StatusCode, text: string): void;
+  abstract onFault(code: StatusCode, text: string): void;
 
   /** False while the peer does not read this stream's output. The receive window is not replenished then. */
   protected get replenishes(): boolean {

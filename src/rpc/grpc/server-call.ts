@@ -9,12 +9,12 @@
 // effect.
 
 import { EMPTY_BYTES, errorStack, errorText, Panic, WireError } from "#base";
-import { type ConnectionMemory, type Intake, Reservation, Upload, type UploadOwner } from "#fairness";
-import { ErrRequestMemory, StatusCode } from "#proto";
+import { StatusCode } from "#proto";
 import { BUDGETS } from "../budgets.js";
+import { CallMemory, type MemoryOwner } from "./call-memory.js";
 import type { CallAudit, CallOrigin, ConnectionSlot } from "./call-meter.js";
 import type { CallQueue } from "./call-queue.js";
-import type { GrpcConnection, PartialMessage } from "./grpc-stream.js";
+import type { PartialMessage } from "./grpc-stream.js";
 import type { Metadata } from "./metadata.js";
 import type { MethodSpec } from "./method.js";
 import type { RequestHead } from "./request-head.js";
@@ -68,10 +68,7 @@ const UNMARSHAL_UNARY = "grpc: error unmarshalling request";
 const UNMARSHAL_STREAM = "grpc: failed to unmarshal the received message";
 
 /** The part of `ServerConnection` that a call uses. */
-interface CallOwner extends GrpcConnection, ConnectionSlot {
-  readonly relay: object | undefined;
-  readonly memory: ConnectionMemory;
-  readonly intake: Intake;
+interface CallOwner extends MemoryOwner, ConnectionSlot {
   readonly queue: CallQueue;
   readonly hasMuchUnread: boolean;
   readonly inbox: StreamInbox;
@@ -79,11 +76,10 @@ interface CallOwner extends GrpcConnection, ConnectionSlot {
   readonly origin: CallOrigin | undefined;
   readonly onPanic: ((panic: Panic) => void) | undefined;
   awaitTurn(): void;
-  refuse(call: ServerCall): void;
   countHead(head: RequestHead, by: 1 | -1): number;
 }
 
-export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall, UploadOwner {
+export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall {
   /** Free for use by the handler. */
   context: unknown = undefined;
   /**
@@ -116,10 +112,7 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall, 
   waitingMessages = 0;
   /** The call is counted against its connection's `callsInFlight`. */
   private isInFlight = false;
-  /** The memory of the request, or of the message that a stream is receiving. */
-  readonly reservation: Reservation;
-  /** Set for a large request. */
-  private upload: Upload | undefined = undefined;
+  readonly memory: CallMemory;
   /** When the chunk that opened the call was read, on the server's clock. */
   readonly beganMs: number;
   readonly metadata: Metadata;
@@ -131,7 +124,7 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall, 
     private readonly head: RequestHead,
   ) {
     super(connection, id);
-    this.reservation = new Reservation(connection.memory);
+    this.memory = new CallMemory(connection, this);
     this.encoding = head.encoding;
     this.contentLeft = head.contentLength;
     this.beganMs = connection.receivedMs;
@@ -171,12 +164,12 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall, 
   // -- for the handler ----------------------------------------------------------------------------------
 
   override reply(message: Uint8Array, start = 0, end = message.length): void {
-    if (this.method.cleansUp) this.reservation.release();
+    this.memory.onResponded();
     super.reply(message, start, end);
   }
 
   override fail(code: StatusCode, text: string): void {
-    if (this.method.cleansUp) this.reservation.release();
+    this.memory.onResponded();
     super.fail(code, text);
   }
 
@@ -215,10 +208,7 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall, 
     const message = this.isCompressed ? this.decompress(received) : received;
     if (message === undefined) return;
     this.messageBytes = message.length;
-    const hasGrown = this.isCompressed && message.length > BUDGETS.smallMessageBytes;
-    if (hasGrown && !this.reservation.hold(message.length)) return this.connection.refuse(this);
-    if (!this.method.isBounded && !this.reservation.hold(this.waitingBytes))
-      return this.connection.refuse(this);
+    if (!this.memory.onDispatch()) return this.connection.refuse(this);
     this.dispatched = true;
     if (this.method.isBounded) {
       this.isInFlight = true;
@@ -226,16 +216,6 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall, 
     }
     this.callHandler(message);
     if (isLimited) this.armDeadline();
-  }
-
-  /** What a call holds that stays open. A small one is free unless it competes, because it may be an Unlock. */
-  private get waitingBytes(): number {
-    const { cleansUp, waitingBytes, waitsForOthers } = this.method;
-    const isCopied = waitsForOthers && this.messageBytes > BUDGETS.urgentCallBytes;
-    return (
-      (cleansUp ? BUDGETS.competingCallBytes : waitingBytes) +
-      (isCopied ? this.messageBytes * BUDGETS.waitingCallCopies : 0)
-    );
   }
 
   /** Whether the client is far behind with reading responses. `inTurn` waits until it has caught up. */
@@ -320,20 +300,15 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall, 
 
   protected override onMessage(message: Uint8Array, isCompressed: boolean): void {
     this.method.stats.messagesReceived++;
-    const { connection, reservation } = this;
+    const { connection, memory } = this;
     if (!this.method.takesOneMessage) {
-      reservation.release();
+      memory.release();
       return connection.inbox.receive(this, message, isCompressed);
     }
     this.pending = message;
     this.messageBytes = message.length;
     this.isCompressed = isCompressed;
-    if (isCompressed) {
-      // Its real size is known only when it is dispatched.
-      this.upload?.close();
-      reservation.release();
-    } else if (this.upload?.onComplete() === false) return;
-    if (!connection.queue.add(this)) connection.refuse(this);
+    if (memory.onComplete() && !connection.queue.add(this)) connection.refuse(this);
   }
 
   /** Further messages of a call that takes one are ignored, as in Go's gRPC. */
@@ -342,52 +317,20 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall, 
   }
 
   protected override get replenishes(): boolean {
-    const { partial, upload } = this;
-    if (upload === undefined || partial === undefined) return super.replenishes;
-    if (upload.state === "reading") return partial.need - partial.length > this.receiveWindow;
-    return upload.state !== "held";
+    return !this.memory.withholdsWindow && super.replenishes;
   }
 
   protected override onLength(partial: PartialMessage): void {
-    if (!this.method.takesOneMessage || partial.need <= BUDGETS.smallMessageBytes) return;
-    const bytes = partial.need + BUDGETS.callOverheadBytes;
-    if (this.connection.relay === undefined) this.upload = new Upload(this.connection.intake, this, bytes);
-    else {
-      // A relay has waited for the memory of the body that it translated into this message.
-      this.reservation.reserve(bytes);
-      this.onResumed();
-    }
-    partial.isExpected = this.upload?.isExpected ?? true;
+    this.memory.onLength(partial);
   }
 
-  onResumed(): void {
-    const { partial } = this;
-    if (partial === undefined) return;
-    partial.isExpected = this.upload?.isExpected ?? true;
-    // A window that is granted ahead cannot be narrowed again.
-    const aheadBytes = this.upload?.state === "reading" ? 0 : partial.need - partial.length;
-    this.connection.replenishStreamWindow(this, aheadBytes);
+  protected override onGrown(partial: PartialMessage): void {
+    this.memory.onGrown(partial);
   }
 
+  /** Queues a large request that has waited for its memory. */
   onAdmitted(): void {
     if (this.connection.queue.add(this)) this.connection.awaitTurn();
-  }
-
-  /** REFUSED_STREAM would carry no reason, and proxies turn it into other errors. */
-  onRejected(): void {
-    this.connection.group.overloadLog.rejected(this.connection.account, "request memory");
-    this.onFault(ErrRequestMemory.code, ErrRequestMemory.message);
-  }
-
-  protected override onGrown({ bytes, length, need }: PartialMessage): void {
-    const { connection, reservation, upload } = this;
-    if (upload !== undefined)
-      return upload.onArrived(Math.max(length, BUDGETS.smallMessageBytes) + BUDGETS.callOverheadBytes);
-    if (reservation.state === "serving" || reservation.hold(bytes.length + BUDGETS.callOverheadBytes)) return;
-    // A renewal or another small message may happen to span two frames.
-    if (need <= BUDGETS.urgentCallBytes || connection.assemblyBytes <= BUDGETS.smallMessageBytes) return;
-    if (this.dispatched) this.onFault(StatusCode.Unavailable, "grpc: too many bytes of unfinished messages");
-    else connection.refuse(this);
   }
 
   override receiveEnd(): void {
@@ -423,7 +366,7 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall, 
   }
 
   /** Fails the call without the handler's involvement, and notifies the handler so that it can clean up. */
-  protected override onFault(code: StatusCode, text: string): void {
+  override onFault(code: StatusCode, text: string): void {
     this.fail(code, text);
     this.cancel();
   }
@@ -444,9 +387,8 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall, 
       queue.countInFlight(-1, this);
       if (queue.length > 0) this.connection.awaitTurn();
     }
-    const { cleansUp, stats, timer } = this.method;
-    this.upload?.close();
-    if (!cleansUp || !this.dispatched) this.reservation.release();
+    this.memory.onClosed();
+    const { stats, timer } = this.method;
     stats.handled[code]++;
     this.audit?.onEnded(code, text);
     if (timer !== undefined)
