@@ -1,12 +1,13 @@
-// The server side of one gRPC call, and the types that describe a method. The HTTP/2 stream, its gRPC
-// messages and the interface for the handler are a single object, so a unary call allocates no promise and no
-// closure.
+// The server side of one gRPC call, from the HEADERS frame that opens it to its final status. The HTTP/2 stream,
+// its gRPC messages and the interface for the handler are a single object, so a unary call allocates no promise
+// and no closure. Such a call takes this path:
 //
-// A HEADERS frame opens the call. For unary and server-streaming methods, the handler is called with the
-// request message; for client-streaming and bidirectional methods, it is called when the call opens. The
-// handler completes the call once, with `reply`, `end` or `fail`. If the client or the transport ends the
-// call first, it is marked as `cancelled`, and anything that the handler does with it afterwards has no
-// effect.
+//   1. onMessage  counts the request's memory (call-memory.ts), and queues it (call-queue.ts)
+//   2. dispatch   calls the handler
+//   3. reply      writes the response (response-writer.ts)
+//   4. close      gives back the memory, and records the status
+//
+// If the client or the transport ends the call first, it is marked as `cancelled`.
 
 import { EMPTY_BYTES, errorStack, errorText, Panic, WireError } from "#base";
 import { StatusCode } from "#proto";
@@ -161,42 +162,52 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall {
     return this.connection.origin;
   }
 
-  // -- for the handler ----------------------------------------------------------------------------------
+  // -- 1. the request arrives ---------------------------------------------------------------------------
 
-  override reply(message: Uint8Array, start = 0, end = message.length): void {
-    this.memory.onResponded();
-    super.reply(message, start, end);
+  /** Further messages of a call that takes one are ignored, as in Go's gRPC. */
+  protected override get wantsMessages(): boolean {
+    return !this.ended && !(this.method.takesOneMessage && this.messagesReceived > 0);
   }
 
-  override fail(code: StatusCode, text: string): void {
-    this.memory.onResponded();
-    super.fail(code, text);
+  protected override get replenishes(): boolean {
+    return !this.memory.withholdsWindow && super.replenishes;
   }
 
-  // -- for the transport --------------------------------------------------------------------------------
-
-  /** Calls the handler of a client-streaming method. */
-  dispatchOpen(): void {
-    if (this.ended) return;
-    this.dispatched = true;
-    this.callHandler(EMPTY_BYTES);
-    this.armDeadline();
+  protected override onLength(partial: PartialMessage): void {
+    this.memory.onLength(partial);
   }
 
-  onCaughtUp(): void {
-    if (this.remoteClosed && !this.ended) this.notify("onHalfClose");
+  protected override onGrown(partial: PartialMessage): void {
+    this.memory.onGrown(partial);
   }
 
-  handleMessage(received: Uint8Array, isCompressed = false): void {
-    if (this.ended) return;
-    const { clock } = this.connection.group;
-    const beganMs = clock.now();
-    const message = isCompressed ? this.decompress(received) : received;
-    if (message === undefined) return;
-    this.notify("onMessage", message);
-    this.meter?.onReceived(message.length);
-    this.meter?.onWorked(clock.now() - beganMs);
+  protected override onMessage(message: Uint8Array, isCompressed: boolean): void {
+    this.method.stats.messagesReceived++;
+    const { connection, memory } = this;
+    if (!this.method.takesOneMessage) {
+      memory.release();
+      return connection.inbox.receive(this, message, isCompressed);
+    }
+    this.pending = message;
+    this.messageBytes = message.length;
+    this.isCompressed = isCompressed;
+    if (memory.onComplete() && !connection.queue.add(this)) connection.refuse(this);
   }
+
+  /** Queues a large request that has waited for its memory. */
+  onAdmitted(): void {
+    if (this.connection.queue.add(this)) this.connection.awaitTurn();
+  }
+
+  override receiveEnd(): void {
+    if (this.ended) return this.onSent();
+    if (this.partial !== undefined) return this.onFault(StatusCode.Unknown, "unexpected EOF");
+    if (!this.method.takesOneMessage) {
+      if (this.waitingMessages === 0) this.notify("onHalfClose");
+    } else if (this.pending === undefined && !this.dispatched) this.fail(StatusCode.Unknown, "EOF");
+  }
+
+  // -- 2. the handler runs, in the connection's turn ----------------------------------------------------
 
   /** Calls the handler with the one message. */
   dispatch(): void {
@@ -218,9 +229,27 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall {
     if (isLimited) this.armDeadline();
   }
 
-  /** Whether the client is far behind with reading responses. `inTurn` waits until it has caught up. */
-  get hasMuchUnread(): boolean {
-    return this.connection.hasMuchUnread;
+  /** Calls the handler of a client-streaming method. */
+  dispatchOpen(): void {
+    if (this.ended) return;
+    this.dispatched = true;
+    this.callHandler(EMPTY_BYTES);
+    this.armDeadline();
+  }
+
+  handleMessage(received: Uint8Array, isCompressed = false): void {
+    if (this.ended) return;
+    const { clock } = this.connection.group;
+    const beganMs = clock.now();
+    const message = isCompressed ? this.decompress(received) : received;
+    if (message === undefined) return;
+    this.notify("onMessage", message);
+    this.meter?.onReceived(message.length);
+    this.meter?.onWorked(clock.now() - beganMs);
+  }
+
+  onCaughtUp(): void {
+    if (this.remoteClosed && !this.ended) this.notify("onHalfClose");
   }
 
   /** Continues a handler that has waited, in its connection's next turn on the event loop. */
@@ -274,6 +303,48 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall {
     this.onFault(StatusCode.Internal, "internal error");
   }
 
+  // -- 3. it responds (response-writer.ts) --------------------------------------------------------------
+
+  /** Whether the client is far behind with reading responses. `inTurn` waits until it has caught up. */
+  get hasMuchUnread(): boolean {
+    return this.connection.hasMuchUnread;
+  }
+
+  override get isPaced(): boolean {
+    return this.method.kind !== "unary";
+  }
+
+  override reply(message: Uint8Array, start = 0, end = message.length): void {
+    this.memory.onResponded();
+    super.reply(message, start, end);
+  }
+
+  override fail(code: StatusCode, text: string): void {
+    this.memory.onResponded();
+    super.fail(code, text);
+  }
+
+  override onDrained(): void {
+    this.connection.replenishStreamWindow(this);
+    this.notify("onDrain");
+  }
+
+  // -- 4. the call ends ---------------------------------------------------------------------------------
+
+  /** Arms the deadline, unless the handler has already responded. */
+  private armDeadline(): void {
+    if (this.deadline === Number.POSITIVE_INFINITY || this.ended) return;
+    this.connection.group.deadlines.arm(this, this.deadline);
+  }
+
+  override onDeadline(): void {
+    if (this.ended) return;
+    // The handler has not responded, so one that cleans up keeps its memory.
+    super.fail(StatusCode.DeadlineExceeded, "context deadline exceeded");
+    this.cancelled = true;
+    this.notify("onCancel");
+  }
+
   /**
    * A reset is free once half of the call's timeout has passed, because the client's deadline may have
    * expired: its timer started earlier than the server's, by the network latency and any pause of either
@@ -288,81 +359,9 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall {
     return this.dispatched ? 1 : BUDGETS.earlyResetCost;
   }
 
-  override get isPaced(): boolean {
-    return this.method.kind !== "unary";
-  }
-
-  /** Arms the deadline, unless the handler has already responded. */
-  armDeadline(): void {
-    if (this.deadline === Number.POSITIVE_INFINITY || this.ended) return;
-    this.connection.group.deadlines.arm(this, this.deadline);
-  }
-
-  protected override onMessage(message: Uint8Array, isCompressed: boolean): void {
-    this.method.stats.messagesReceived++;
-    const { connection, memory } = this;
-    if (!this.method.takesOneMessage) {
-      memory.release();
-      return connection.inbox.receive(this, message, isCompressed);
-    }
-    this.pending = message;
-    this.messageBytes = message.length;
-    this.isCompressed = isCompressed;
-    if (memory.onComplete() && !connection.queue.add(this)) connection.refuse(this);
-  }
-
-  /** Further messages of a call that takes one are ignored, as in Go's gRPC. */
-  protected override get wantsMessages(): boolean {
-    return !this.ended && !(this.method.takesOneMessage && this.messagesReceived > 0);
-  }
-
-  protected override get replenishes(): boolean {
-    return !this.memory.withholdsWindow && super.replenishes;
-  }
-
-  protected override onLength(partial: PartialMessage): void {
-    this.memory.onLength(partial);
-  }
-
-  protected override onGrown(partial: PartialMessage): void {
-    this.memory.onGrown(partial);
-  }
-
-  /** Queues a large request that has waited for its memory. */
-  onAdmitted(): void {
-    if (this.connection.queue.add(this)) this.connection.awaitTurn();
-  }
-
-  override receiveEnd(): void {
-    if (this.ended) return this.onSent();
-    if (this.partial !== undefined) return this.onFault(StatusCode.Unknown, "unexpected EOF");
-    if (!this.method.takesOneMessage) {
-      if (this.waitingMessages === 0) this.notify("onHalfClose");
-    } else if (this.pending === undefined && !this.dispatched) this.fail(StatusCode.Unknown, "EOF");
-  }
-
   override receiveReset(_code: number | undefined, _reason: string): void {
     if (!this.localClosed) this.close(StatusCode.Canceled, "");
     this.cancel();
-  }
-
-  override onForgotten(): void {
-    this.ended = true;
-    if (this.partial !== undefined) this.dropPartial();
-    this.connection.countHead(this.head, -1);
-  }
-
-  override onDeadline(): void {
-    if (this.ended) return;
-    // The handler has not responded, so one that cleans up keeps its memory.
-    super.fail(StatusCode.DeadlineExceeded, "context deadline exceeded");
-    this.cancelled = true;
-    this.notify("onCancel");
-  }
-
-  override onDrained(): void {
-    this.connection.replenishStreamWindow(this);
-    this.notify("onDrain");
   }
 
   /** Fails the call without the handler's involvement, and notifies the handler so that it can clean up. */
@@ -393,5 +392,11 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall {
     this.audit?.onEnded(code, text);
     if (timer !== undefined)
       timer.onHandled(this, code, this.connection.group.clock.now() - this.beganMs, text);
+  }
+
+  override onForgotten(): void {
+    this.ended = true;
+    this.dropPartial();
+    this.connection.countHead(this.head, -1);
   }
 }
