@@ -71,7 +71,7 @@ const UNMARSHAL_STREAM = "grpc: failed to unmarshal the received message";
 /** The part of `ServerConnection` that a call uses. */
 interface CallOwner extends MemoryOwner, ConnectionSlot {
   readonly queue: CallQueue;
-  readonly hasMuchUnread: boolean;
+  readonly stalls: { readonly hasMuchUnread: boolean };
   readonly inbox: StreamInbox;
   readonly commonName: string | undefined;
   readonly origin: CallOrigin | undefined;
@@ -307,7 +307,7 @@ export class ServerCall extends ResponseWriter<CallOwner> implements InboxCall {
 
   /** Whether the client is far behind with reading responses. `inTurn` waits until it has caught up. */
   get hasMuchUnread(): boolean {
-    return this.connection.hasMuchUnread;
+    return this.connection.stalls.hasMuchUnread;
   }
 
   override get isPaced(): boolean {

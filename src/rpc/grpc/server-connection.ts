@@ -17,7 +17,6 @@ import { literalBlock } from "../http2/hpack-encoder.js";
 import { IncomingFrames } from "../http2/incoming-frames.js";
 import { Keepalive } from "../http2/keepalive.js";
 import { ErrorCode, Setting } from "../http2/protocol.js";
-import { StallWatch } from "../http2/stall-watch.js";
 import type { Http2Stream } from "../http2/stream.js";
 import { commonNameOf } from "../x509/certificate-names.js";
 import { BridgeQueue } from "./bridge-queue.js";
@@ -28,6 +27,7 @@ import { HttpBridgeStream, isBridgeable } from "./http-bridge.js";
 import { type PingOptions, PingPolicy } from "./ping-policy.js";
 import { RequestHead } from "./request-head.js";
 import { type Method, ServerCall } from "./server-call.js";
+import { StallPolicy } from "./stall-policy.js";
 import { StreamInbox } from "./stream-inbox.js";
 
 const BAD_REQUEST = literalBlock([[":status", "400"]]);
@@ -81,9 +81,7 @@ export class ServerConnection extends Http2Connection {
   readonly memory: ConnectionMemory;
   private bridges: BridgeQueue | undefined = undefined;
   private readonly keepalive: Keepalive;
-  private readonly memoryWatch = new StallWatch(BUDGETS.socketStallMs);
-  private readonly queueWatch = new StallWatch(BUDGETS.unreadMs);
-  private sentAtSweep = 0;
+  readonly stalls: StallPolicy = new StallPolicy(this);
   private readonly pings: PingPolicy;
   readonly drain: Drain = new Drain(this);
 
@@ -288,8 +286,8 @@ export class ServerConnection extends Http2Connection {
     for (let nowMs = beginMs; this.awaitsTurn; ) {
       // Calls wait while the connection has too much unread output or too many calls in flight, and while
       // reading is paused, because their resets may not have been read yet.
-      const mayCall = !this.hasMuchUnread && !this.restsFromReading;
-      const hasBegun = inbox.length > 0 || (queue.resumed.length > 0 && !this.hasMuchUnread);
+      const mayCall = !this.stalls.hasMuchUnread && !this.restsFromReading;
+      const hasBegun = inbox.length > 0 || (queue.resumed.length > 0 && !this.stalls.hasMuchUnread);
       this.awaitsTurn = !this.stopped && (hasBegun || (mayCall && queue.hasNext));
       if (!this.awaitsTurn || nowMs >= endMs) break;
       if (hasBegun) {
@@ -341,13 +339,6 @@ export class ServerConnection extends Http2Connection {
     this.relay?.onCut();
     this.shutdown(ErrorCode.NoError, reason);
     this.destroy(reason);
-  }
-
-  get hasMuchUnread(): boolean {
-    const { pacedBytes, queuedBytes } = this.sender;
-    // An application may make a call before it reads the next message of a stream, and would wait for itself.
-    const exemptBytes = this.group.queuedBytes > BUDGETS.queuedBytesTotal ? 0 : pacedBytes;
-    return queuedBytes - exemptBytes > BUDGETS.parkCallsBytes;
   }
 
   protected override onReadingAgain(): void {
@@ -402,17 +393,10 @@ export class ServerConnection extends Http2Connection {
   }
 
   protected override onSweep(second: number): void {
-    const { hasMuchUnread: isStalled, memory, sender } = this;
     this.intake.sweep(this.wantsInput && this.wantsData);
-    memory.setStalled(isStalled);
-    const blocksOthers =
-      isStalled && this.group.memory.isTight && memory.serving.bytes + memory.waiting.bytes > 0;
-    if (this.memoryWatch.isStuck(blocksOthers, sender.bytesSent, second))
-      return this.cut("socket-stalled", "the peer holds memory that others wait for");
+    this.stalls.onSweep(second);
+    if (this.stopped) return;
     this.bridges?.onSweep();
-    const isSlow = (sender.bytesSent - this.sentAtSweep) * sweeps(BUDGETS.queueDrainMs) < sender.queuedBytes;
-    this.sentAtSweep = sender.bytesSent;
-    this.unread = this.queueWatch.isStuck(isSlow, 0, second);
     this.queue.onSweep();
     // Queued calls may be waiting for capacity that other connections have freed in the meantime.
     if (this.queue.length > 0) this.awaitTurn();
