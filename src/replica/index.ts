@@ -14,6 +14,7 @@ export {
 } from "./applied.js";
 export { installDatabaseSnapshot } from "./database-snapshots.js";
 export type { RaftDriver } from "./driver.js";
+export type { ReplicaHealth } from "./health.js";
 export { RECOVERY_TERMS, REQUEST_TIMEOUT_MS, TICK_MS, WAL_HUNG_MS } from "./limits.js";
 export type { Origin } from "./origin.js";
 export type { Links, ReplicaEnvironment, ReplicaObserver, StateMachine } from "./ports.js";

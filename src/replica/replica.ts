@@ -26,15 +26,9 @@ import { type AppliedLog, ApplyLoop } from "./apply-loop.js";
 import { Committer, type CommitterLog } from "./committer.js";
 import { prepareSnapshotTransfer, SnapshotReceiver, withholdSnapshot } from "./database-snapshots.js";
 import { type DriverHost, RaftDriver } from "./driver.js";
+import { ReplicaHealth } from "./health.js";
 import { LeaderLog } from "./leader-log.js";
-import {
-  DATABASE_HUNG_MS,
-  DATABASE_STALL_MS,
-  READS_MAX,
-  REQUEST_TIMEOUT_MS,
-  TICK_MS,
-  WAL_HUNG_MS,
-} from "./limits.js";
+import { READS_MAX, TICK_MS } from "./limits.js";
 import { type CutLog, LogSnapshots } from "./log-snapshots.js";
 import { createNode, loadLog, type Origin } from "./origin.js";
 import type { Links, ReplicaEnvironment, ReplicaObserver, StateMachine } from "./ports.js";
@@ -72,6 +66,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   /** Receives the messages of other members, and passes them on to the driver. */
   readonly writeGate: WriteGate;
   readonly applying: ApplyLoop;
+  readonly health: ReplicaHealth;
   private readonly snapshotReceiver: SnapshotReceiver;
   private readonly succession: Succession;
   private readonly leaderLog: LeaderLog;
@@ -88,10 +83,6 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   /** When the last leader was lost, by `Clock.now`; undefined while there is one. */
   private leaderLostAt: number | undefined;
   private lastLeaderTerm = Number.NaN;
-  /** For how many ticks the commit index has stayed at `quietAtIndex`, and for how many of them writes waited. */
-  private quietTicks = 0;
-  private stuckTicks = 0;
-  private quietAtIndex = 0;
   isStopped = false;
   /** The state in memory may have only some effects of an entry, so nothing more of it may be committed. */
   private abandoned = false;
@@ -127,6 +118,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
       environment,
     );
     this.applying = new ApplyLoop(state, this, environment);
+    this.health = new ReplicaHealth(this.driver, this.committer, this);
     this.snapshotReceiver = new SnapshotReceiver(origin, environment);
     this.succession = new Succession(this.driver, localId, config.electionTimeoutMs);
     this.leaderLog = new LeaderLog(localId, logger);
@@ -221,7 +213,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     caller: Uint8Array = EMPTY_BYTES,
     onlyAsLeader = false,
   ): void {
-    if (this.isOverrun) return waiter.onFailed(ErrDiskBehind);
+    if (this.health.isOverrun) return waiter.onFailed(ErrDiskBehind);
     const rejection = this.proposals.propose(operation, body, waiter, caller, onlyAsLeader);
     if (rejection === undefined) this.driver.schedule();
     else waiter.onFailed(rejection);
@@ -263,7 +255,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   read(waiter: ReadWaiter): void {
     if (this.isStopped) return waiter.onFailed(ErrStopped);
     if (waiter.requiresLeader && this.isCutOff) return waiter.onFailed(ErrNoLeader);
-    if (this.isOverrun) return waiter.onFailed(ErrDiskBehind);
+    if (this.health.isOverrun) return waiter.onFailed(ErrDiskBehind);
     if (this.readableNow) return waiter.onReady(this.environment.clock.now());
     if (this.reads.waiting >= READS_MAX) return waiter.onFailed(ErrRequestTooManyRequests);
     this.reads.add(waiter, this.environment.clock.now());
@@ -355,40 +347,6 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     if (leaderLostAt === undefined) return true;
     const { clock, config } = this.environment;
     return clock.now() - leaderLostAt < config.electionTimeoutMs / 2;
-  }
-
-  /** Whether the cluster may have committed entries long ago that this member has not applied yet. */
-  get mayBeBehind(): boolean {
-    return !this.isOnlyVoter && (!this.hasLeader || this.appliedIndex < this.driver.catchUpIndex);
-  }
-
-  /** The disk is so far behind that this member no longer follows the leader (disk-backlog.ts). */
-  get isOverrun(): boolean {
-    return this.driver.backlog.isOverrun;
-  }
-
-  /**
-   * Whether writes have waited for a request's timeout and none was committed, as when the disks of a quorum
-   * hang. Reads do not show that, because they need no disk.
-   */
-  get isStuck(): boolean {
-    return this.stuckTicks * TICK_MS >= REQUEST_TIMEOUT_MS;
-  }
-
-  /** Whether nothing was committed for a request's timeout, be it only because nobody writes. */
-  get isQuiet(): boolean {
-    return this.quietTicks * TICK_MS >= REQUEST_TIMEOUT_MS;
-  }
-
-  /** Whether a database commit has been pending for long. */
-  get isDatabaseStalled(): boolean {
-    return this.committer.pendingMs >= DATABASE_STALL_MS;
-  }
-
-  /** Writes to the WAL, and resolves to false if its disk hangs, or that of the database, which may be another. */
-  async probeDisk(): Promise<boolean> {
-    if (this.isOverrun || this.committer.pendingMs >= DATABASE_HUNG_MS) return false;
-    return this.driver.appends.probe(WAL_HUNG_MS);
   }
 
   get isLeader(): boolean {
@@ -528,20 +486,12 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.succession.onTick(nowMs);
     if (this.isCutOff) this.failWaitersThatRequireLeader();
     this.proposals.expire();
-    if (this.isOverrun) this.reads.failAll(ErrDiskBehind);
+    if (this.health.isOverrun) this.reads.failAll(ErrDiskBehind);
     this.reads.expire(nowMs);
     this.writeGate.tick(nowMs);
-    this.countStuckTicks();
+    this.health.tick();
     if (this.reads.waitingForAnswer) this.driver.schedule();
     this.observer.onTick(nowMs);
-  }
-
-  private countStuckTicks(): void {
-    const { commitIndex, last, isLeader } = this.node;
-    const areWritesWaiting = last.index > commitIndex || (isLeader && this.driver.backlog.stopsLeader);
-    this.quietTicks = commitIndex === this.quietAtIndex ? this.quietTicks + 1 : 0;
-    this.stuckTicks = areWritesWaiting && this.quietTicks > 0 ? this.stuckTicks + 1 : 0;
-    this.quietAtIndex = commitIndex;
   }
 
   setConfState(confState: ConfState): void {

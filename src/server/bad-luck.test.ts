@@ -236,9 +236,9 @@ test("the probe of the disk fails while a database commit hangs, although the WA
   vi.spyOn(life.backend, "commit").mockImplementation((...args) => thawed.then(() => commit(...args)));
   await life.put("key");
   await expect.poll(() => replica.committer.pendingMs).toBeGreaterThan(0);
-  expect(await replica.probeDisk()).toBe(true);
+  expect(await replica.health.probeDisk()).toBe(true);
   const now = vi.spyOn(NODE_CLOCK, "now").mockReturnValue(NODE_CLOCK.now() + 5000);
-  const probed = replica.probeDisk();
+  const probed = replica.health.probeDisk();
   now.mockRestore();
   expect(await probed).toBe(false);
   thaw();

@@ -23,7 +23,7 @@ export class DiskCheck {
   private readonly log: LimitedLog;
 
   constructor(
-    private readonly replica: Pick<Replica, "origin" | "probeDisk">,
+    private readonly replica: Pick<Replica, "origin" | "health">,
     private readonly fullDisk: Pick<FullDisk, "problem">,
     private readonly environment: Pick<Environment, "clock" | "logger">,
   ) {
@@ -36,7 +36,7 @@ export class DiskCheck {
       this.inspecting = undefined;
     });
     const [takesWrites, found] = await Promise.all([
-      this.replica.probeDisk(),
+      this.replica.health.probeDisk(),
       withDeadline(this.inspecting, this.environment.clock, WAL_HUNG_MS),
     ]);
     if (!takesWrites || found === undefined) return "hung";

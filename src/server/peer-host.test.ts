@@ -34,7 +34,12 @@ function hostOf(storage: MemoryLogStorage, isLearner: boolean, store = {}): Peer
     committed: { index: 1, term: 2 },
     status: () => ({ isLearner, members: [], configuration: { voters: new Set() } }),
   };
-  const replica = { appliedIndex: 1, node, driver: { storage } } as unknown as Replica;
+  const replica = {
+    health: { isStuck: false },
+    appliedIndex: 1,
+    node,
+    driver: { storage },
+  } as unknown as Replica;
   const state = { members: { member: () => undefined, list: () => [] }, store } as unknown as State;
   const unused = undefined as never;
   const history = { peerStatusFor: () => ({}) } as never;

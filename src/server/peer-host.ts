@@ -41,13 +41,13 @@ export function createPeerHost(
       ...tasks.archive,
       leaderPriority: config.leaderPriority ?? 0,
       isDiskFull: tasks.fullDisk.problem !== undefined,
-      isStuck: replica.isStuck,
+      isStuck: replica.health.isStuck,
       disconnectedFrom: disconnected.map((other) => hexId(other.id)),
     };
   };
   return {
     receive: (message) => replica.writeGate.receive(message),
-    defersAppends: () => replica.driver.backlog.isWorthWaitingFor && replica.mayBeBehind,
+    defersAppends: () => replica.driver.backlog.isWorthWaitingFor && replica.health.mayBeBehind,
     onSender: (address) => tasks.votingRight.onSender(address),
     receiveSnapshot: async (message, chunks) => {
       const v2Keys = state.discardsV2Keys ? [] : findV2Keys(message.snapshot?.data, [], clock.wallTime());
@@ -81,7 +81,7 @@ export function createPeerHost(
         isDiskHung: fault === "hung",
         isDiskFull: fault === "full",
         hasLostFiles: fault === "lost files",
-        isDatabaseStalled: replica.isDatabaseStalled,
+        isDatabaseStalled: replica.health.isDatabaseStalled,
       };
     },
     promote: async (id, _token, remote = "") => {

@@ -166,7 +166,7 @@ export class Server {
 
   onTick(nowMs: number): void {
     this.state.watch.tick(nowMs);
-    this.services.health.setOverrun(this.replica.isOverrun);
+    this.services.health.setOverrun(this.replica.health.isOverrun);
     this.tasks.all.onTick(nowMs);
     this.services.onTick(nowMs);
     this.onTurnEnd();

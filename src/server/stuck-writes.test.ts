@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { PeerStatus } from "#peer";
+import type { ReplicaHealth } from "#replica";
 import { ManualClock, turns } from "#testing";
 import { StuckWrites } from "./stuck-writes.js";
 
@@ -24,7 +25,9 @@ test.each<[string, Partial<typeof FOLLOWER>, Report, boolean, number]>([
     asked++;
     return report === "silent" ? new Promise<never>(() => {}) : (report as PeerStatus | "unsupported");
   };
-  const stuckWrites = new StuckWrites({ ...FOLLOWER, ...state }, ask, clock);
+  const member = { ...FOLLOWER, ...state };
+  const health = { isQuiet: member.isQuiet, isStuck: member.isStuck } as ReplicaHealth;
+  const stuckWrites = new StuckWrites({ ...member, health }, ask, clock);
   for (const round of [1, 2]) {
     const results = Promise.all([stuckWrites.exist(), stuckWrites.exist()]);
     await turns();

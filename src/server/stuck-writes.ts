@@ -14,15 +14,15 @@ export class StuckWrites {
   private asking: Promise<boolean> | undefined;
 
   constructor(
-    private readonly replica: Pick<Replica, "hasLeader" | "isLeader" | "isQuiet" | "isStuck" | "leader">,
+    private readonly replica: Pick<Replica, "hasLeader" | "isLeader" | "health" | "leader">,
     private readonly askPeerStatus: AskPeerStatus,
     private readonly clock: Clock,
   ) {}
 
   /** Resolves to whether writes have waited for long, here or at the leader, and none was committed. */
   async exist(): Promise<boolean> {
-    const { hasLeader, isLeader, isQuiet, isStuck } = this.replica;
-    if (isStuck || isLeader || !hasLeader || !isQuiet) return isStuck;
+    const { hasLeader, health, isLeader } = this.replica;
+    if (health.isStuck || isLeader || !hasLeader || !health.isQuiet) return health.isStuck;
     this.asking ??= this.askLeader().finally(() => {
       this.asking = undefined;
     });

@@ -21,7 +21,7 @@ export class HealthService {
     this.update();
   }
 
-  /** @param isOverrun see `Replica.isOverrun` */
+  /** @param isOverrun see `ReplicaHealth.isOverrun` */
   setOverrun(isOverrun: boolean): void {
     this.isOverrun = isOverrun;
     this.update();

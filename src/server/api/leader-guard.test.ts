@@ -7,12 +7,12 @@ const ELECTION_MS = 1000;
 
 describe("LeaderGuard", () => {
   let clock: ManualClock;
-  let leadership: { hasLeader: boolean; isOverrun: boolean };
+  let leadership: { hasLeader: boolean; health: { isOverrun: boolean } };
   let guard: LeaderGuard;
 
   beforeEach(() => {
     clock = new ManualClock();
-    leadership = { hasLeader: true, isOverrun: false };
+    leadership = { hasLeader: true, health: { isOverrun: false } };
     guard = new LeaderGuard(leadership, clock, ELECTION_MS);
   });
 

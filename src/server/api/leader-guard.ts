@@ -5,7 +5,7 @@
 
 import type { Clock } from "#base";
 import { ErrNoLeader, type RpcError } from "#proto";
-import type { Replica } from "#replica";
+import type { Replica, ReplicaHealth } from "#replica";
 
 const LEADERLESS_MAX = 3;
 
@@ -22,7 +22,7 @@ export class LeaderGuard {
 
   /** @param electionTimeoutMs the interval between two checks */
   constructor(
-    private readonly replica: Pick<Replica, "hasLeader" | "isOverrun">,
+    private readonly replica: Pick<Replica, "hasLeader"> & { health: Pick<ReplicaHealth, "isOverrun"> },
     private readonly clock: Clock,
     private readonly electionTimeoutMs: number,
   ) {}
@@ -47,7 +47,7 @@ export class LeaderGuard {
     this.isWatching = false;
     if (this.streams.size === 0) return;
     // An overrun member receives no more entries, so its watchers would wait in vain too.
-    this.leaderless = this.replica.hasLeader && !this.replica.isOverrun ? 0 : this.leaderless + 1;
+    this.leaderless = this.replica.hasLeader && !this.replica.health.isOverrun ? 0 : this.leaderless + 1;
     if (this.leaderless < LEADERLESS_MAX) return this.watch();
     for (const stream of [...this.streams]) stream.end(ErrNoLeader);
   }

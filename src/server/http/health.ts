@@ -65,8 +65,8 @@ export class HealthChecks {
 
   private async linearizableRead(ignoresWrites = false): Promise<CheckResult> {
     // All members apply a long entry at the same time, so waiting for it would take all of them out of service.
-    const { applying, mayBeBehind } = this.replica;
-    const error = await confirmed(this.replica, mayBeBehind || !applying.isMidEntry);
+    const { applying, health } = this.replica;
+    const error = await confirmed(this.replica, health.mayBeBehind || !applying.isMidEntry);
     if (error !== undefined) return error.message;
     // In etcd this read fails when the disks of a quorum hang, and load balancers rely on that.
     return !ignoresWrites && (await this.stuckWrites.exist()) ? STUCK_WRITES : this.probe();
@@ -76,7 +76,7 @@ export class HealthChecks {
   private async disk(): Promise<CheckResult> {
     const { replica } = this;
     const isFull = (replica.origin.wal.spaceProblem ?? replica.spaceProblem) !== undefined;
-    return isFull || (await replica.probeDisk()) ? undefined : "a write has not completed in time";
+    return isFull || (await replica.health.probeDisk()) ? undefined : "a write has not completed in time";
   }
 
   /**

@@ -120,7 +120,7 @@ function replicaMetrics(replica: Replica): MetricRows {
       ["etcd_server_proposals_applied_total", "Consensus proposals applied.", () => replica.appliedIndex],
       ["etcd_server_snapshot_apply_in_progress_total", "Whether a snapshot from the leader is being installed.", () => Number(statistics.isInstalling)],
       ["etcd_server_proposals_pending", "Proposals waiting for their result.", () => replica.proposals.pending],
-      ["etcd_server_writes_stuck", "Whether writes have waited for 5 s and none was committed.", () => Number(replica.isStuck)],
+      ["etcd_server_writes_stuck", "Whether writes have waited for 5 s and none was committed.", () => Number(replica.health.isStuck)],
     ],
     counters: [
       ["etcd_server_leader_changes_seen_total", "Leader changes seen.", () => statistics.leaderChanges],

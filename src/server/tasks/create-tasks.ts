@@ -106,7 +106,7 @@ export function createBackgroundTasks(
       ? undefined
       : { index: replica.appliedIndex, revision: store.currentRevision };
   const mayBeBehind = (wasPaused: boolean): boolean =>
-    replica.mayBeBehind || (wasPaused && !replica.isOnlyVoter);
+    replica.health.mayBeBehind || (wasPaused && !replica.isOnlyVoter);
   const timeline = new Timeline(
     applied,
     environment.clock,

@@ -30,8 +30,7 @@ function leaderOf(others: Other[], backlog = {}, stuck?: { ownDisk: string; lagg
     localId: 1n,
     isLeader: true,
     node,
-    isStuck: stuck !== undefined,
-    probeDisk: async () => stuck?.ownDisk !== "hangs",
+    health: { isStuck: stuck !== undefined, probeDisk: async () => stuck?.ownDisk !== "hangs" },
     links: {
       activeSince: (id: MemberId) =>
         ["unreachable", "undialable"].includes(String(others[Number(id) - 2])) ? undefined : 0,

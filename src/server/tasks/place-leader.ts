@@ -77,7 +77,7 @@ export class PlaceLeader implements BackgroundTask {
       durableIndex: node.durableIndex,
       isBacklogFull: driver.backlog.stopsLeader,
       isDiskStalled: driver.backlog.hasStalled || lacksSpace,
-      isStuck: this.replica.isStuck,
+      isStuck: this.replica.health.isStuck,
       followers: this.followers(nowMs),
       quorum: this.quorum,
     });
@@ -193,12 +193,12 @@ export class PlaceLeader implements BackgroundTask {
    * reach is presumed to work.
    */
   private electors(reason: Reason): MemberId[] {
-    const { isStuck, localId, node } = this.replica;
+    const { health, localId, node } = this.replica;
     const followers = this.followers(this.environment.clock.now());
     const matches = new Map(followers.map(({ id, match }) => [id, match])).set(localId, node.durableIndex);
     return node.confState().voters.filter((id) => {
       const match = matches.get(id);
-      return match === undefined ? isStuck : reason === "shutdown" || match >= node.last.index;
+      return match === undefined ? health.isStuck : reason === "shutdown" || match >= node.last.index;
     });
   }
 
@@ -206,7 +206,7 @@ export class PlaceLeader implements BackgroundTask {
   private async chooseWithQuorum(candidates: readonly MemberId[]): Promise<MemberId | undefined> {
     const { localId, node } = this.replica;
     const pending = this.survey();
-    const own = this.replica.probeDisk().then((works) => ({ isDiskHung: !works }));
+    const own = this.replica.health.probeDisk().then((works) => ({ isDiskHung: !works }));
     const reports = await allOf(pending.set(localId, own));
     const to = successorOfStuck({ reports, leader: localId, voters: node.confState().voters }, candidates);
     if (typeof to !== "string") return to;

@@ -29,6 +29,7 @@ class Member {
   readonly fullDisk: FullDisk;
   private readonly placeLeader: PlaceLeader;
   private readonly transfers: TransferLeadership;
+  readonly health = this;
   readonly links = {
     reaches: (id: MemberId) => this.cluster.areLinked(this.localId, id),
     activeSince: (id: MemberId) => (this.links.reaches(id) ? 0 : undefined),
