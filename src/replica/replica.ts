@@ -27,7 +27,7 @@ import { Committer, type CommitterLog } from "./committer.js";
 import { prepareSnapshotTransfer, SnapshotReceiver, withholdSnapshot } from "./database-snapshots.js";
 import { type DriverHost, RaftDriver } from "./driver.js";
 import { ReplicaHealth } from "./health.js";
-import { LeaderLog } from "./leader-log.js";
+import { LeaderChanges } from "./leader-changes.js";
 import { READS_MAX, TICK_MS } from "./limits.js";
 import { type CutLog, LogSnapshots } from "./log-snapshots.js";
 import { createNode, loadLog, type Origin } from "./origin.js";
@@ -67,9 +67,9 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   readonly writeGate: WriteGate;
   readonly applying: ApplyLoop;
   readonly health: ReplicaHealth;
+  readonly leaderChanges: LeaderChanges;
   private readonly snapshotReceiver: SnapshotReceiver;
   private readonly succession: Succession;
-  private readonly leaderLog: LeaderLog;
   private readonly ticks: Ticks;
   private readonly storage: MemoryLogStorage;
 
@@ -80,9 +80,6 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   hasInstalledSnapshot = false;
   /** This member is the only voter, so no other has to be asked. */
   isOnlyVoter = false;
-  /** When the last leader was lost, by `Clock.now`; undefined while there is one. */
-  private leaderLostAt: number | undefined;
-  private lastLeaderTerm = Number.NaN;
   isStopped = false;
   /** The state in memory may have only some effects of an entry, so nothing more of it may be committed. */
   private abandoned = false;
@@ -121,7 +118,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.health = new ReplicaHealth(this.driver, this.committer, this);
     this.snapshotReceiver = new SnapshotReceiver(origin, environment);
     this.succession = new Succession(this.driver, localId, config.electionTimeoutMs);
-    this.leaderLog = new LeaderLog(localId, logger);
+    this.leaderChanges = new LeaderChanges(this.node, origin, environment);
     this.ticks = new Ticks(clock);
     this.ticks.every(this.committer.intervalMs, () => this.committer.tick());
     this.ticks.every(config.heartbeatIntervalMs, (lateMs) => this.driver.tick(lateMs));
@@ -335,20 +332,6 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     return this.node.isCutOff;
   }
 
-  /**
-   * Whether the election that is under way began while there still was a leader, which is how a leadership
-   * transfer looks. It takes milliseconds, and the cluster may have started it by itself, so calls wait for
-   * it.
-   */
-  get isChangingLeader(): boolean {
-    const { leaderLostAt, lastLeaderTerm } = this;
-    if (this.isCutOff || this.term !== lastLeaderTerm + 1) return false;
-    // Raft forgets the leader when a message arrives, but `onLeadership` notes that only in the next turn.
-    if (leaderLostAt === undefined) return true;
-    const { clock, config } = this.environment;
-    return clock.now() - leaderLostAt < config.electionTimeoutMs / 2;
-  }
-
   get isLeader(): boolean {
     return !this.isStopped && this.node.isLeader;
   }
@@ -451,18 +434,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   }
 
   onLeadership(): void {
-    const { leader } = this.node;
-    const isElected = this.leaderLog.note(leader, this.term);
-    if (leader === NO_MEMBER) this.leaderLostAt ??= this.environment.clock.now();
-    else if (this.leaderLostAt !== undefined) {
-      this.statistics.delays.note("no leader", this.environment.clock.now() - this.leaderLostAt);
-      this.leaderLostAt = undefined;
-    }
-    if (isElected) {
-      this.lastLeaderTerm = this.term;
-      this.statistics.leaderChanges++;
-      this.proposals.onLeaderElected();
-    }
+    if (this.leaderChanges.note()) this.proposals.onLeaderElected();
     this.driver.schedule();
     if (this.isCutOff) this.failWaitersThatRequireLeader();
     this.observer.onLeadership();

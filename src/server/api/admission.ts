@@ -181,7 +181,8 @@ export class Admission {
     const count = this.requests.get(client.version) ?? this.newCount(client.version);
     if (method.kind === "unary") count.unary++;
     else count.streams++;
-    if (client.requiresLeader && !replica.hasLeader && !replica.isChangingLeader) return ErrNoLeader;
+    if (client.requiresLeader && !replica.hasLeader && !replica.leaderChanges.looksLikeTransfer)
+      return ErrNoLeader;
     if (method.access === "open" || method.access === "request") return undefined;
     return this.authorizer.rejection(call, method.access);
   }

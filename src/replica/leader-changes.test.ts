@@ -1,0 +1,52 @@
+import { expect, test } from "vitest";
+import { SILENT } from "#base";
+import type { Environment } from "#config";
+import { type MemberId, NO_MEMBER } from "#proto";
+import { ManualClock } from "#testing";
+import { LeaderChanges } from "./leader-changes.js";
+import { ReplicaStatistics } from "./statistics.js";
+
+function follow() {
+  const lines: string[] = [];
+  const clock = new ManualClock();
+  const node = { isCutOff: false, leader: NO_MEMBER, term: 0 };
+  const logger = { ...SILENT, info: (text: string) => void lines.push(text) };
+  const config = { electionTimeoutMs: 1000 } as Environment["config"];
+  const statistics = new ReplicaStatistics(clock);
+  const changes = new LeaderChanges(node, { localId: 0xa1n, statistics }, { clock, config, logger });
+  const note = (leader: MemberId, term: number): boolean => {
+    Object.assign(node, { leader, term });
+    return changes.note();
+  };
+  return { changes, clock, lines, note, statistics };
+}
+
+test("an election looks like a transfer for half a timeout after the leader was lost", () => {
+  const { changes, clock, note, statistics } = follow();
+  note(0xb2n, 2);
+  note(NO_MEMBER, 3);
+  expect(changes.looksLikeTransfer).toBe(true);
+  clock.advance(500);
+  expect(changes.looksLikeTransfer).toBe(false);
+  note(0xa1n, 3);
+  expect([statistics.leaderChanges, statistics.delays.during(1)]).toEqual([2, "no leader 500ms"]);
+});
+
+test("every leader change is logged", () => {
+  const { lines, note } = follow();
+  const isNew = [
+    note(NO_MEMBER, 1),
+    note(0xb2n, 2),
+    note(0xb2n, 2),
+    note(0xa1n, 3),
+    note(NO_MEMBER, 3),
+    note(0xa1n, 4),
+  ];
+  expect(isNew).toEqual([false, true, false, true, false, true]);
+  expect(lines).toEqual([
+    "raft.node: a1 elected leader b2 at term 2",
+    "raft.node: a1 changed leader from b2 to a1 at term 3",
+    "raft.node: a1 lost leader a1 at term 3",
+    "raft.node: a1 elected leader a1 at term 4",
+  ]);
+});
