@@ -8,10 +8,10 @@ import { describe, expect, test } from "vitest";
 import { hexOf, WireError, WireWriter } from "#base";
 import { Entry, MESSAGE_TYPE_NAMES, MessageType, RaftMessage } from "#proto";
 import { cases } from "#testing";
+import { LinkCodec } from "../sim/link-codec.js";
 import { MESSAGE_FRAMER, type MessageReader, MessageStreamReader } from "./message-stream.js";
 import { AppendFramer, AppendReader } from "./msgapp.js";
 import { rejectionOf } from "./screen.js";
-import { LinkCodec } from "./streams.js";
 
 const M1 = 0x3d2582ed70d99dffn;
 const M3 = 0x76d53ede02474069n;

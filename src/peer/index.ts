@@ -10,5 +10,5 @@ export * from "./ports.js";
 export type { ClockOffset } from "./probing.js";
 export type { CheckClient } from "./server.js";
 export type { PeerStatistics, SnapshotCounters } from "./statistics.js";
-export { LinkCodec } from "./streams.js";
+export { APPENDS, MESSAGES } from "./streams.js";
 export { writeTimeToLive } from "./time-to-live.js";

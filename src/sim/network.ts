@@ -5,12 +5,12 @@
 // break midway.
 
 import type { SeededRandom } from "#base";
-import { LinkCodec } from "#peer";
 import { type MemberId, MessageType, type RaftMessage, type SnapshotTransfer } from "#proto";
 import type { PeerLinks, Server } from "#server";
 import { EventKind } from "./event-queue.js";
 import type { Host } from "./host.js";
 import type { Life } from "./life.js";
+import { LinkCodec } from "./link-codec.js";
 import { around, type Plan } from "./plan.js";
 import { SnapshotDelivery } from "./snapshot-delivery.js";
 import type { World } from "./world.js";

@@ -3,12 +3,12 @@
 // of src/peer: a member dials a stream to each peer's URL and receives on it, sends on the streams that its
 // peers have dialed, and posts to the URL when there is none. Snapshots always go to the URL.
 
-import { LinkCodec } from "#peer";
 import type { MemberId, RaftMessage, SnapshotTransfer } from "#proto";
 import type { PeerLinks } from "#server";
 import type { JoiningHost } from "../auto-join/joining-host.js";
 import { EventKind } from "../event-queue.js";
 import type { Life } from "../life.js";
+import { LinkCodec } from "../link-codec.js";
 import type { Network } from "../network.js";
 import { SnapshotDelivery } from "../snapshot-delivery.js";
 import type { World } from "../world.js";
