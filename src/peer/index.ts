@@ -8,7 +8,6 @@ export { PROBED_PEER_STATUS_MS_MAX, RENEWAL_BATCH_MAX } from "./limits.js";
 export { Peers, type PeersOptions } from "./peers.js";
 export * from "./ports.js";
 export type { ClockOffset } from "./probing.js";
-export type { CheckClient } from "./server.js";
 export type { PeerStatistics, SnapshotCounters } from "./statistics.js";
 export { APPENDS, MESSAGES } from "./streams.js";
 export { writeTimeToLive } from "./time-to-live.js";

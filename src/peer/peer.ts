@@ -32,8 +32,6 @@ export class Peer {
   readonly id: MemberId;
   readonly statistics: PeerStatistics;
   readonly renewals: RenewalChannel;
-  /** The `Clock.now` time at which the last byte arrived from the member, or 0 if none has. */
-  lastHeardMs = 0;
   private readonly idText: string;
   private readonly urls: PeerUrls;
   private readonly activity: Activity;
@@ -237,7 +235,6 @@ export class Peer {
 
   onBytes(count: number): void {
     this.statistics.receivedBytes += count;
-    this.lastHeardMs = this.parts.clock.now();
     if (this.activeSinceMs === undefined) this.hasPosted = true;
   }
 

@@ -72,7 +72,7 @@ describe("three members", () => {
     expect(Buffer.from(appends[499].entries[0].data)).toEqual(Buffer.from([1, 2]));
     expect(three.host.received.every((m) => m.type === MessageType.App)).toBe(true);
     expect(one.peers.activeSince(two.id)).toBeGreaterThan(0);
-    expect(two.peers.lastHeard(one.id)).toBeGreaterThan(0);
+    expect(two.peers.statistics().get(one.id)?.receivedBytes).toBeGreaterThan(0);
   });
 
   test("appends wait in their stream while the receiver defers them, and heartbeats do not", async () => {

@@ -20,7 +20,7 @@ import { Peer } from "./peer.js";
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerAddress, PeerHost } from "./ports.js";
 import type { ClockOffset } from "./probing.js";
-import { type CheckClient, PeerServer } from "./server.js";
+import { PeerServer } from "./server.js";
 import { closeTransfer } from "./snapshot-sender.js";
 import type { PeerStatistics } from "./statistics.js";
 
@@ -35,7 +35,6 @@ export interface PeersOptions {
    */
   readonly readTimeoutMs?: number;
   readonly writeTimeoutMs?: number;
-  readonly checkClient?: CheckClient;
 }
 
 /** Implements the replica's `Links`. Its sending methods never block or throw, and may drop messages. */
@@ -60,7 +59,7 @@ export class Peers {
   serve(host: PeerHost): Server {
     if (this.parts !== undefined) panic("the peers are served already");
     const { identity } = this;
-    const { client, logger, checkClient, readTimeoutMs = 0, writeTimeoutMs = 0 } = this.options;
+    const { client, logger, readTimeoutMs = 0, writeTimeoutMs = 0 } = this.options;
     client.clusterHeader = identity.clusterHeader;
     client.hasStreamAt = (url) => [...this.members.values()].some((peer) => peer.hasStreamAt(url));
     client.renewalChannelAt = (urls) =>
@@ -73,7 +72,7 @@ export class Peers {
     this.parts = { identity, client, host, clock: NODE_CLOCK, logger, rejections, silence };
     this.updateMembers();
     this.scheduleHeartbeat();
-    this.http = new PeerServer(this.parts, this, checkClient).http;
+    this.http = new PeerServer(this.parts, this).http;
     return this.http;
   }
 
@@ -151,11 +150,6 @@ export class Peers {
   /** Returns what has to be added to `Clock.now` to get the time of day of each member that has told it. */
   clockOffsets(): ClockOffset[] {
     return [...this.members.values()].flatMap((peer) => peer.clockOffset ?? []);
-  }
-
-  /** Returns the `Clock.now` time at which the last byte arrived from a member, or 0 if none has. */
-  lastHeard(id: MemberId): number {
-    return this.members.get(id)?.lastHeardMs ?? 0;
   }
 
   /** Returns the counters for each remote member. */

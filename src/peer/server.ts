@@ -2,7 +2,6 @@
 // and error messages are the same as etcd's, because Go etcd members act on them.
 
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
-import type { Socket } from "node:net";
 import { Panic } from "#base";
 import { BoundedHttpServer } from "#rpc";
 import { reasonOf } from "./http-client.js";
@@ -14,12 +13,6 @@ import { probeResponse } from "./probing.js";
 import { RaftEndpoints, type Senders } from "./raft-endpoints.js";
 import { okReply, type Reply, textReply, writeReply } from "./reply.js";
 import * as handlers from "./request-handlers.js";
-
-/**
- * Checks a connection's client certificate. Returns the reason for rejecting the client, or undefined to
- * accept it.
- */
-export type CheckClient = (socket: Socket) => string | undefined;
 
 interface Exchange {
   readonly raft: RaftEndpoints;
@@ -77,7 +70,6 @@ export class PeerServer {
   constructor(
     private readonly parts: PeerParts,
     peers: Senders,
-    private readonly checkClient: CheckClient | undefined,
   ) {
     this.raft = new RaftEndpoints(parts, peers);
     // A snapshot can take arbitrarily long, so Node's request timeout is disabled. `serve` applies one to all
@@ -91,8 +83,6 @@ export class PeerServer {
   }
 
   private async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const reason = this.checkClient?.(request.socket);
-    if (reason !== undefined) throw new Error(reason);
     const path = (request.url ?? "").split("?")[0];
     const found = ROUTES.find(([, own]) => (own.endsWith("/") ? path.startsWith(own) : path === own));
     if (found === undefined) return writeReply(response, NOT_FOUND);

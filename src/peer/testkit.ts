@@ -1,6 +1,7 @@
 // Test helpers that run the member-to-member transport on the loopback interface, with a fake server behind
 // it that records what it receives.
 
+import type { IncomingMessage } from "node:http";
 import { type Logger, type Panic, SILENT } from "#base";
 import {
   ErrLeaseNotFound,
@@ -16,7 +17,6 @@ import { freePort, until } from "#testing";
 import { PeerHttpClient, type PeerTls } from "./http-client.js";
 import { Peers } from "./peers.js";
 import type { HashKv, LeaseTimeToLive, PeerAddress, PeerHost, PeerStatus, PeerVersions } from "./ports.js";
-import type { CheckClient } from "./server.js";
 
 export const CLUSTER_ID = 0x82dc13abcaaf0745n;
 
@@ -136,7 +136,7 @@ export class TestHost implements PeerHost {
 
 export interface TestMemberOptions {
   readonly tls?: { readonly client: PeerTls; readonly server: ServerTls };
-  readonly checkClient?: CheckClient;
+  readonly onRequest?: (request: IncomingMessage) => void;
   readonly version?: string;
   readonly clusterId?: bigint;
   readonly logger?: Logger;
@@ -174,13 +174,14 @@ export class TestMember {
   }
 
   async start(): Promise<void> {
-    const { tls, checkClient, version = "3.7.1", clusterId = CLUSTER_ID, logger = SILENT } = this.options;
+    const { tls, onRequest, version = "3.7.1", clusterId = CLUSTER_ID, logger = SILENT } = this.options;
     const identity = { id: this.id, clusterId, version, peerUrls: [this.url] };
     const client = new PeerHttpClient(tls?.client);
-    const peers = new Peers({ identity, client, logger, checkClient });
+    const peers = new Peers({ identity, client, logger });
     this.client = client;
     this.running = peers;
     const http = peers.serve(this.host);
+    if (onRequest !== undefined) http.on("request", onRequest);
     this.listener = new RpcListener({
       http,
       tls: tls?.server,

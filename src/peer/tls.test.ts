@@ -20,12 +20,7 @@ test("both sides present certificates, renewed ones are used, and others are rej
   const seen = new Set<string>();
   const members = await startMembers(2, {
     tls: { client: () => ({ ...shown, ca }), server: serverRules({ ...first, ca }) },
-    checkClient: (socket) => {
-      const certificate =
-        "getPeerCertificate" in socket ? (socket as TLSSocket).getPeerCertificate() : undefined;
-      seen.add(certificate?.serialNumber ?? "none");
-      return certificate?.serialNumber === undefined ? "no certificate" : undefined;
-    },
+    onRequest: ({ socket }) => seen.add((socket as TLSSocket).getPeerCertificate().serialNumber),
   });
   await connected(members);
   expect(seen.size).toBe(1);
@@ -35,7 +30,7 @@ test("both sides present certificates, renewed ones are used, and others are rej
   await two.stop();
   await two.start();
   await connected(members);
-  expect(seen.size).toBe(2);
+  expect([...seen]).toEqual([expect.any(String), expect.any(String)]);
 
   const server = serverRules({ ...foreign, ca });
   const stranger = new TestMember(3n, { tls: { client: () => ({ ...foreign, ca }), server } });
