@@ -42,8 +42,8 @@ export class Peer {
   private readonly readers: readonly StreamReader[];
   private appends: StreamWriter | undefined;
   private messages: StreamWriter | undefined;
-  /** Whether the process that reads `messages` takes renewal frames and the messages of read witnesses. */
-  private takesExtensions = false;
+  /** The same stream, if the process that reads it takes renewal frames and the messages of read witnesses. */
+  private extended: StreamWriter | undefined;
   private isClosed = false;
   /** True if the member has connected since it was last reported as gone. */
   private wasConnected = false;
@@ -102,13 +102,13 @@ export class Peer {
 
   /** Whether this is the member at `urls`, and renewal frames can travel in both directions. */
   takesRenewalsAt(urls: readonly string[]): boolean {
-    if (!this.takesExtensions || this.messages === undefined) return false;
+    if (this.extended === undefined) return false;
     return this.readers.some((reader) => reader.kind !== APPENDS && urls.some((url) => reader.isOpenAt(url)));
   }
 
   private sendRenewals(frame: RaftMessage): boolean {
-    if (!this.takesExtensions || this.messages?.write(frame) !== true) return false;
-    this.messages.flush();
+    if (this.extended?.write(frame) !== true) return false;
+    this.extended.flush();
     return true;
   }
 
@@ -120,7 +120,7 @@ export class Peer {
   /** Buffers a message for the next `flush`, or posts it if no suitable stream is open. */
   send(message: RaftMessage): void {
     // Raft does without a witness that stays silent.
-    if (isWitnessMessage(message) && (!this.takesExtensions || this.messages === undefined)) return;
+    if (isWitnessMessage(message) && this.extended === undefined) return;
     // Post large proposals, unless the member cannot be dialled, in which case the stream is the only route.
     if (this.activeSinceMs !== undefined && isBulky(message)) {
       if (!this.proposals.send(message)) this.onLoss();
@@ -180,14 +180,16 @@ export class Peer {
     (isAppends ? this.appends : this.messages)?.end();
     const writer = new StreamWriter(socket, kind.newFramer(), this.statistics, this.parts.silence.writeMs);
     if (isAppends) this.appends = writer;
-    else {
-      this.messages = writer;
-      this.takesExtensions = EXTENSIONS_HEADER in req.headers;
-      this.renewals.onStreamLost();
-    }
+    else this.setMessages(writer, EXTENSIONS_HEADER in req.headers);
     socket.once("close", () => this.onWriterClosed(writer));
     this.statistics.openStreams++;
     for (const reader of this.readers) reader.resetBackoff();
+  }
+
+  private setMessages(writer: StreamWriter | undefined, takesExtensions = false): void {
+    this.messages = writer;
+    this.extended = takesExtensions ? writer : undefined;
+    this.renewals.onStreamLost();
   }
 
   /** Closes all connections to the member. */
@@ -197,11 +199,10 @@ export class Peer {
     this.pipeline.clear();
     this.proposals.clear();
     this.snapshots.close();
-    this.renewals.onStreamLost();
     this.appends?.end();
     this.messages?.end();
     this.appends = undefined;
-    this.messages = undefined;
+    this.setMessages(undefined);
   }
 
   onStreamOpen(kind: StreamKind): void {
@@ -278,10 +279,7 @@ export class Peer {
     if (this.isClosed) return;
     if (this.appends !== writer && this.messages !== writer) return;
     if (this.appends === writer) this.appends = undefined;
-    else {
-      this.messages = undefined;
-      this.renewals.onStreamLost();
-    }
+    else this.setMessages(undefined);
     this.onLoss();
   }
 
