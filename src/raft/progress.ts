@@ -14,7 +14,7 @@
 //
 // Invariant: match < next.
 
-import { panic } from "#base";
+import { panic, Ring } from "#base";
 import type { MemberId } from "#proto";
 
 export const ProgressState = { Probe: 0, Replicate: 1, Snapshot: 2 } as const;
@@ -50,23 +50,20 @@ export class Progress {
     public isLearner: boolean,
     /** True if the member has responded since the last quorum check. Always true for the leader itself. */
     public recentActive: boolean,
-    public inflights: Inflights,
+    readonly inflights: Inflights,
   ) {}
 
   /** Resets everything for a new term: the leader probes from the end of its own log. */
-  resetForTerm(match: number, next: number, inflights: Inflights): void {
+  resetForTerm(match: number, next: number): void {
+    this.enter(ProgressState.Probe);
     this.match = match;
     this.received = 0;
     this.next = next;
     this.sentCommit = 0;
-    this.state = ProgressState.Probe;
-    this.pendingSnapshot = 0;
     this.recentActive = false;
     this.heardTick = 0;
     this.wantsAnnouncements = false;
     this.echoedTick = 0;
-    this.appendPaused = false;
-    this.inflights = inflights;
   }
 
   becomeProbe(): void {
@@ -167,16 +164,12 @@ export class Progress {
 }
 
 /**
- * The in-flight window of one follower: a ring buffer with the last index and payload size of each
- * unacknowledged append. It is limited both by count and by bytes. The append that crosses the byte limit is
- * still admitted, but the next one is not. The arrays grow on demand, because most followers have few appends
- * in flight.
+ * The in-flight window of one follower: the last index and payload size of each unacknowledged append. It is
+ * limited both by count and by bytes. The append that crosses the byte limit is still admitted, but the next one
+ * is not.
  */
 export class Inflights {
-  private indexes: number[] = [];
-  private sizes: number[] = [];
-  private start = 0;
-  private used = 0;
+  private readonly appends = new Ring<{ readonly lastIndex: number; readonly bytes: number }>(2);
   private bytes = 0;
 
   /** @param bytesMax Infinity for no limit */
@@ -186,54 +179,32 @@ export class Inflights {
   ) {}
 
   get count(): number {
-    return this.used;
+    return this.appends.length;
   }
 
   isFull(): boolean {
-    return this.used === this.countMax || this.bytes >= this.bytesMax;
+    return this.count === this.countMax || this.bytes >= this.bytesMax;
   }
 
   /** Records an append whose last entry is `lastIndex`. Calls must be in ascending index order. */
   add(lastIndex: number, bytes: number): void {
-    if (this.isFull()) panic("too many appends in flight", { count: this.used, bytes: this.bytes });
-    if (this.used === this.indexes.length) this.grow();
-    const at = (this.start + this.used) % this.indexes.length;
-    this.indexes[at] = lastIndex;
-    this.sizes[at] = bytes;
-    this.used++;
+    if (this.isFull()) panic("too many appends in flight", { count: this.count, bytes: this.bytes });
+    this.appends.push({ lastIndex, bytes });
     this.bytes += bytes;
   }
 
   /** Frees every append whose last entry is at or before `index`. */
   freeUpTo(index: number): void {
-    while (this.used > 0 && this.indexes[this.start] <= index) {
-      this.bytes -= this.sizes[this.start];
-      this.start = (this.start + 1) % this.indexes.length;
-      this.used--;
-    }
+    const { appends } = this;
+    while (appends.length > 0 && appends.peek()!.lastIndex <= index) this.bytes -= appends.shift()!.bytes;
   }
 
   reset(): void {
-    this.start = 0;
-    this.used = 0;
+    this.appends.clear();
     this.bytes = 0;
   }
 
-  private grow(): void {
-    const size = Math.min(this.countMax, Math.max(4, this.indexes.length * 2));
-    const indexes: number[] = [];
-    const sizes: number[] = [];
-    for (let i = 0; i < size; i++) {
-      const from = (this.start + i) % Math.max(1, this.indexes.length);
-      indexes.push(i < this.used ? this.indexes[from] : 0);
-      sizes.push(i < this.used ? this.sizes[from] : 0);
-    }
-    this.indexes = indexes;
-    this.sizes = sizes;
-    this.start = 0;
-  }
-
   describe(): string {
-    return this.used === 0 ? "" : `inflight=${this.used}${this.isFull() ? "[full]" : ""}`;
+    return `inflight=${this.count}${this.isFull() ? "[full]" : ""}`;
   }
 }

@@ -54,7 +54,7 @@ export class Tracker implements AckedIndexes {
   /** Resets the progress of all members for a new term. */
   resetProgress(self: MemberId, lastIndex: number): void {
     for (const member of this.members) {
-      member.resetForTerm(member.id === self ? lastIndex : 0, lastIndex + 1, this.newInflights());
+      member.resetForTerm(member.id === self ? lastIndex : 0, lastIndex + 1);
     }
   }
 
