@@ -13,7 +13,7 @@ import { isUpToDate } from "./log.js";
 import { appendEntries } from "./proposal.js";
 import { VoteResult } from "./quorum.js";
 import type { Raft } from "./raft.js";
-import { handleAppend, handleHeartbeat, handleSnapshot } from "./receive.js";
+import { handleFromLeader } from "./receive.js";
 import { broadcastAppend } from "./replication.js";
 import { Role, StepResult } from "./role.js";
 import { TRANSFER_CONTEXT } from "./vote.js";
@@ -114,17 +114,11 @@ export function stepCandidate(raft: Raft, m: RaftMessage): StepResult {
     case MessageType.Prop:
       return StepResult.ProposalDropped;
     case MessageType.App:
+    case MessageType.Heartbeat:
+    case MessageType.Snap:
       // Another member has won the election for this term (§5.2).
       raft.becomeFollower(m.term, m.from);
-      handleAppend(raft, m);
-      return StepResult.Ok;
-    case MessageType.Heartbeat:
-      raft.becomeFollower(m.term, m.from);
-      handleHeartbeat(raft, m);
-      return StepResult.Ok;
-    case MessageType.Snap:
-      raft.becomeFollower(m.term, m.from);
-      handleSnapshot(raft, m);
+      handleFromLeader(raft, m);
       return StepResult.Ok;
     case MessageType.VoteResp:
       // Ignore delayed responses that belong to the other round of this election.

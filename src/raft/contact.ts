@@ -5,7 +5,6 @@
 // partition after half of that is early enough.
 
 import { NO_MEMBER } from "#proto";
-import { VoteResult } from "./quorum.js";
 import type { Raft } from "./raft.js";
 import { Role } from "./role.js";
 
@@ -37,8 +36,7 @@ export function tickCandidateContact(raft: Raft): void {
  * Called when a candidate receives a vote response. A rejection proves contact just as a granted vote does.
  */
 export function onVoteResponse(raft: Raft): void {
-  const responded = new Map([...raft.tracker.votes.keys()].map((id) => [id, true]));
-  if (raft.tracker.configuration.voters.voteResult(responded) !== VoteResult.Won) return;
+  if (!raft.tracker.configuration.voters.isQuorum([...raft.tracker.votes.keys()])) return;
   raft.silentTicks = 0;
   raft.isCutOff = false;
 }

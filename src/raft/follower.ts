@@ -7,7 +7,7 @@ import { Campaign, hup } from "./candidate.js";
 import { ReadOnlyMode } from "./config.js";
 import type { Raft } from "./raft.js";
 import { ReadState } from "./read-queue.js";
-import { handleAppend, handleHeartbeat, handleSnapshot } from "./receive.js";
+import { handleFromLeader } from "./receive.js";
 import { StepResult } from "./role.js";
 import { askWitnesses, onOrdinaryResponse } from "./witnesses.js";
 
@@ -19,16 +19,12 @@ export function stepFollower(raft: Raft, m: RaftMessage): StepResult {
       // so it drops the proposal.
       return m.term === 0 ? forwardProposal(raft, m) : StepResult.Ok;
     case MessageType.App:
-      noteLeader(raft, m);
-      handleAppend(raft, m);
-      return StepResult.Ok;
     case MessageType.Heartbeat:
-      noteLeader(raft, m);
-      handleHeartbeat(raft, m);
-      return StepResult.Ok;
     case MessageType.Snap:
-      noteLeader(raft, m);
-      handleSnapshot(raft, m);
+      raft.electionElapsed = 0;
+      raft.leader = m.from;
+      raft.isCutOff = false;
+      handleFromLeader(raft, m);
       return StepResult.Ok;
     case MessageType.TransferLeader:
       if (raft.leader !== NO_MEMBER) forward(raft, m, m.entries);
@@ -52,12 +48,6 @@ export function stepFollower(raft: Raft, m: RaftMessage): StepResult {
     default:
       return StepResult.Ok;
   }
-}
-
-function noteLeader(raft: Raft, m: RaftMessage): void {
-  raft.electionElapsed = 0;
-  raft.leader = m.from;
-  raft.isCutOff = false;
 }
 
 /**

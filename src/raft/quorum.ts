@@ -25,11 +25,7 @@ export const UNLIMITED_INDEX = Number.MAX_SAFE_INTEGER;
 export class Majority {
   static readonly EMPTY = new Majority([]);
 
-  readonly ids: readonly MemberId[];
-
-  private constructor(sorted: readonly MemberId[]) {
-    this.ids = sorted;
-  }
+  private constructor(readonly ids: readonly MemberId[]) {}
 
   /** Creates a set from IDs in any order. Duplicates are ignored. */
   static of(ids: Iterable<MemberId>): Majority {

@@ -13,7 +13,13 @@ import type { Raft } from "./raft.js";
 import { noteReceived } from "./receipts.js";
 import { Role } from "./role.js";
 
-export function handleAppend(raft: Raft, m: RaftMessage): void {
+export function handleFromLeader(raft: Raft, m: RaftMessage): void {
+  if (m.type === MessageType.App) handleAppend(raft, m);
+  else if (m.type === MessageType.Heartbeat) handleHeartbeat(raft, m);
+  else handleSnapshot(raft, m);
+}
+
+function handleAppend(raft: Raft, m: RaftMessage): void {
   const { log } = raft;
   const { entries } = m;
   const response = new RaftMessage(MessageType.AppResp, m.from);
@@ -44,7 +50,7 @@ function rejectAppend(raft: Raft, m: RaftMessage, response: RaftMessage): void {
   response.logTerm = hint.term;
 }
 
-export function handleHeartbeat(raft: Raft, m: RaftMessage): void {
+function handleHeartbeat(raft: Raft, m: RaftMessage): void {
   if (m.index > 0 && raft.config.earlyCommit) return onAnnouncement(raft, m.index);
   // The leader never sends a commit index above what this member has acknowledged, so this cannot commit a
   // conflicting entry.
@@ -58,7 +64,7 @@ export function handleHeartbeat(raft: Raft, m: RaftMessage): void {
   raft.send(response);
 }
 
-export function handleSnapshot(raft: Raft, m: RaftMessage): void {
+function handleSnapshot(raft: Raft, m: RaftMessage): void {
   const restored = m.snapshot !== undefined && restore(raft, m.snapshot);
   const response = new RaftMessage(MessageType.AppResp, m.from);
   response.index = restored ? raft.log.lastIndex : raft.log.committed;

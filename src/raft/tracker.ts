@@ -7,9 +7,7 @@ import { panic } from "#base";
 import type { MemberId } from "#proto";
 import { Configuration } from "./configuration.js";
 import { Inflights, Progress } from "./progress.js";
-import { type AckedIndexes, VoteResult } from "./quorum.js";
-
-const NONE: readonly MemberId[] = [];
+import type { AckedIndexes, VoteResult } from "./quorum.js";
 
 export class Tracker implements AckedIndexes {
   configuration = Configuration.EMPTY;
@@ -35,7 +33,7 @@ export class Tracker implements AckedIndexes {
    * @param removed the members that the change removed. If it also added one of them again, that one counts
    *   as new.
    */
-  switchTo(configuration: Configuration, lastIndex: number, removed: readonly MemberId[] = NONE): void {
+  switchTo(configuration: Configuration, lastIndex: number, removed: readonly MemberId[] = []): void {
     const problem = configuration.problem();
     if (problem !== undefined) panic("invalid configuration", { problem, to: configuration.describe() });
     this.configuration = configuration;
@@ -69,9 +67,8 @@ export class Tracker implements AckedIndexes {
 
   /** Returns true if a quorum has responded since the leader's last check. */
   quorumActive(): boolean {
-    const active = new Map<MemberId, boolean>();
-    for (const member of this.members) if (!member.isLearner) active.set(member.id, member.recentActive);
-    return this.configuration.voters.voteResult(active) === VoteResult.Won;
+    const active = this.members.filter(({ recentActive }) => recentActive);
+    return this.configuration.voters.isQuorum(active.map(({ id }) => id));
   }
 
   private newInflights(): Inflights {
