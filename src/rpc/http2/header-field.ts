@@ -49,7 +49,7 @@ const KINDS = new Map<string, number>([
 ]);
 
 /** The size that RFC 7541 §4.1 adds to each entry's name and value. */
-export const FIELD_OVERHEAD_BYTES = 32;
+const FIELD_OVERHEAD_BYTES = 32;
 
 export class HeaderField {
   readonly kind: number;

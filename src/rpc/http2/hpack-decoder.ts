@@ -24,13 +24,6 @@ export class HeaderBlock {
   parsed: unknown = undefined;
 }
 
-class CachedBlock {
-  constructor(
-    readonly bytes: Uint8Array,
-    readonly block: HeaderBlock,
-  ) {}
-}
-
 const INTEGER_MAX = 0x0fff_ffff;
 /** Blocks longer than this are not cached. */
 const CACHED_BLOCK_BYTES = 1024;
@@ -40,9 +33,8 @@ const scratch = Buffer.allocUnsafeSlow(huffmanDecodedMax(BUDGETS.headerBlockByte
 
 export class HpackDecoder {
   readonly table = new DynamicTable();
-  private readonly cache: CachedBlock[] = [];
+  private readonly cache: { readonly bytes: Uint8Array; readonly block: HeaderBlock }[] = [];
   private cacheGeneration = 0;
-  private cacheNext = 0;
 
   // The block that is being decoded.
   private buf: Buffer = scratch;
@@ -56,7 +48,6 @@ export class HpackDecoder {
     if (this.cacheGeneration !== this.table.generation) {
       this.cacheGeneration = this.table.generation;
       this.cache.length = 0;
-      this.cacheNext = 0;
     }
     const length = end - start;
     for (const { bytes, block } of this.cache) {
@@ -154,11 +145,7 @@ export class HpackDecoder {
   private remember(buf: Buffer, start: number, end: number, block: HeaderBlock): void {
     if (end - start > CACHED_BLOCK_BYTES) return;
     // The bytes are copied, so that the cache does not pin the whole chunk in memory.
-    const entry = new CachedBlock(Uint8Array.prototype.slice.call(buf, start, end), block);
-    if (this.cache.length < BUDGETS.headerBlockCacheEntries) this.cache.push(entry);
-    else {
-      this.cache[this.cacheNext] = entry;
-      this.cacheNext = (this.cacheNext + 1) % BUDGETS.headerBlockCacheEntries;
-    }
+    this.cache.push({ bytes: Uint8Array.prototype.slice.call(buf, start, end), block });
+    if (this.cache.length > BUDGETS.headerBlockCacheEntries) this.cache.shift();
   }
 }

@@ -1,9 +1,9 @@
 // The static and dynamic tables that HPACK indexes refer to (RFC 7541 §2.3). Indexes 1 to 61 are the static
-// table. The dynamic table follows, newest entry first; it is a ring buffer, so an insertion moves no
-// entries.
+// table. The dynamic table follows, newest entry first.
 
+import { Ring } from "#base";
 import { BUDGETS } from "../budgets.js";
-import { FIELD_OVERHEAD_BYTES, HeaderField } from "./header-field.js";
+import { HeaderField } from "./header-field.js";
 
 /** RFC 7541 Appendix A. A space separates name and value. */
 const STATIC_FIELDS: readonly string[] = [
@@ -99,30 +99,19 @@ function buildStaticIndex(): Map<string, number> {
   return index;
 }
 
-/** The most entries that fit into the dynamic table, given the overhead of each. */
-const RING_SLOTS = 128;
-const RING_MASK = RING_SLOTS - 1;
-if (BUDGETS.headerTableBytes / FIELD_OVERHEAD_BYTES > RING_SLOTS)
-  throw new Error("the HPACK ring is too small");
-
 /** A dynamic table. `generation` changes whenever an index may refer to a different field than before. */
 export class DynamicTable {
   generation = 0;
-  /**
-   * The total number of insertions. The newest entry is number `inserted`, the oldest `inserted - count + 1`.
-   */
-  inserted = 0;
-  count = 0;
   bytes = 0;
   private bytesMax: number = BUDGETS.headerTableBytes;
-  private readonly slots: (HeaderField | undefined)[] = new Array(RING_SLOTS).fill(undefined);
+  /** Oldest first. */
+  readonly fields = new Ring<HeaderField>();
 
   /** Returns the field at a static or dynamic index, or undefined if there is none. */
   lookup(index: number): HeaderField | undefined {
     if (index <= STATIC_COUNT) return index === 0 ? undefined : STATIC_TABLE[index];
-    const age = index - STATIC_COUNT - 1;
-    if (age >= this.count) return undefined;
-    return this.slots[(this.inserted - age) & RING_MASK];
+    const position = this.fields.length - (index - STATIC_COUNT);
+    return position < 0 ? undefined : this.fields.peek(position);
   }
 
   /** Inserts a field and evicts old ones. A field larger than the table empties it (RFC 7541 §4.4). */
@@ -130,9 +119,7 @@ export class DynamicTable {
     this.generation++;
     this.evictTo(this.bytesMax - field.size);
     if (field.size > this.bytesMax) return;
-    this.inserted++;
-    this.slots[this.inserted & RING_MASK] = field;
-    this.count++;
+    this.fields.push(field);
     this.bytes += field.size;
   }
 
@@ -144,11 +131,6 @@ export class DynamicTable {
   }
 
   private evictTo(bytes: number): void {
-    while (this.count > 0 && this.bytes > bytes) {
-      const oldest = (this.inserted - this.count + 1) & RING_MASK;
-      this.bytes -= this.slots[oldest]!.size;
-      this.slots[oldest] = undefined;
-      this.count--;
-    }
+    while (this.fields.length > 0 && this.bytes > bytes) this.bytes -= this.fields.shift()!.size;
   }
 }

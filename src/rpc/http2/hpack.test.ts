@@ -175,7 +175,7 @@ test("literal blocks leave the table alone", () => {
     "content-type: application/grpc",
     "x-new: ä\u00ff",
   ]);
-  expect(decoder.table.count).toBe(0);
+  expect(decoder.table.fields.length).toBe(0);
 });
 
 test("any input is either decoded or rejected", () => {
