@@ -150,7 +150,7 @@ export abstract class GrpcStream<Connection extends GrpcConnection = GrpcConnect
     const { sender } = this.connection;
     const total = MESSAGE_PREFIX_BYTES + end - start + body.length;
     if (!this.hasQueued && total <= sender.sendable(this)) {
-      const at = sender.openData(this, total, 0);
+      const at = sender.openData(this, total);
       const { buf } = sender.out;
       const bodyAt = at + MESSAGE_PREFIX_BYTES + end - start;
       writePrefix(buf, at, end - start + body.length);

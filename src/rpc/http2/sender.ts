@@ -11,7 +11,7 @@
 import { assert, copyInto, Ring } from "#base";
 import { BUDGETS } from "../budgets.js";
 import type { AbuseMeter } from "./abuse.js";
-import { writeHeaders } from "./frame-writer.js";
+import { openFrame, writeHeaders } from "./frame-writer.js";
 import { type OutputBuffer, takeLargeBuffer } from "./output-buffer.js";
 import {
   DEFAULT_WINDOW_BYTES,
@@ -59,11 +59,9 @@ export class Sender {
   }
 
   /** Reserves a DATA frame with at most `sendable` bytes of payload, and returns the payload's offset. */
-  openData(stream: Http2Stream, bytes: number, flags: number): number {
-    const at = this.out.reserve(FRAME_HEADER_BYTES + bytes);
-    writeFrameHeader(this.out.buf, at, bytes, FrameType.Data, flags, stream.id);
+  openData(stream: Http2Stream, bytes: number): number {
     this.countSent(stream, bytes);
-    return at + FRAME_HEADER_BYTES;
+    return openFrame(this.out, bytes, FrameType.Data, 0, stream.id);
   }
 
   /** Accounts for one DATA frame that has been written. */
@@ -224,7 +222,7 @@ export class Sender {
     while (sent < total) {
       const bytes = Math.min(this.sendable(stream), total - sent);
       if (bytes <= 0) break;
-      const at = this.openData(stream, bytes, 0);
+      const at = this.openData(stream, bytes);
       const fromLead = Math.max(0, Math.min(bytes, lead.length - sent));
       if (fromLead > 0) copyInto(this.out.buf, at, lead, sent, sent + fromLead);
       sent += fromLead;
@@ -264,10 +262,8 @@ export class Sender {
 
   private writeEnding(stream: Http2Stream, ending: Exclude<StreamEnding, undefined>): void {
     this.framesSent++;
-    if (ending === "end-data") {
-      const at = this.out.reserve(FRAME_HEADER_BYTES);
-      writeFrameHeader(this.out.buf, at, 0, FrameType.Data, Flag.EndStream, stream.id);
-    } else writeHeaders(this.out, stream.id, ending, true);
+    if (ending === "end-data") openFrame(this.out, 0, FrameType.Data, Flag.EndStream, stream.id);
+    else writeHeaders(this.out, stream.id, ending, true);
     stream.onSent();
   }
 
