@@ -8,7 +8,7 @@ import { StatusCode } from "#proto";
 import { Http2Connection } from "../http2/connection.js";
 import type { ConnectionGroup } from "../http2/connection-group.js";
 import type { FrameReader } from "../http2/frame-reader.js";
-import { writeHeaders, writePing } from "../http2/frame-writer.js";
+import { writeHeaders } from "../http2/frame-writer.js";
 import type { HeaderBlock } from "../http2/hpack-decoder.js";
 import { type HeaderPair, literalBlock } from "../http2/hpack-encoder.js";
 import { IncomingFrames } from "../http2/incoming-frames.js";
@@ -236,11 +236,6 @@ export class ClientConnection extends Http2Connection {
     (stream as ClientCall).onHead(head, endStream);
   }
 
-  /** There is no handshake timeout here, because the caller of `dial` sets the connect timeout. */
-  protected override get handshakeSweeps(): number {
-    return Number.POSITIVE_INFINITY;
-  }
-
   /**
    * The server may still send frames for streams that were cancelled long ago. That is neither an error nor
    * charged as abuse, because thousands of responses may be in flight when all calls are cancelled at once.
@@ -249,21 +244,12 @@ export class ClientConnection extends Http2Connection {
     if (this.isIdle(streamId)) super.onFrameForClosed(streamId, what);
   }
 
-  override isIdle(streamId: number): boolean {
-    return (streamId & 1) === 0 || streamId > this.lastStreamId;
-  }
-
   protected override lastServedStreamId(): number {
     return 0;
   }
 
   override onReady(): void {
     this.onUsable?.();
-  }
-
-  override onPing(buf: Buffer, start: number): boolean {
-    writePing(this.out, true, buf, start);
-    return true;
   }
 
   override onPingAck(): void {
@@ -298,8 +284,6 @@ export class ClientConnection extends Http2Connection {
     this.becomeUnusable(reason);
     this.wakeAll();
   }
-
-  protected override onChunkEnd(): void {}
 
   override onMaxStreams(count: number): void {
     this.maxStreams = count;

@@ -11,7 +11,7 @@ import { CLOSED_BY_US } from "../http2/closed-streams.js";
 import { Http2Connection } from "../http2/connection.js";
 import { type ConnectionGroup, sweeps } from "../http2/connection-group.js";
 import type { FrameReader } from "../http2/frame-reader.js";
-import { writeHeaders, writePing, writeSettings } from "../http2/frame-writer.js";
+import { writeHeaders, writeSettings } from "../http2/frame-writer.js";
 import type { HeaderBlock } from "../http2/hpack-decoder.js";
 import { literalBlock } from "../http2/hpack-encoder.js";
 import { IncomingFrames } from "../http2/incoming-frames.js";
@@ -80,6 +80,7 @@ export class ServerConnection extends Http2Connection {
   private charged: Account | undefined = undefined;
   readonly memory: ConnectionMemory;
   private bridges: BridgeQueue | undefined = undefined;
+  private readonly openedAt = this.group.second;
   private readonly keepalive: Keepalive;
   readonly stalls: StallPolicy = new StallPolicy(this);
   private readonly pings: PingPolicy;
@@ -250,10 +251,6 @@ export class ServerConnection extends Http2Connection {
     stream.receiveReset(ErrorCode.RefusedStream, "");
   }
 
-  override isIdle(streamId: number): boolean {
-    return streamId > this.lastStreamId || (streamId & 1) === 0;
-  }
-
   // -- dispatch -----------------------------------------------------------------------------------------
 
   protected override onChunkEnd(): void {
@@ -361,8 +358,7 @@ export class ServerConnection extends Http2Connection {
 
   // -- pings --------------------------------------------------------------------------------------------
 
-  override onPing(buf: Buffer, start: number): boolean {
-    writePing(this.out, true, buf, start);
+  override allowsPing(): boolean {
     return this.pings.allows(this.group.clock.now(), this.sender.framesSent, this.streams.size);
   }
 
@@ -393,6 +389,8 @@ export class ServerConnection extends Http2Connection {
   }
 
   protected override onSweep(second: number): void {
+    if (!this.hasSettings && second - this.openedAt >= sweeps(BUDGETS.handshakeMs))
+      return this.connectionError(ErrorCode.SettingsTimeout, "no SETTINGS in time", "handshake-timeout");
     this.intake.sweep(this.wantsInput && this.wantsData);
     this.stalls.onSweep(second);
     if (this.stopped) return;

@@ -14,7 +14,6 @@ import { CLOSED_BY_PEER, CLOSED_BY_US, CLOSED_ENDED, ClosedStreams } from "./clo
 import { type ConnectionGroup, sweeps } from "./connection-group.js";
 import type { FrameReader } from "./frame-reader.js";
 import { writeGoaway, writeRstStream, writeSettings, writeWindowUpdate } from "./frame-writer.js";
-import { HeaderAssembler } from "./header-assembler.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
 import { OutputBuffer } from "./output-buffer.js";
 import { DEFAULT_WINDOW_BYTES, ErrorCode, Setting } from "./protocol.js";
@@ -24,7 +23,6 @@ import { StallWatch } from "./stall-watch.js";
 import type { Http2Stream } from "./stream.js";
 import { StreamTable } from "./stream-table.js";
 
-const HANDSHAKE_SWEEPS = sweeps(BUDGETS.handshakeMs);
 const LINGER_SWEEPS = sweeps(BUDGETS.lingerMs);
 
 /** Returns the peer's host:port, or "@" for a Unix socket, which is what Go prints for an unnamed peer. */
@@ -49,7 +47,6 @@ export abstract class Http2Connection {
   peerGone = false;
   /** The peer's first SETTINGS frame has arrived, which proves that it speaks HTTP/2. */
   hasSettings = false;
-  readonly headers = new HeaderAssembler();
   /** The connection's flow-control window: how many bytes of DATA the peer may still send. */
   receiveWindow: number = DEFAULT_WINDOW_BYTES;
   /** A stream's window is replenished once this much of it is used. */
@@ -77,7 +74,6 @@ export abstract class Http2Connection {
   private resetsInTurn = 0;
   /** Reading is paused until the next event-loop iteration. More resets may be waiting in the socket. */
   protected restsFromReading = false;
-  protected readonly openedAt: number;
   private closingAt = 0;
   private discarded = 0;
   /** The total size of the partial messages on all streams. */
@@ -94,7 +90,6 @@ export abstract class Http2Connection {
     this.out = new OutputBuffer(socket);
     this.abuse = new AbuseMeter(group.second);
     this.sender = new Sender(this.out, group, this.abuse);
-    this.openedAt = group.second;
     this.receivedAt = group.second;
     group.add(this);
     socket.setNoDelay(true);
@@ -113,10 +108,10 @@ export abstract class Http2Connection {
   protected abstract readonly reader: FrameReader;
   /** Handles a decoded header block: a server opens a stream, and a client reads headers or trailers. */
   abstract onHeaders(streamId: number, block: HeaderBlock, endStream: boolean): void;
-  /** Whether the stream with this ID has never been opened (RFC 9113 §5.1.1). */
-  abstract isIdle(streamId: number): boolean;
-  /** Acknowledges a PING. Returns false if it violates the keepalive policy. */
-  abstract onPing(buf: Buffer, start: number): boolean;
+  /** Called for each PING. Returns false if it violates the keepalive policy, which only a server has. */
+  allowsPing(): boolean {
+    return true;
+  }
   abstract onPingAck(buf: Buffer, start: number): void;
   abstract onGoaway(lastStreamId: number, code: number, debug: string): void;
   /** Called when the peer's first SETTINGS frame has arrived. */
@@ -124,15 +119,11 @@ export abstract class Http2Connection {
   /** Receives the peer's limit on concurrent streams. A server opens none, so it ignores the limit. */
   onMaxStreams(_count: number): void {}
   /** Called after all complete frames of a chunk have been processed. */
-  protected abstract onChunkEnd(): void;
+  protected onChunkEnd(): void {}
   /** The highest ID among the peer's streams that may have been processed, for GOAWAY. */
   protected abstract lastServedStreamId(): number;
   /** Called after a stream has been removed from the table. */
   protected abstract onStreamGone(): void;
-  /** How many sweeps the peer may take to send its first SETTINGS frame. */
-  protected get handshakeSweeps(): number {
-    return HANDSHAKE_SWEEPS;
-  }
   /**
    * False applies backpressure by pausing the socket. A client always reads, because a server may not read
    * until the client does.
@@ -151,6 +142,11 @@ export abstract class Http2Connection {
 
   get openStreams(): number {
     return this.streams.size;
+  }
+
+  /** Whether the stream with this ID has never been opened (RFC 9113 §5.1.1). A server opens none. */
+  isIdle(streamId: number): boolean {
+    return streamId > this.lastStreamId || (streamId & 1) === 0;
   }
 
   /** The socket whose kernel buffers hold this connection's traffic. */
@@ -450,9 +446,6 @@ export abstract class Http2Connection {
       if (unwritten > 0 && !isStuck) this.closingAt = second;
       else if (isStuck || second - this.closingAt > LINGER_SWEEPS) this.destroy("closed");
       return;
-    }
-    if (!this.hasSettings && second - this.openedAt >= this.handshakeSweeps) {
-      return this.connectionError(ErrorCode.SettingsTimeout, "no SETTINGS in time", "handshake-timeout");
     }
     this.onSweep(second, isStuck);
   }

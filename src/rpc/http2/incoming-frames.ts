@@ -12,8 +12,8 @@ import type { CutReason } from "./abuse.js";
 import { CLOSED_BY_PEER } from "./closed-streams.js";
 import type { Http2Connection } from "./connection.js";
 import { FrameReader } from "./frame-reader.js";
-import { writeSettingsAck } from "./frame-writer.js";
-import type { HeaderAssembler } from "./header-assembler.js";
+import { writePing, writeSettingsAck } from "./frame-writer.js";
+import { HeaderAssembler } from "./header-assembler.js";
 import { HpackDecoder } from "./hpack-decoder.js";
 import {
   DEFAULT_HEADER_TABLE_BYTES,
@@ -31,7 +31,7 @@ export class IncomingFrames {
   /** Splits the socket's input into frames for this object. */
   readonly reader: FrameReader;
   private readonly decoder = new HpackDecoder();
-  private readonly headers: HeaderAssembler;
+  private readonly headers = new HeaderAssembler();
   /** The peer's limit on the size of our HPACK dynamic table. */
   private tableBytesMax = DEFAULT_HEADER_TABLE_BYTES;
   /** The peer's limit on concurrent streams, if it has set one. */
@@ -42,7 +42,6 @@ export class IncomingFrames {
     private readonly isServer: boolean,
   ) {
     this.reader = new FrameReader(this, isServer);
-    this.headers = connection.headers;
   }
 
   private connectionError(code: number, detail: string, reason?: CutReason): void {
@@ -281,7 +280,8 @@ export class IncomingFrames {
     if (end - start !== 8) return this.connectionError(ErrorCode.FrameSizeError, "PING of wrong size");
     if (!this.connection.chargeIdleFrame(1)) return;
     if ((flags & Flag.Ack) !== 0) return this.connection.onPingAck(buf, start);
-    if (!this.connection.onPing(buf, start)) {
+    writePing(this.connection.out, true, buf, start);
+    if (!this.connection.allowsPing()) {
       this.connectionError(ErrorCode.EnhanceYourCalm, "too_many_pings", "too-many-pings");
     }
   }
