@@ -39,7 +39,7 @@ async function runServer(valueBytes = 50 * 1024, values = 100, inFlight = 1) {
   const listener = new RpcListener({ rpc: server });
   await listener.listen({ host: "127.0.0.1", port: 0 });
   for (const window of WINDOWS) {
-    for (const method of server.allMethods()) await measure(method.name, listener.port, window, inFlight);
+    for (const method of server.methods.values()) await measure(method.name, listener.port, window, inFlight);
   }
   server.close();
   await listener.close();

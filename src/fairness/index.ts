@@ -33,7 +33,6 @@ export {
   REQUEST_COST,
   SILENT_MS,
   THROTTLES_MAX,
-  USAGE_PERIOD_MS,
   WINDOW_MAX,
 } from "./limits.js";
 export { ConnectionMemory, MemoryBudget, Reservation } from "./memory-budget.js";

@@ -33,7 +33,7 @@ const STATUSES = STATUS_NAMES.map((name, code) => {
 
 /** Starts exporting spans for the calls that `server` handles. */
 export function traceCalls(server: RpcServer, samplesPerMillion: number, exporter: SpanExporter): void {
-  for (const method of server.allMethods()) {
+  for (const method of server.methods.values()) {
     const name = method.path.slice(1);
     const common = [attribute("rpc.system.name", "grpc"), attribute("rpc.method", name)];
     /** The existing timer, which feeds the metrics and must still be called. */

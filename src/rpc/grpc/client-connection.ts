@@ -228,12 +228,8 @@ export class ClientConnection extends Http2Connection {
     const stream = this.streams.get(streamId);
     if (stream === undefined) return this.onFrameForClosed(streamId, "HEADERS");
     if (stream.remoteClosed) return this.streamError(stream, ErrorCode.StreamClosed, "HEADERS after the end");
-    let head = block.parsed as ResponseHead | undefined;
-    if (head === undefined) {
-      head = new ResponseHead(block);
-      block.parsed = head;
-    }
-    (stream as ClientCall).onHead(head, endStream);
+    block.parsed ??= new ResponseHead(block);
+    (stream as ClientCall).onHead(block.parsed as ResponseHead, endStream);
   }
 
   /**

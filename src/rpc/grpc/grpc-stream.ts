@@ -94,7 +94,8 @@ export abstract class GrpcStream<Connection extends GrpcConnection = GrpcConnect
       const length = readUint32(partial.bytes, 1);
       if (length > this.connection.maxReceiveBytes) {
         const sizes = `${length} vs. ${this.connection.maxReceiveBytes}`;
-        this.failReceive(`grpc: received message larger than max (${sizes})`);
+        this.dropPartial();
+        this.onFault(StatusCode.ResourceExhausted, `grpc: received message larger than max (${sizes})`);
         return end;
       }
       partial.expectBody(length);
@@ -120,11 +121,6 @@ export abstract class GrpcStream<Connection extends GrpcConnection = GrpcConnect
 
   /** Called when such a message has grown, and is still incomplete. */
   protected onGrown(_partial: PartialMessage): void {}
-
-  private failReceive(text: string): void {
-    this.dropPartial();
-    this.onFault(StatusCode.ResourceExhausted, text);
-  }
 
   private deliver(flag: number, message: Uint8Array): void {
     const { abuse, group } = this.connection;

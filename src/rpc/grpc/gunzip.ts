@@ -3,30 +3,27 @@
 
 import { gunzipSync } from "node:zlib";
 import { errorText } from "#base";
-import { type RpcError, StatusCode } from "#proto";
+import { StatusCode } from "#proto";
+import { CallStatus } from "./call-status.js";
 
-/** Returns the decompressed message, or the error with which the call must fail. */
+/** Returns the decompressed message, or the status with which the call must fail. */
 export function gunzipMessage(
   message: Uint8Array,
   encoding: string,
   maxBytes: number,
-): Uint8Array | RpcError {
+): Uint8Array | CallStatus {
   if (encoding !== "gzip") {
     const text = `grpc: Decompressor is not installed for grpc-encoding ${JSON.stringify(encoding)}`;
-    return fault(StatusCode.Unimplemented, text);
+    return new CallStatus(StatusCode.Unimplemented, text);
   }
   try {
     return gunzipSync(message, { maxOutputLength: Math.max(1, maxBytes) });
   } catch (error) {
     return error instanceof RangeError
-      ? fault(
+      ? new CallStatus(
           StatusCode.ResourceExhausted,
           `grpc: received message after decompression larger than max ${maxBytes}`,
         )
-      : fault(StatusCode.Internal, `grpc: failed to decompress the message: ${errorText(error)}`);
+      : new CallStatus(StatusCode.Internal, `grpc: failed to decompress the message: ${errorText(error)}`);
   }
-}
-
-function fault(code: StatusCode, message: string): RpcError {
-  return { name: "Transport", code, message };
 }

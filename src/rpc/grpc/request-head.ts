@@ -15,10 +15,6 @@ import { Metadata } from "./metadata.js";
 const FIELD_OBJECT_BYTES = 96;
 const FIELD_REFERENCE_BYTES = 16;
 
-/** Debug messages for malformed headers. */
-const TOO_LATE = "a pseudo-header field after the fields";
-const TWICE = "a pseudo-header field occurs twice";
-
 export class RequestHead<Route = unknown> {
   readonly metadata: Metadata;
   method = "";
@@ -26,6 +22,7 @@ export class RequestHead<Route = unknown> {
   path = "";
   authority = "";
   contentType = "";
+  isGrpc = false;
   /** The timeout in milliseconds, or -1 without grpc-timeout. */
   timeoutMs = -1;
   /** The length in bytes, or -1 without content-length. */
@@ -50,10 +47,6 @@ export class RequestHead<Route = unknown> {
       if (this.malformed !== undefined) return;
     }
     this.check();
-  }
-
-  get isGrpc(): boolean {
-    return isGrpcContentType(this.contentType);
   }
 
   /** Returns the trailers-only response for an unknown path, with the message of Go's gRPC. */
@@ -113,6 +106,7 @@ export class RequestHead<Route = unknown> {
         break;
       case FieldKind.ContentType:
         this.contentType = value;
+        this.isGrpc = isGrpcContentType(value);
         break;
       case FieldKind.GrpcEncoding:
         this.encoding = value;
@@ -126,8 +120,8 @@ export class RequestHead<Route = unknown> {
   }
 
   private notePseudo(bit: number): string | undefined {
-    if (this.pseudoOver) return TOO_LATE;
-    if ((this.pseudoSeen & bit) !== 0) return TWICE;
+    if (this.pseudoOver) return "a pseudo-header field after the fields";
+    if ((this.pseudoSeen & bit) !== 0) return "a pseudo-header field occurs twice";
     this.pseudoSeen |= bit;
     return undefined;
   }

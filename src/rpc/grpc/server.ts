@@ -19,7 +19,7 @@ export interface RpcServerOptions extends ServerConnectionOptions {
 export class RpcServer {
   readonly options: RpcServerOptions;
   readonly group: ConnectionGroup;
-  /** The methods by path. */
+  /** The methods by path, in the order of their registration. */
   readonly methods = new Map<string, Method>();
   /** Decides on each new connection from the network. A rejected one is closed before anything is sent. */
   admits: (connection: ServerConnection) => boolean = () => true;
@@ -77,11 +77,6 @@ export class RpcServer {
     };
     this.methods.set(method.path, method);
     return method;
-  }
-
-  /** Returns all methods in the order of their registration. */
-  allMethods(): IterableIterator<Method> {
-    return this.methods.values();
   }
 
   /**

@@ -65,11 +65,6 @@ export class ConnectionGroup {
   private timer: Timer | undefined = undefined;
   private readonly cutLog: LimitedLog;
 
-  private readonly onSweep = (): void => {
-    this.timer = undefined;
-    this.sweep();
-  };
-
   constructor(
     readonly clock: Clock,
     readonly logger: Logger,
@@ -83,7 +78,7 @@ export class ConnectionGroup {
   add(connection: GroupedConnection): void {
     this.members.add(connection);
     this.counters.connectionsOpened++;
-    if (this.timer === undefined) this.timer = this.clock.setTimer(BUDGETS.sweepMs, this.onSweep);
+    if (this.timer === undefined) this.timer = this.clock.setTimer(BUDGETS.sweepMs, this.sweep);
   }
 
   remove(connection: GroupedConnection): void {
@@ -150,16 +145,17 @@ export class ConnectionGroup {
     this.cutLog.warn("closed a misbehaving connection", () => ({ "remote-addr": remote, reason, detail }));
   }
 
-  private sweep(): void {
+  private readonly sweep = (): void => {
+    this.timer = undefined;
     this.second++;
     for (const connection of this.members) connection.sweep(this.second);
     const excessBytes = this.queuedBytes - BUDGETS.queuedBytesTotal;
     if (excessBytes > 0) this.shed(excessBytes, 0, ({ sender, unread }) => (unread ? sender.queuedBytes : 0));
     trimOutputPools();
     if (this.members.size > 0 && this.timer === undefined) {
-      this.timer = this.clock.setTimer(BUDGETS.sweepMs, this.onSweep);
+      this.timer = this.clock.setTimer(BUDGETS.sweepMs, this.sweep);
     }
-  }
+  };
 }
 
 /** Converts a timeout in milliseconds to a number of sweeps. */

@@ -30,10 +30,6 @@ export class DeadlineWheel {
   private timer: Timer | undefined = undefined;
   /** The slot number that the timer is set for. */
   private timerSlot = 0;
-  private readonly onTimer = (): void => {
-    this.timer = undefined;
-    this.advance();
-  };
 
   constructor(private readonly clock: Clock) {
     this.done = Math.floor(clock.now() / SLOT_MS);
@@ -73,7 +69,8 @@ export class DeadlineWheel {
   }
 
   /** Fires the expired deadlines, and sets the timer for the next one. */
-  private advance(): void {
+  private readonly advance = (): void => {
+    this.timer = undefined;
     const now = this.clock.now();
     const upTo = Math.floor(now / SLOT_MS);
     // After a pause that is longer than one revolution, every slot is checked once.
@@ -81,7 +78,7 @@ export class DeadlineWheel {
     this.done = upTo;
     for (let slot = first; slot <= upTo && this.count > 0; slot++) this.fire(this.slots[slot & MASK], now);
     if (this.count > 0) this.setTimer(this.nextOccupied());
-  }
+  };
 
   private fire(slot: readonly Deadline[], now: number): void {
     for (const item of slot.filter(({ dueAt }) => dueAt <= now)) {
@@ -102,6 +99,6 @@ export class DeadlineWheel {
   private setTimer(slot: number): void {
     this.clock.clearTimer(this.timer);
     this.timerSlot = slot;
-    this.timer = this.clock.setTimer(Math.max(0, Math.ceil(slot * SLOT_MS - this.clock.now())), this.onTimer);
+    this.timer = this.clock.setTimer(Math.max(0, Math.ceil(slot * SLOT_MS - this.clock.now())), this.advance);
   }
 }

@@ -54,7 +54,7 @@ export class CallTimes {
     logger: Logger,
   ) {
     this.log = new LimitedLog(logger, server.group.clock);
-    for (const method of server.allMethods()) method.timer = this.timerOf(method);
+    for (const method of server.methods.values()) method.timer = this.timerOf(method);
   }
 
   private timerOf(method: Method): CallTimer {

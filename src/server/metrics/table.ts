@@ -273,7 +273,10 @@ function networkMetrics({ booted, state }: Server, peers: Peers): MetricRows {
 /** @param extensive adds a histogram for each method (--metrics=extensive) */
 function rpcMetrics(server: RpcServer, times: CallTimes, extensive: boolean): MetricRows {
   // The labels are created once here instead of at each scrape.
-  const all = [...server.allMethods()].map((method) => ({ labels: labelsOf(method), stats: method.stats }));
+  const all = [...server.methods.values()].map((method) => ({
+    labels: labelsOf(method),
+    stats: method.stats,
+  }));
   const byCode = all.flatMap(({ labels, stats }) =>
     STATUS_NAMES.map((grpc_code, code) => ({ labels: { ...labels, grpc_code }, stats, code })),
   );
