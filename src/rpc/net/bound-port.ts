@@ -3,6 +3,7 @@
 // "connection refused".
 
 import { lookup } from "node:dns/promises";
+import { once } from "node:events";
 import { createServer, isIP, type ListenOptions, type Server, type Socket } from "node:net";
 import { errorCode, LimitedLog, type Logger, NODE_CLOCK, SILENT, yieldToConnections } from "#base";
 import { BUDGETS } from "../budgets.js";
@@ -78,15 +79,10 @@ export class BoundPort {
   }
 
   /** Stops listening. Connections that were already passed on stay open. */
-  close(): Promise<void> {
+  async close(): Promise<void> {
     for (const socket of this.early) socket.destroy();
-    return new Promise((resolve) => {
-      this.server.close(() => resolve());
-      // The callback of `close` waits for all accepted connections, which their servers close later. Here we
-      // only wait until the socket no longer listens.
-      this.server.unref();
-      if (!this.server.listening) resolve();
-    });
+    // The socket stops listening at once. A callback would also wait for all accepted connections.
+    this.server.close();
   }
 
   private hold(socket: Socket): void {
@@ -144,12 +140,6 @@ async function addressOf(
 }
 
 /** Listens exclusively. Otherwise `node:cluster` workers would share the port, and get each other's calls. */
-function listen(server: Server, options: ListenOptions): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once("error", reject);
-    server.listen({ ...options, exclusive: true }, () => {
-      server.removeListener("error", reject);
-      resolve();
-    });
-  });
+async function listen(server: Server, options: ListenOptions): Promise<void> {
+  await once(server.listen({ ...options, exclusive: true }), "listening");
 }
