@@ -3,7 +3,7 @@
 
 import { readFileSync } from "node:fs";
 import { isIP, SocketAddress } from "node:net";
-import { errorCode } from "#base";
+import { ifReadable } from "../system-files.js";
 
 /** Returns every name that the text of a hosts file lists for `address`, on any of its lines. */
 export function namesInHostsFile(address: string, hostsFile: string): string[] {
@@ -18,12 +18,7 @@ export function namesInHostsFile(address: string, hostsFile: string): string[] {
  * Returns the text of /etc/hosts, or "" if the system has no readable one. DNS alone decides in that case.
  */
 export function readHostsFile(): string {
-  try {
-    return readFileSync("/etc/hosts", "utf8");
-  } catch (error) {
-    if (errorCode(error) === undefined) throw error;
-    return "";
-  }
+  return ifReadable(() => readFileSync("/etc/hosts", "utf8")) ?? "";
 }
 
 /** Returns one spelling for each IP address: compressed, without a zone, and IPv4 if it is IPv4-mapped. */

@@ -2,6 +2,7 @@
 // address lookups through getaddrinfo, so SRV discovery and direct DNS queries need this file.
 
 import { readFileSync } from "node:fs";
+import { ifReadable } from "../system-files.js";
 
 /** Returns the names to try, in order, according to `search`, `domain` and `ndots` in resolv.conf(5). */
 export function searchedNames(name: string, resolverConfig: string): string[] {
@@ -19,12 +20,7 @@ export function searchedNames(name: string, resolverConfig: string): string[] {
   return name.split(".").length - 1 >= dotsMin ? [name, ...suffixed] : [...suffixed, name];
 }
 
-/** Returns the contents of /etc/resolv.conf. */
+/** Returns the contents of /etc/resolv.conf. Without that file, names are used as they are. */
 export function resolverConfig(): string {
-  try {
-    return readFileSync("/etc/resolv.conf", "utf8");
-  } catch {
-    // Other operating systems and minimal containers have no such file. Names are then used as they are.
-    return "";
-  }
+  return ifReadable(() => readFileSync("/etc/resolv.conf", "utf8")) ?? "";
 }

@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { rootCertificates } from "node:tls";
-import { errorCode } from "#base";
+import { ifReadable } from "../system-files.js";
 
 /** The CA bundles of Linux distributions and BSDs. The first one that exists is read. */
 const BUNDLES = [
@@ -33,7 +33,7 @@ export function readAuthorities(env: NodeJS.ProcessEnv): string[] {
   const { SSL_CERT_FILE, SSL_CERT_DIR, NODE_EXTRA_CA_CERTS } = env;
   const found = new Set<string>();
   const add = (file: string): boolean => {
-    const text = readIfThere(file);
+    const text = ifReadable(() => readFileSync(file, "latin1"));
     for (const [certificate] of (text ?? "").matchAll(CERTIFICATE)) found.add(certificate);
     return text !== undefined;
   };
@@ -41,7 +41,7 @@ export function readAuthorities(env: NodeJS.ProcessEnv): string[] {
   // The default directories only repeat the certificates of the bundle.
   if (SSL_CERT_DIR || found.size === 0) {
     for (const directory of SSL_CERT_DIR ? SSL_CERT_DIR.split(":") : DIRECTORIES) {
-      for (const name of namesIn(directory)) add(join(directory, name));
+      for (const name of ifReadable(() => readdirSync(directory)) ?? []) add(join(directory, name));
     }
   }
   if (NODE_EXTRA_CA_CERTS) {
@@ -50,23 +50,4 @@ export function readAuthorities(env: NodeJS.ProcessEnv): string[] {
     add(NODE_EXTRA_CA_CERTS);
   }
   return [...found];
-}
-
-/** Returns undefined if the file is missing or unreadable. As in Go, the next location is then tried. */
-function readIfThere(file: string): string | undefined {
-  try {
-    return readFileSync(file, "latin1");
-  } catch (error) {
-    if (errorCode(error) === undefined) throw error;
-    return undefined;
-  }
-}
-
-function namesIn(directory: string): string[] {
-  try {
-    return readdirSync(directory);
-  } catch (error) {
-    if (errorCode(error) === undefined) throw error;
-    return [];
-  }
 }
