@@ -9,7 +9,7 @@ import { copyBytes, EMPTY_BYTES, Ring, readUint32, WireError, type WireWriter, w
 const ARRIVED_PART_MIN = 1 / 64;
 
 export class FrameInput {
-  /** After a successful `take`, the buffer that holds the bytes. They begin at `start`. */
+  /** After a successful `consume`, the buffer that holds the bytes. They begin at `start`. */
   bytes: Uint8Array = EMPTY_BYTES;
   start = 0;
   private chunk: Uint8Array = EMPTY_BYTES;
@@ -22,7 +22,7 @@ export class FrameInput {
   private field: Uint8Array | undefined = undefined;
 
   /**
-   * Adds received bytes. The caller must not modify them afterwards, because `take` returns views of them.
+   * Adds received bytes. The caller must not modify them afterwards, because `consume` returns views of them.
    */
   push(chunk: Uint8Array): void {
     if (this.at === this.chunk.length && this.laterBytes === 0) {

@@ -65,15 +65,13 @@ export class PeerHttpClient {
   /** Returns the channel to the member at these URLs, while it can carry lease renewals. */
   renewalChannelAt = (_urls: readonly string[]): Pick<PeerHost, "renewLeases"> | undefined => undefined;
   private readonly plain: HttpAgent;
-  private readonly localAddress: string | undefined;
   private secure: TlsAgent | undefined;
 
   /** @param localAddress the source address for connections. By default the OS chooses it. */
   constructor(
     private readonly tls: PeerTls = () => ({}),
-    localAddress?: string,
+    private readonly localAddress?: string,
   ) {
-    this.localAddress = localAddress;
     this.plain = closingStaleConnections(new HttpAgent({ ...AGENT_OPTIONS, localAddress }));
   }
 

@@ -3,11 +3,10 @@
 
 export { Ask, type MembersResponse } from "./ask.js";
 export { PeerHttpClient, type PeerTls } from "./http-client.js";
-export type { IdentityOptions } from "./identity.js";
 export { PROBED_PEER_STATUS_MS_MAX, RENEWAL_BATCH_MAX } from "./limits.js";
-export { Peers, type PeersOptions } from "./peers.js";
+export { Peers } from "./peers.js";
 export * from "./ports.js";
 export type { ClockOffset } from "./probing.js";
-export type { PeerStatistics, SnapshotCounters } from "./statistics.js";
+export type { PeerStatistics } from "./statistics.js";
 export { APPENDS, MESSAGES } from "./streams.js";
 export { writeTimeToLive } from "./time-to-live.js";

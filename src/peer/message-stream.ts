@@ -7,7 +7,7 @@
 // member 0, and are never passed to Raft. Between our members, some carry lease renewals (renewal-channel.ts).
 // The message that precedes a database snapshot uses the same framing.
 
-import { WireWriter, writeUint64BE } from "#base";
+import { type WireWriter, writeUint64BE } from "#base";
 import { decodeMessage, encodeMessage, MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { appendUint64, FrameInput } from "./framing.js";
 import { MESSAGE_BYTES_MAX } from "./limits.js";
@@ -56,17 +56,9 @@ export function writeMessageFrame(w: WireWriter, message: RaftMessage): void {
   writeUint64BE(w.buf, at, w.length - at - 8);
 }
 
-const LINK_HEARTBEAT = linkHeartbeat();
-
-function linkHeartbeat(): Uint8Array {
-  const w = new WireWriter(64);
-  writeMessageFrame(w, new RaftMessage(MessageType.Heartbeat));
-  return w.finish();
-}
-
 export const MESSAGE_FRAMER: MessageFramer = {
   write: writeMessageFrame,
-  writeLinkHeartbeat: (w) => w.raw(LINK_HEARTBEAT),
+  writeLinkHeartbeat: (w) => writeMessageFrame(w, new RaftMessage(MessageType.Heartbeat)),
 };
 
 export class MessageStreamReader extends MessageReader {

@@ -19,7 +19,7 @@ import type { PeerParts } from "./peer-parts.js";
 import { PeerUrls } from "./peer-urls.js";
 import { Pipeline } from "./pipeline.js";
 import type { PeerAddress } from "./ports.js";
-import { type ClockOffset, Prober } from "./probing.js";
+import { Prober } from "./probing.js";
 import { RenewalChannel } from "./renewal-channel.js";
 import { rejectionOf } from "./screen.js";
 import { closeTransfer, SnapshotSender } from "./snapshot-sender.js";
@@ -31,14 +31,14 @@ import { APPENDS, STREAM_KINDS, type StreamKind } from "./streams.js";
 export class Peer {
   readonly id: MemberId;
   readonly statistics: PeerStatistics;
+  readonly activity: Activity;
+  readonly prober: Prober;
   readonly renewals: RenewalChannel;
   private readonly idText: string;
   private readonly urls: PeerUrls;
-  private readonly activity: Activity;
   private readonly pipeline: Pipeline;
   private readonly proposals: Pipeline;
   private readonly snapshots: SnapshotSender;
-  private readonly prober: Prober;
   private readonly readers: readonly StreamReader[];
   private appends: StreamWriter | undefined;
   private messages: StreamWriter | undefined;
@@ -78,21 +78,13 @@ export class Peer {
     );
   }
 
-  get activeSinceMs(): number | undefined {
-    return this.activity.sinceMs;
-  }
-
-  get clockOffset(): ClockOffset | undefined {
-    return this.prober.clockOffset;
-  }
-
   /**
    * True if messages can probably be delivered. A member that cannot be dialled is still reachable through a
    * stream that it has opened. A stream takes writes for a while after its reader has gone, so a member that
    * was connected must first show that it still runs.
    */
   get isReachable(): boolean {
-    if (this.activeSinceMs !== undefined) return true;
+    if (this.activity.sinceMs !== undefined) return true;
     return this.messages !== undefined && (!this.wasConnected || this.hasPosted);
   }
 
@@ -122,7 +114,7 @@ export class Peer {
     // Raft does without a witness that stays silent.
     if (isWitnessMessage(message) && this.extended === undefined) return;
     // Post large proposals, unless the member cannot be dialled, in which case the stream is the only route.
-    if (this.activeSinceMs !== undefined && isBulky(message)) {
+    if (this.activity.sinceMs !== undefined && isBulky(message)) {
       if (!this.proposals.send(message)) this.onLoss();
       return;
     }
@@ -152,10 +144,6 @@ export class Peer {
     this.appends?.writeLinkHeartbeat();
     this.messages?.writeLinkHeartbeat();
     this.flush();
-  }
-
-  probe(): void {
-    void this.prober.probe();
   }
 
   /**
@@ -210,8 +198,8 @@ export class Peer {
     this.wasConnected = true;
     this.activity.onStreamOpen();
     // The archive's first files after a start are dated by the majority's clocks, which must be known by then.
-    if (this.clockOffset === undefined) this.probe();
-    this.log("info", "established TCP streaming connection with remote peer", kind, undefined);
+    if (this.prober.clockOffset === undefined) void this.prober.probe();
+    this.log("info", "established TCP streaming connection with remote peer", kind);
   }
 
   /** Called when an open stream ends. `failure` is undefined if the peer closed it cleanly. */
@@ -236,7 +224,7 @@ export class Peer {
 
   onBytes(count: number): void {
     this.statistics.receivedBytes += count;
-    if (this.activeSinceMs === undefined) this.hasPosted = true;
+    if (this.activity.sinceMs === undefined) this.hasPosted = true;
   }
 
   onMessage(message: RaftMessage): void {
@@ -297,12 +285,7 @@ export class Peer {
     });
   }
 
-  private log(
-    level: "debug" | "info" | "warn",
-    text: string,
-    kind: StreamKind,
-    error: string | undefined,
-  ): void {
+  private log(level: "debug" | "info" | "warn", text: string, kind: StreamKind, error?: string): void {
     this.parts.logger[level](text, { "stream-reader-type": kind.name, "remote-peer-id": this.idText, error });
   }
 }

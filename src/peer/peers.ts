@@ -144,12 +144,12 @@ export class Peers {
    * Returns the `Clock.now` time since which a member has been connected, or undefined if it is disconnected.
    */
   activeSince(id: MemberId): number | undefined {
-    return this.members.get(id)?.activeSinceMs;
+    return this.members.get(id)?.activity.sinceMs;
   }
 
   /** Returns what has to be added to `Clock.now` to get the time of day of each member that has told it. */
   clockOffsets(): ClockOffset[] {
-    return [...this.members.values()].flatMap((peer) => peer.clockOffset ?? []);
+    return [...this.members.values()].flatMap((peer) => peer.prober.clockOffset ?? []);
   }
 
   /** Returns the counters for each remote member. */
@@ -174,7 +174,7 @@ export class Peers {
       this.heartbeats++;
       for (const peer of this.members.values()) {
         peer.heartbeat();
-        if (this.heartbeats % HEARTBEATS_PER_PROBE === 0) peer.probe();
+        if (this.heartbeats % HEARTBEATS_PER_PROBE === 0) void peer.prober.probe();
       }
       this.scheduleHeartbeat();
     });
