@@ -27,7 +27,7 @@ import {
 } from "./ports.js";
 import { errorFrom } from "./rejections.js";
 import { type InTurn, RenewalForwarder } from "./renewal-forwarder.js";
-import { decoded } from "./request-handlers.js";
+import { decoded, objectIn } from "./request-handlers.js";
 import { readTimeToLive } from "./time-to-live.js";
 
 export interface MembersResponse {
@@ -268,11 +268,4 @@ function peerStatusIn(body: Uint8Array): PeerStatus | undefined {
       ? fields.disconnectedFrom.map(String)
       : undefined,
   };
-}
-
-/** Parses a JSON object. Throws SyntaxError or TypeError for any other input. */
-function objectIn(body: Uint8Array): Readonly<Record<string, unknown>> {
-  const value: unknown = JSON.parse(utf8Text(body));
-  if (typeof value !== "object" || value === null) throw new TypeError("not a JSON object");
-  return value as Readonly<Record<string, unknown>>;
 }

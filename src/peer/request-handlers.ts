@@ -4,7 +4,7 @@
 
 import type { IncomingMessage } from "node:http";
 import { fromBinary } from "@bufbuild/protobuf";
-import { runInSlices, WireWriter } from "#base";
+import { runInSlices, utf8Text, WireWriter } from "#base";
 import { beginMessage, endMessage, leasepb, messageBytes, type RpcError, rpcpb } from "#proto";
 import { remoteName } from "#rpc";
 import { readBody } from "./http-client.js";
@@ -67,8 +67,11 @@ export async function hashKv({ host, identity }: PeerParts, request: IncomingMes
   if ((request.headers["x-etcd-cluster-id"] ?? clusterId) !== clusterId) {
     return textReply(412, "cluster ID mismatch");
   }
-  const revision = revisionIn((await readBody(request, BODY_BYTES_MAX)).toString());
-  if (revision === undefined) return UNREADABLE;
+  const question = await readBody(request, BODY_BYTES_MAX);
+  const fields = decoded(() => objectIn(question));
+  if (fields === undefined) return UNREADABLE;
+  const { revision = 0 } = fields;
+  if (typeof revision !== "number" || !Number.isSafeInteger(revision)) return UNREADABLE;
   const outcome = await host.hashKv(revision);
   if (!outcome.ok) return reject(outcome.error);
   const { value } = outcome;
@@ -78,21 +81,7 @@ export async function hashKv({ host, identity }: PeerParts, request: IncomingMes
     compact_revision: value.compactRevision,
     hash_revision: value.hashRevision,
   });
-  return {
-    ...okReply(JSON_TYPE, body),
-    headers: { "Content-Type": JSON_TYPE, "X-Etcd-Cluster-ID": clusterId },
-  };
-}
-
-function revisionIn(text: string): number | undefined {
-  try {
-    const request: unknown = JSON.parse(text);
-    if (typeof request !== "object" || request === null) return undefined;
-    const revision = "revision" in request ? request.revision : 0;
-    return Number.isSafeInteger(revision) ? (revision as number) : undefined;
-  } catch {
-    return undefined;
-  }
+  return { status: 200, body, headers: { "Content-Type": JSON_TYPE, "X-Etcd-Cluster-ID": clusterId } };
 }
 
 export async function renewal(host: PeerHost, request: IncomingMessage): Promise<Reply> {
@@ -147,4 +136,11 @@ export function decoded<T>(decode: () => T): T | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Parses a JSON object. Throws SyntaxError or TypeError for any other input. */
+export function objectIn(body: Uint8Array): Readonly<Record<string, unknown>> {
+  const value: unknown = JSON.parse(utf8Text(body));
+  if (typeof value !== "object" || value === null) throw new TypeError("not a JSON object");
+  return value as Readonly<Record<string, unknown>>;
 }
