@@ -38,17 +38,15 @@ interface Delay {
 
 /** Recent delays of this member. Only those that a client would notice are kept. */
 export class Delays {
-  /** A ring of the last ones. */
   private readonly last: Delay[] = [];
-  private next = 0;
 
   constructor(private readonly clock: Clock) {}
 
   /** Records that something took `ms` and has just finished. */
   note(what: string, ms: number): void {
     if (ms < NOTED_MS) return;
-    this.last[this.next] = { what, ms, endedAt: this.clock.now() };
-    this.next = (this.next + 1) % KEPT;
+    this.last.push({ what, ms, endedAt: this.clock.now() });
+    if (this.last.length > KEPT) this.last.shift();
   }
 
   /**
@@ -82,37 +80,27 @@ export class DelayHistogram extends Histogram {
   }
 }
 
-/** Operations beyond this field number are rare; they share a map. */
-const COMMON_MAX = 16;
-
 export class ApplyOutcomes {
   readonly succeeded = new Histogram(exponentialBounds(0.0001, 2, 20));
   readonly failed = new Histogram(exponentialBounds(0.0001, 2, 20));
 }
 
-/** Apply latencies by operation and outcome. This runs for every entry, so the lookup is two array reads. */
+/** Apply latencies by operation and outcome. */
 export class ApplyTimes {
-  private readonly common: (ApplyOutcomes | undefined)[] = new Array(COMMON_MAX).fill(undefined);
-  private readonly rare = new Map<number, ApplyOutcomes>();
+  private readonly byField = new Map<number, ApplyOutcomes>();
 
   /** @param field one of `Operation` */
   observe(field: number, succeeded: boolean, seconds: number): void {
-    const outcomes = (field < COMMON_MAX ? this.common[field] : this.rare.get(field)) ?? this.add(field);
+    let outcomes = this.byField.get(field);
+    if (outcomes === undefined) {
+      outcomes = new ApplyOutcomes();
+      this.byField.set(field, outcomes);
+    }
     (succeeded ? outcomes.succeeded : outcomes.failed).observe(seconds);
   }
 
-  /** Every operation that was applied, with its field number. */
+  /** Every operation that was applied, by ascending field number. */
   all(): (readonly [field: number, outcomes: ApplyOutcomes])[] {
-    const common = this.common.flatMap((outcomes, field) =>
-      outcomes === undefined ? [] : [[field, outcomes] as const],
-    );
-    return [...common, ...this.rare];
-  }
-
-  private add(field: number): ApplyOutcomes {
-    const outcomes = new ApplyOutcomes();
-    if (field < COMMON_MAX) this.common[field] = outcomes;
-    else this.rare.set(field, outcomes);
-    return outcomes;
+    return [...this.byField].sort(([a], [b]) => a - b);
   }
 }
