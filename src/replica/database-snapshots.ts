@@ -8,39 +8,50 @@
 
 import type { DiskFile } from "#base";
 import type { Environment } from "#config";
-import type { RaftMessage, RevisionLog, Snapshot, SnapshotTransfer } from "#proto";
+import { type ConfState, type MemberId, type RaftMessage, type RevisionLog, Snapshot } from "#proto";
 import { type Snapshotter, type StorageBackend, writeSnapshot } from "#storage";
 import type { Origin } from "./origin.js";
+import type { Links, StateMachine } from "./ports.js";
 
 const WITHHELD_RETRY_MS = 1000;
 
-/** A corrupt database must not replace a good one, which could give the wrong data a majority. */
-export function withholdSnapshot(
-  { to }: RaftMessage,
-  { clock, logger }: Pick<Environment, "clock" | "logger">,
-  retry: () => void,
-): void {
-  logger.warn("not sending a database snapshot, because the CORRUPT alarm names this member", {
-    to,
-    remedy:
-      "compare the hashes, and move leadership to a member with the right data; if that is this one, disarm the alarm",
-  });
-  clock.setTimer(WITHHELD_RETRY_MS, retry);
+/** The replica that sends a snapshot. */
+interface Sender {
+  readonly origin: Pick<Origin, "backend" | "localId">;
+  readonly committer: { readonly appliedIndex: number; readonly appliedTerm: number };
+  readonly confState: ConfState;
+  readonly links: Pick<Links, "sendSnapshot">;
+  onSnapshotSent(to: MemberId, delivered: boolean): void;
 }
 
-/**
- * Opens a view of the current state, and pairs it with the Snap message.
- * @param snapshot the index, term and configuration of the applied state
- */
-export async function prepareSnapshotTransfer(
-  backend: StorageBackend,
+/** Sends a Snap message together with a view of the applied state. */
+export function sendDatabaseSnapshot(
   message: RaftMessage,
-  snapshot: Snapshot,
-): Promise<SnapshotTransfer> {
+  sender: Sender,
+  state: Pick<StateMachine, "isCorrupt" | "snapshotData">,
+  { clock, logger }: Pick<Environment, "clock" | "logger">,
+): void {
+  const { committer, confState, links, origin } = sender;
+  const { to } = message;
+  // A corrupt database must not replace a good one, which could give the wrong data a majority.
+  if (state.isCorrupt?.(origin.localId)) {
+    logger.warn("not sending a database snapshot, because the CORRUPT alarm names this member", {
+      to,
+      remedy:
+        "compare the hashes, and move leadership to a member with the right data; if that is this one, disarm the alarm",
+    });
+    return void clock.setTimer(WITHHELD_RETRY_MS, () => sender.onSnapshotSent(to, false));
+  }
+  const { appliedIndex, appliedTerm } = committer;
+  message.snapshot = new Snapshot(appliedIndex, appliedTerm, confState, state.snapshotData());
   // The view is taken before anything else can be applied.
-  const view = await backend.openView();
-  message.snapshot = snapshot;
-  return { message, open: () => view.exportSnapshot(), close: () => view.close() };
+  origin.backend.openView().then(
+    (view) => links.sendSnapshot({ message, open: () => view.exportSnapshot(), close: () => view.close() }),
+    (error: unknown) => {
+      logger.warn("failed to prepare a database snapshot", { to, error });
+      sender.onSnapshotSent(to, false);
+    },
+  );
 }
 
 /**

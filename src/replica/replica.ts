@@ -17,14 +17,14 @@ import {
   type MemberId,
   NO_MEMBER,
   type RaftMessage,
-  Snapshot,
+  type Snapshot,
 } from "#proto";
-import type { LogPosition, MemoryLogStorage, RawNode } from "#raft";
+import type { LogPosition, RawNode } from "#raft";
 import type { SnapshotInstaller } from "./append-queue.js";
 import { completeConfState, readConfState, writeConfState } from "./applied.js";
 import { type AppliedLog, ApplyLoop } from "./apply-loop.js";
 import { Committer, type CommitterLog } from "./committer.js";
-import { prepareSnapshotTransfer, SnapshotReceiver, withholdSnapshot } from "./database-snapshots.js";
+import { SnapshotReceiver, sendDatabaseSnapshot } from "./database-snapshots.js";
 import { type DriverHost, RaftDriver } from "./driver.js";
 import { ReplicaHealth } from "./health.js";
 import { LeaderChanges } from "./leader-changes.js";
@@ -71,7 +71,6 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   private readonly snapshotReceiver: SnapshotReceiver;
   private readonly succession: Succession;
   private readonly ticks: Ticks;
-  private readonly storage: MemoryLogStorage;
 
   observer = NO_OBSERVER;
   confState = new ConfState();
@@ -98,7 +97,6 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.quota = new Quota(config.quotaBackendBytes, backend);
     this.committer = new Committer(backend, this, this.quota, statistics.backendCommit, environment);
     const storage = loadLog(origin, this.committer.appliedIndex, this.confState, state);
-    this.storage = storage;
     const spilled = new SpilledLog(storage, origin.disk, origin.snapshotter.spillPath, logger);
     this.node = createNode(origin, spilled, this.committer.appliedIndex, environment);
     this.reads = new LinearizableReads(clock, requestTimeoutMs(config), environment.random);
@@ -343,7 +341,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
 
   /** The index of the oldest entry in memory. The WAL has durably committed the ones before it. */
   get firstIndexInMemory(): number {
-    return this.storage.firstIndex();
+    return this.driver.storage.firstIndex();
   }
 
   /** The index of the last applied entry. */
@@ -420,17 +418,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   }
 
   sendSnapshot(message: RaftMessage): void {
-    if (this.state.isCorrupt?.(this.localId))
-      return withholdSnapshot(message, this.environment, () => this.onSnapshotSent(message.to, false));
-    const { appliedIndex, appliedTerm } = this.committer;
-    const snapshot = new Snapshot(appliedIndex, appliedTerm, this.confState, this.state.snapshotData());
-    prepareSnapshotTransfer(this.origin.backend, message, snapshot).then(
-      (transfer) => this.links.sendSnapshot(transfer),
-      (error: unknown) => {
-        this.environment.logger.warn("failed to prepare a database snapshot", { to: message.to, error });
-        this.onSnapshotSent(message.to, false);
-      },
-    );
+    sendDatabaseSnapshot(message, this, this.state, this.environment);
   }
 
   onLeadership(): void {
