@@ -37,9 +37,6 @@ const END_OF_STRING = 256;
 const SYMBOLS = 257;
 const LENGTH_MAX = 30;
 
-const lengths = new Uint8Array(SYMBOLS);
-const codes = new Uint32Array(SYMBOLS);
-
 /**
  * `transitions` is indexed by state * 16 + four bits. An entry has the next state in its low bits, then these
  * flags, then the symbol. 0 means that it has not been computed yet.
@@ -50,50 +47,31 @@ const SYMBOL_SHIFT = 16;
 const transitions = new Int32Array(256 * 16);
 /** The states in which a string may end: those that at most seven one bits lead to from the root. */
 const mayEnd = new Uint8Array(256);
-let tree: readonly (readonly [number, number])[] | undefined;
-
-function assignCodes(): void {
-  assert(CODE_LENGTHS.length === SYMBOLS, "a code length for every symbol");
-  /**
-   * Indexed by code length. It first counts the codes of each length, and then holds the next code to assign.
-   */
-  const next = new Uint32Array(LENGTH_MAX + 1);
-  for (let symbol = 0; symbol < SYMBOLS; symbol++) {
-    lengths[symbol] = Number.parseInt(CODE_LENGTHS[symbol], 36);
-    next[lengths[symbol]]++;
-  }
-  let code = 0;
-  for (let length = 1; length <= LENGTH_MAX; length++) {
-    const count = next[length];
-    next[length] = 2 * code;
-    code = 2 * code + count;
-  }
-  assert(code === 2 ** LENGTH_MAX, "the Huffman code is complete");
-  for (let symbol = 0; symbol < SYMBOLS; symbol++) codes[symbol] = next[lengths[symbol]]++;
-}
+let tree: readonly number[] | undefined;
 
 /**
- * Returns the two children of each inner node. A positive child is an inner node, a negative one is ~symbol.
+ * Returns the children of inner node n at 2n and 2n + 1. A positive one is an inner node, a negative one ~symbol.
  */
-function buildTree(): [number, number][] {
-  assignCodes();
-  const nodes: [number, number][] = [[0, 0]];
-  for (let symbol = 0; symbol < SYMBOLS; symbol++) {
-    let node = 0;
-    for (let bit = lengths[symbol] - 1; bit > 0; bit--) {
-      const side = (codes[symbol] >>> bit) & 1;
-      if (nodes[node][side] === 0) nodes[node][side] = nodes.push([0, 0]) - 1;
-      node = nodes[node][side];
-    }
-    nodes[node][codes[symbol] & 1] = ~symbol;
+function buildTree(): number[] {
+  assert(CODE_LENGTHS.length === SYMBOLS, "a code length for every symbol");
+  const leavesAt: number[][] = Array.from({ length: LENGTH_MAX + 1 }, () => []);
+  for (let symbol = 0; symbol < SYMBOLS; symbol++)
+    leavesAt[Number.parseInt(CODE_LENGTHS[symbol], 36)].push(~symbol);
+  const children: number[] = [];
+  let nodes = 1;
+  // Each level has the symbols of that length on the left, and inner nodes in its remaining places.
+  for (let length = 1; length <= LENGTH_MAX; length++) {
+    const levelEnd = 2 * nodes;
+    children.push(...leavesAt[length]);
+    while (children.length < levelEnd) children.push(nodes++);
   }
-  assert(nodes.length === 256, "257 leaves hang from 256 inner nodes");
+  assert(nodes === 256 && children.length === 2 * nodes, "257 leaves hang from 256 inner nodes");
   let node = 0;
   for (let ones = 0; ones < 8; ones++) {
     mayEnd[node] = 1;
-    node = nodes[node][1];
+    node = children[2 * node + 1];
   }
-  return nodes;
+  return children;
 }
 
 function transitionAt(index: number): number {
@@ -107,7 +85,7 @@ function findTransition(index: number): number {
   let node = index >>> 4;
   let emitted = 0;
   for (let bit = 3; bit >= 0; bit--) {
-    const child = tree[node][(index >>> bit) & 1];
+    const child = tree[2 * node + ((index >>> bit) & 1)];
     if (child === ~END_OF_STRING) return FAILS;
     if (child < 0) {
       emitted = EMITS | (~child << SYMBOL_SHIFT);
