@@ -51,7 +51,7 @@ export function dial(options: ConnectOptions): Promise<ClientConnection> {
     socket.once("close", () => fail("Error while dialing: the connection was closed"));
     socket.once(tls === undefined ? "connect" : "secureConnect", () => {
       if (tls !== undefined && (socket as TLSSocket).alpnProtocol !== "h2")
-        return fail("authentication handshake failed: the server does not startHttp2 h2");
+        return fail("authentication handshake failed: the server does not speak h2");
       const connection = startHttp2(socket, options, clock);
       // A server that rejects the connection sends GOAWAY instead of its SETTINGS, or in the same chunk.
       connection.onUnusable = (reason) => fail(reason);

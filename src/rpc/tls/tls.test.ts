@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
+import { type ConnectionOptions, connect, createServer as createTlsServer, type TLSSocket } from "node:tls";
 import { afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { type Logger, tidyPem } from "#base";
 import { until } from "#testing";
@@ -13,6 +13,7 @@ import { RawClient } from "../../../test/compatibility/http2/raw-client.js";
 import { Authority, type Identity } from "../../../test/e2e/client/certificates.js";
 import { RpcServer } from "../grpc/server.js";
 import { FrameType } from "../http2/protocol.js";
+import { BoundPort } from "../net/bound-port.js";
 import { dial } from "../net/dial.js";
 import { RpcListener } from "../net/listener.js";
 import { dialTls } from "./dial-tls.js";
@@ -59,7 +60,7 @@ beforeEach(() => {
 
 afterEach(async () => {
   rpc.close();
-  await listener.close();
+  await listener?.close();
 });
 
 function rules(settings: Partial<TlsSettings> = {}, shown = server): TlsRules {
@@ -95,6 +96,16 @@ async function call(tls: ConnectionOptions = {}): Promise<string> {
 function reasonIn({ message }: Error): string {
   return /GOAWAY: INADEQUATE_SECURITY: (.*?)"?$/.exec(message)?.[1] ?? message;
 }
+
+test("a client says so if the server does not negotiate HTTP/2", async () => {
+  const withoutAlpn = createTlsServer(rules().options, (socket) =>
+    socket.on("error", () => socket.destroy()),
+  );
+  const bound = await BoundPort.bind({ host: "127.0.0.1", port: 0 });
+  bound.serve((socket) => withoutAlpn.emit("connection", socket));
+  port = bound.port;
+  expect(await call().finally(() => bound.close())).toContain("the server does not speak h2");
+});
 
 test("without a CA, clients need no certificate", async () => {
   await listen(rules());
