@@ -71,7 +71,15 @@ export function copyInto(to: Uint8Array, at: number, from: Uint8Array, start: nu
 
 /** Concatenates the parts into a new buffer. Hot paths should append to a `WireWriter` instead. */
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
-  return copyBytes(Buffer.concat(parts));
+  let size = 0;
+  for (const part of parts) size += part.length;
+  const out = new Uint8Array(size);
+  let at = 0;
+  for (const part of parts) {
+    out.set(part, at);
+    at += part.length;
+  }
+  return out;
 }
 
 // Big-endian integers, which sort in the same order as their bytes. The 32-bit functions are twice as fast as
@@ -110,7 +118,9 @@ export function readUint64BE(bytes: Uint8Array): number {
 const HEX = Array.from({ length: 256 }, (_, n) => n.toString(16).padStart(2, "0"));
 
 export function hexOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("hex");
+  let text = "";
+  for (const byte of bytes) text += HEX[byte];
+  return text;
 }
 
 /** Formats bytes for logs and `describe()`: printable ASCII as it is, and everything else as \xNN. */
