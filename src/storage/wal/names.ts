@@ -58,7 +58,7 @@ export function segmentsFrom(
   if (first < 0) {
     const cause =
       segments.length === 0 ? "there is no segment" : `the first segment starts at ${segments[0].firstIndex}`;
-    throw new WalError(`wal: file not found which matches the snapshot index '${index}'`, {
+    throw new WalError("not-found", `wal: file not found which matches the snapshot index '${index}'`, {
       file: directory,
       cause,
     });
@@ -66,7 +66,7 @@ export function segmentsFrom(
   const chosen = segments.slice(first);
   for (let i = 1; i < chosen.length; i++) {
     if (chosen[i].sequence === chosen[i - 1].sequence + 1) continue;
-    throw new WalError("wal: file sequence numbers do not increase continuously", {
+    throw new WalError("corrupt", "wal: file sequence numbers do not increase continuously", {
       file: `${directory}/${chosen[i].name}`,
       cause: `a segment is missing after ${chosen[i - 1].name}`,
     });

@@ -13,7 +13,7 @@ import { equalBytes, WireError } from "#base";
 import { decodeEntry, type Entry, EntryType, HardState } from "#proto";
 import { decodeStateRecord, decodeWalSnapshot, RecordType, type WalSnapshot } from "./record.js";
 import type { SegmentReader } from "./segment-reader.js";
-import type { WalError } from "./wal-error.js";
+import { WalError, type WalErrorKind } from "./wal-error.js";
 
 export class Replay {
   /** The entries after `start`, one for each index. Empty unless `keepEntries` is set. */
@@ -143,6 +143,7 @@ export class Replay {
         reader,
         `the log has snapshot ${snapshot.index} at term ${snapshot.term}, wanted is term ${this.start.term}`,
         "wal: snapshot mismatch",
+        "snapshot-mismatch",
       );
     }
     this.matched = true;
@@ -158,7 +159,7 @@ export class Replay {
     const data = reader.window.slice(reader.head.dataStart, reader.head.dataEnd);
     if (this.metadata !== undefined && !equalBytes(this.metadata, data)) {
       const cause = "the metadata differs from that of the segment before";
-      throw fault(reader, cause, "wal: conflicting metadata found");
+      throw fault(reader, cause, "wal: conflicting metadata found", "metadata-conflict");
     }
     this.metadata = data;
   }
@@ -186,6 +187,11 @@ export class Replay {
   }
 }
 
-function fault(reader: SegmentReader, cause: string, what = "wal: corrupt record"): WalError {
-  return reader.corrupt(cause, what, reader.recordOffset);
+function fault(
+  reader: SegmentReader,
+  cause: string,
+  what = "wal: corrupt record",
+  kind: WalErrorKind = "corrupt",
+): WalError {
+  return new WalError(kind, what, { file: reader.path, offset: reader.recordOffset, cause });
 }

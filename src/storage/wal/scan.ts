@@ -121,7 +121,7 @@ export async function endOfTornWrite(
   if (dataEnd === offset) return offset;
   const later = findLaterWrite(await file.read(offset, dataEnd - offset + STATE_BYTES_MAX), state);
   if (later < 0) return dataEnd;
-  throw new WalError("wal: corrupt record", {
+  throw new WalError("corrupt", "wal: corrupt record", {
     file: file.path,
     offset,
     cause: `the record is damaged and was synced, because a later write follows at ${offset + later}`,
@@ -129,11 +129,11 @@ export async function endOfTornWrite(
 }
 
 export function noSegments(directory: string): WalError {
-  return new WalError("wal: file not found", { file: directory, cause: "there is no segment" });
+  return new WalError("not-found", "wal: file not found", { file: directory, cause: "there is no segment" });
 }
 
 export function snapshotNotFound(directory: string, snapshot: WalSnapshot): WalError {
-  return new WalError("wal: snapshot not found", {
+  return new WalError("snapshot-not-found", "wal: snapshot not found", {
     file: directory,
     cause: `no record of snapshot ${snapshot.index} at term ${snapshot.term}`,
   });

@@ -101,7 +101,7 @@ export class SegmentReader {
 
   /** Creates the error for corruption at the current offset. */
   corrupt(cause: string, what = "wal: corrupt record", offset = this.offset): WalError {
-    return new WalError(what, { file: this.path, offset, cause });
+    return new WalError("corrupt", what, { file: this.path, offset, cause });
   }
 
   private record(at: number, recordBytes: number, frameBytes: number): Step {

@@ -2,6 +2,14 @@
 // acknowledged entries, so there is no override, only the remedies in the message. Messages begin with etcd's
 // wording where etcd has one.
 
+export type WalErrorKind =
+  | "not-found"
+  | "exists"
+  | "corrupt"
+  | "metadata-conflict"
+  | "snapshot-not-found"
+  | "snapshot-mismatch";
+
 export interface WalErrorPlace {
   readonly file: string;
   /** The byte offset in the file, if one record is at fault. */
@@ -17,6 +25,7 @@ export class WalError extends Error {
   override readonly name = "WalError";
 
   constructor(
+    readonly kind: WalErrorKind,
     what: string,
     readonly place: WalErrorPlace,
   ) {

@@ -78,7 +78,7 @@ export async function buildFirstSegment(
   options: WalOptions,
 ): Promise<WalStart> {
   if ((await listSegments(disk, directory)).length > 0) {
-    throw new WalError("wal: file exists", { file: directory, cause: "there is a log already" });
+    throw new WalError("exists", "wal: file exists", { file: directory, cause: "there is a log already" });
   }
   const sync = options.unsafeNoFsync !== true;
   const name = segmentName(0, 0);
