@@ -1,4 +1,4 @@
-# Alerts on one etcd cluster, scraped as the job "etcd". This file is generated from src/diagnosis.
+# Alerts on one etcd cluster, scraped as the job "etcd". This file is generated from tools/alert-rules.ts.
 # `etcdctl doctor` and the console report the same faults under the same names; "guide" links to the manual.
 groups:
   - name: etcd

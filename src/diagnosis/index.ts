@@ -2,7 +2,6 @@
 // to fix it. `etcdctl doctor`, the web console and the Prometheus alerts use it. Start with causes.ts, which
 // lists the faults, and then rules.ts, which detects them.
 
-export { ALERTS, type Alert } from "./alerts.js";
 export * from "./causes.js";
 export * from "./facts.js";
 export * from "./findings.js";

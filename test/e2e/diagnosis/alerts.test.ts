@@ -7,7 +7,8 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
-import { ALERTS, type CauseName } from "#diagnosis";
+import type { CauseName } from "#diagnosis";
+import { ALERTS } from "../../../tools/alert-rules.js";
 import { have, newMember, type TargetName } from "../../support/index.js";
 
 const RULES = resolve(import.meta.dirname, "../../../contrib/prometheus/alerts.yml");

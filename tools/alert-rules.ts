@@ -2,10 +2,19 @@
 // members that are scraped as the job "etcd". Each alert has the same explanation and remedy as in `etcdctl
 // doctor`, with Prometheus templates for values such as the member's name. Its expression excludes the cases
 // that another alert explains, so that operators are alerted to the cause and not to its symptoms.
-// `alerts.test.ts` generates contrib/prometheus/alerts.yml from this table.
+// `npx vitest run alert-rules -u` generates contrib/prometheus/alerts.yml from this table.
 
-import { CAUSES, type CauseName, type ParamsOf, PEER_TLS_FILES, type Severity, textsOf } from "./causes.js";
-import { NEED_COMPACTION, NEED_LEADER, NEED_ONE_CLUSTER } from "./findings.js";
+import {
+  CAUSES,
+  type CauseName,
+  NEED_COMPACTION,
+  NEED_LEADER,
+  NEED_ONE_CLUSTER,
+  type ParamsOf,
+  PEER_TLS_FILES,
+  type Severity,
+  textsOf,
+} from "#diagnosis";
 
 /** An alerting rule in the format of a Prometheus rule file. */
 export interface Alert {

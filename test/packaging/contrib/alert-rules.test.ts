@@ -1,17 +1,17 @@
-// Generates contrib/prometheus/alerts.yml from the table of alerts (`npx vitest run src/diagnosis -u`). The
+// Generates contrib/prometheus/alerts.yml from the table of alerts (`npx vitest run alert-rules -u`). The
 // tests in test/e2e/diagnosis evaluate that file with Prometheus.
 
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
-import { ALERTS } from "./alerts.js";
-import { CAUSES } from "./causes.js";
+import { CAUSES } from "#diagnosis";
+import { ALERTS } from "../../../tools/alert-rules.js";
 
-const ROOT = resolve(import.meta.dirname, "../..");
+const ROOT = resolve(import.meta.dirname, "../../..");
 /** The chart has a copy, because Helm reads nothing outside of its directory. */
 const RULES = ["contrib/prometheus/alerts.yml", "contrib/helm/etcd/files/alerts.yml"];
-const HEAD = `# Alerts on one etcd cluster, scraped as the job "etcd". This file is generated from src/diagnosis.
+const HEAD = `# Alerts on one etcd cluster, scraped as the job "etcd". This file is generated from tools/alert-rules.ts.
 # \`etcdctl doctor\` and the console report the same faults under the same names; "guide" links to the manual.
 `;
 
