@@ -87,7 +87,7 @@ export class RangeReader implements Pin, RangeSource {
   /** @param holdsCompaction whether compaction waits for a read that is paused */
   constructor(
     private readonly state: StoreState,
-    private holdsCompaction = true,
+    private readonly holdsCompaction = true,
   ) {
     this.cursor = new KeyCursor(state.index);
   }
@@ -184,12 +184,6 @@ export class RangeReader implements Pin, RangeSource {
    */
   omitKnownRecords(): void {
     this.isMeasuring = true;
-  }
-
-  /** Stops holding up compaction. The read continues, unless a compaction has passed its revision. */
-  releaseCompaction(): void {
-    this.holdsCompaction = false;
-    this.state.unpin(this);
   }
 
   /** Releases the read, whether or not it is complete. The caller must call this if it abandons the read. */

@@ -76,6 +76,8 @@ export interface WriteTrace {
 }
 
 export class Store implements History {
+  /** The last steps before a snapshot replaces the content, for reads that cannot start over. */
+  beforeRestore: () => Iterable<void> = () => [];
   private readonly state: StoreState;
   private readonly leases: Leases;
   private readonly prefixRules: readonly PrefixRule[];
@@ -144,6 +146,7 @@ export class Store implements History {
   *prepareRestore(log: RevisionLog, leases: Pick<Leases, "attach">): Steps<() => void> {
     const built = yield* buildIndex(log, this.prefixRules);
     yield* built.index.forEachLeased((key, lease) => leases.attach(lease, key));
+    yield* this.beforeRestore();
     return () => this.restoreFrom(built);
   }
 

@@ -46,6 +46,7 @@ class MessageReply extends RangeReply implements Work {
   private headerBytes = 0;
   /** Bytes measured so far, without the header. It is 0 while `out` still holds the whole response. */
   private measured = 0;
+  private restoresAtOpen = 0;
 
   /** @param request may be a view of the client's message: the first step copies it */
   constructor(
@@ -66,6 +67,8 @@ class MessageReply extends RangeReply implements Work {
   drop(): void {}
 
   override step(keysMax: number): boolean {
+    if (this.ranges.isRestoring) return true;
+    if (this.ranges.restores !== this.restoresAtOpen) this.giveUp();
     const hasMore = super.step(keysMax);
     if (hasMore) this.ranges.gate.onSlice(this.holder);
     else this.ranges.gate.onEnd(this.holder);
@@ -77,6 +80,7 @@ class MessageReply extends RangeReply implements Work {
     this.out = responder.begin(0, buffers.acquire());
     this.headerBytes = this.out.length;
     this.measured = 0;
+    this.restoresAtOpen = this.ranges.restores;
     this.reader = store.openRange(this.request, this.out);
     this.request = this.reader.req;
     return this.reader;
@@ -138,14 +142,16 @@ class MessageReply extends RangeReply implements Work {
  * chunks as the transport accepts them.
  *
  * A message cannot be cut short cleanly: Go's client reports "unexpected EOF" and does not retry. So
- * compaction waits for the response, and fails it only if the database is out of space, a caller waits for
- * the compaction, or the client takes many minutes. A change of permissions does not fail it: they were checked
- * when it had been measured, which is when etcd has built and checked its response.
+ * compaction waits for the response. If the database is out of space, a caller waits for the compaction, the
+ * client takes many minutes, or a snapshot arrives, the rest is queued in the transport, like any other output.
+ * A change of permissions does not fail it: they were checked when it had been measured, which is when etcd has
+ * built and checked its response.
  */
 export class ChunkedReply extends PacedReply {
   private bytesLeft: number;
   /** It starts with the first step, because a wait for a slot is not the client's fault. */
   private holdTimer: Timer | undefined = undefined;
+  private isHurried = false;
 
   /**
    * @param reader reads into `slice`, at the revision at which the range was measured
@@ -161,6 +167,7 @@ export class ChunkedReply extends PacedReply {
     super(ranges, call, reader.req, RANGE_CHUNK_BYTES);
     this.epoch = 0;
     this.bytesLeft = length;
+    ranges.chunked.add(this);
     call.observer = this;
     call.beginReply(header.length + length);
     call.writePiece(header);
@@ -172,9 +179,11 @@ export class ChunkedReply extends PacedReply {
   }
 
   private holdCompaction(leftMs: number): void {
-    const { clock, isCompactionUrgent } = this.ranges;
+    const { clock, isCompactionUrgent, store } = this.ranges;
     this.holdTimer = clock.setTimer(RANGE_HOLDS_COMPACTION_MS, () => {
-      if (isCompactionUrgent() || leftMs <= RANGE_HOLDS_COMPACTION_MS) this.reader.releaseCompaction();
+      const isDue = isCompactionUrgent() || leftMs <= RANGE_HOLDS_COMPACTION_MS;
+      this.isHurried = isDue && store.compactedRevision > this.reader.pinnedRevision;
+      if (this.isHurried) this.onDrain();
       else this.holdCompaction(leftMs - RANGE_HOLDS_COMPACTION_MS);
     });
   }
@@ -182,6 +191,7 @@ export class ChunkedReply extends PacedReply {
   override giveUp(): void {
     super.giveUp();
     this.ranges.clock.clearTimer(this.holdTimer);
+    this.ranges.chunked.delete(this);
     this.reader.close();
   }
 
@@ -190,6 +200,6 @@ export class ChunkedReply extends PacedReply {
     assert(isLast === (this.bytesLeft === 0), "a range has the same length when it is read again");
     const hasRoom = this.call.writePiece(slice.buf, 0, slice.length);
     slice.resetWithin(WHOLE_REPLY_BYTES);
-    return hasRoom;
+    return hasRoom || this.isHurried || this.ranges.isRestoring;
   }
 }

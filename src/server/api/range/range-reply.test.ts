@@ -3,9 +3,9 @@
 
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { concatBytes, copyBytes, NODE_CLOCK, utf8, utf8Text } from "#base";
+import { concatBytes, copyBytes, NODE_CLOCK, runSteps, utf8, utf8Text } from "#base";
 import { type MemoryPlan, planMemory } from "#config";
-import { messageBytes, Operation, rpcpb } from "#proto";
+import { messageBytes, Operation, PutRequest, type RevisionLog, rpcpb } from "#proto";
 import type { CallObserver } from "#rpc";
 import { BboltBackend, MemoryDisk } from "#storage";
 import { until } from "#testing";
@@ -245,7 +245,7 @@ test.each(["read", "cancelled"])("a compaction waits until a long response is %s
 });
 
 test.each([false, true])(
-  "a compaction fails a slow response late, or soon if NOSPACE is %s",
+  "a compaction makes a slow response queue its rest late, or soon if NOSPACE is %s",
   async (isFull) => {
     await fill(60, 3000);
     const setTimer = vi.spyOn(NODE_CLOCK, "setTimer");
@@ -260,8 +260,7 @@ test.each([false, true])(
     expect(holds()).toHaveLength(isFull ? 1 : 2);
     holds().at(1)?.[1]();
     await until(isCompacted, "the compaction");
-    await call.drain();
-    expect(call.error).toBe("etcdserver: mvcc: required revision has been compacted");
+    expect(answerOf(call).kvs.map(({ value }) => value.length)).toEqual(Array(60).fill(3000));
   },
 );
 
@@ -279,6 +278,47 @@ test("a slow response delays a physical compaction only briefly", async () => {
   holds()[0][1]();
   expect(holds()).toHaveLength(1);
   await finished;
+  expect(answerOf(call).kvs).toHaveLength(60);
+});
+
+test("a slow response stays out of memory while no compaction waits for it", async () => {
+  await fill(60, 3000);
+  using setTimer = vi.spyOn(NODE_CLOCK, "setTimer");
+  const call = ask(new SlowCall());
+  await until(() => call.pieces.length >= 2, "the first piece");
+  for (let i = 0; i < 4; i++) setTimer.mock.calls.filter(([ms]) => ms === HOLD_MS)[i][1]();
+  await life.put("x");
+  expect(call.pieces).toHaveLength(2);
+});
+
+test("lists that are under way outlast a snapshot in which their revision is compacted", async () => {
+  await fill(60, 3000);
+  const sent = [ask(new SlowCall()), ask(new SlowCall(), { sortTarget: rpcpb.RangeRequest_SortTarget.MOD })];
+  await until(() => sent.every(({ pieces }) => pieces.length >= 2), "the first pieces");
+  const list = { key: utf8("k"), rangeEnd: utf8("l") };
+  const success = Array(20).fill({ request: { case: "requestRange", value: list } });
+  const txn = new SlowCall();
+  life.server.services.kv.txn(txn, messageBytes(rpcpb.TxnRequestSchema, { success }));
+  for (let i = 0; i < 2; i++) await new Promise(setImmediate);
+  const measured = ask(new SlowCall());
+  // The member's own database stands in for the snapshot.
+  const { store } = life.server.state;
+  const { backend } = life.server.booted.origin;
+  store.applyPut(Object.assign(new PutRequest(), { key: utf8("k000") }), undefined);
+  store.compact(62);
+  const log: RevisionLog = {
+    spaceOf: (length) => backend.spaceOf(length),
+    *walk(visit) {
+      yield backend.walkRevisions(visit);
+    },
+  };
+  runSteps(life.server.state.prepareRestore(log))();
+  for (const call of [...sent, measured, txn]) await call.drain();
+  expect([...sent, measured].map(answerOf)).toMatchObject(
+    [61n, 61n, 62n].map((revision) => ({ header: { revision }, kvs: { length: 60 } })),
+  );
+  expect(txn.error).toBe("");
+  expect(fromBinary(rpcpb.TxnResponseSchema, txn.response!).header?.revision).toBe(62n);
 });
 
 test("many concurrent long ranges all complete, and cancelled ones stop", async () => {

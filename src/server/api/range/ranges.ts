@@ -3,7 +3,7 @@
 // wait and hold only their request. Responses that are being sent take turns with one shared slice,
 // however many clients read slowly.
 
-import { type Clock, Pool, WireWriter } from "#base";
+import { type Clock, Pool, type Steps, WireWriter } from "#base";
 import { Lane, SlotGate } from "#fairness";
 import type { Store } from "#mvcc";
 import { RANGE_SLICE_KEYS, RANGES_AT_ONCE, REPLY_BUFFERS_MAX, WHOLE_REPLY_BYTES } from "../../limits.js";
@@ -18,6 +18,12 @@ export class Ranges {
   readonly sending: Lane;
   /** Sorted responses that are being sent: see paced-reply.ts. */
   readonly sorts = new SlotGate(RANGES_AT_ONCE);
+  /** The responses whose length has been sent, and that have more to read. */
+  readonly chunked = new Set<{ advance(keysMax: number): boolean }>();
+  /** True while those are read to their end for a snapshot. Further ones wait, so that this ends. */
+  isRestoring = false;
+  /** The number of installed snapshots. Each may have compacted the revision of any read. */
+  restores = 0;
 
   /**
    * @param wholeBytes the size up to which a response is built in memory
@@ -34,6 +40,17 @@ export class Ranges {
     this.buffers = new ReplyBuffers(clock);
     this.building = new Lane(clock, RANGE_SLICE_KEYS);
     this.sending = new Lane(clock, RANGE_SLICE_KEYS);
+    store.beforeRestore = () => this.finishChunked();
+  }
+
+  private *finishChunked(): Steps {
+    this.isRestoring = true;
+    for (const reply of this.chunked) {
+      do yield;
+      while (reply.advance(RANGE_SLICE_KEYS));
+    }
+    this.isRestoring = false;
+    this.restores++;
   }
 }
 

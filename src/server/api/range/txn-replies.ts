@@ -94,7 +94,10 @@ export class TxnReplies {
     if (denial !== undefined) return failWith(call, denial);
     const out = responder.begin(0, new WireWriter(1024));
     out.reserve(Math.min(estimatedBytes * BUFFER_MARGIN, RESERVED_BYTES_MAX));
+    const { restores } = this.ranges;
     const { error } = yield* this.ranges.store.readTxn(request, out);
+    if (error !== undefined && restores !== this.ranges.restores)
+      return yield* this.execute(call, message, estimatedBytes);
     if (hasSucceeded(call, error)) call.replyLent(out.view(), () => {});
     responder.scheduler.afterResponse();
   }
