@@ -39,10 +39,20 @@ export const WAIT_MS_MAX = 120_000;
  */
 
 /** @type {Record<string, (site: Site) => Promise<void>>} */
-export const LONG_LOADS = { watchers, locks, metrics, lists };
+export const LONG_LOADS = { watchers, ranges, locks, metrics, lists };
 
 /** @param {Site} site */
-async function watchers({ leader, client, keys, measure }) {
+function watchers(site) {
+  return writeWatchedKey(site, "watchers", () => undefined);
+}
+
+/** @param {Site} site */
+function ranges(site) {
+  return writeWatchedKey(site, "ranges", (i) => Buffer.from(`watched/${i}`));
+}
+
+/** @param {Site} site @param {string} name @param {(watcher: number) => Buffer | undefined} rangeEndOf */
+async function writeWatchedKey({ leader, client, keys, measure }, name, rangeEndOf) {
   const key = Buffer.from("watched");
   const streams = Math.ceil(keys / 20 / WATCHERS_PER_STREAM);
   const count = streams * WATCHERS_PER_STREAM;
@@ -53,16 +63,17 @@ async function watchers({ leader, client, keys, measure }) {
   for (let i = 0; i < streams; i++) {
     // A stream that fails shows as missing events.
     const stream = watching.open(WATCH, { onMessage, onEnd() {} });
-    for (let j = 0; j < WATCHERS_PER_STREAM; j++) stream.send(watchCreateRequest(key));
+    for (let j = 0; j < WATCHERS_PER_STREAM; j++)
+      stream.send(watchCreateRequest(key, 0, rangeEndOf(i * WATCHERS_PER_STREAM + j)));
   }
   await untilWatchers(leader, count);
   const put = (bytes) => client.unary(PUT, putRequest(key, Buffer.alloc(bytes)));
-  await measure("watchers of small puts", async () => {
+  await measure(`${name} of small puts`, async () => {
     await repeat(PUTS, 1, () => put(8));
     await until("all events", () => events === PUTS * count);
   });
   // The watchers fall back on history. All events would be 800 GB, so their client leaves after the first ones.
-  await measure("watchers of large puts", async () => {
+  await measure(`${name} of large puts`, async () => {
     await repeat(5 * PUTS, PUTS, () => put(16_000));
     await until("the first large events", () => events >= (PUTS + 1) * count);
     watching.close();

@@ -20,7 +20,7 @@
 
 import { slotsOf } from "#base";
 import { keyOfRecord } from "../record.js";
-import { eventBytes, SharedEvent, segmentsOf } from "./events.js";
+import { areSame, eventBytes, SharedEvent, segmentsOf } from "./events.js";
 import type { History } from "./history.js";
 import {
   CATCH_UP_IDLE_PART,
@@ -30,7 +30,7 @@ import {
   MATCHES_PER_RECORD,
 } from "./limits.js";
 import { canceledResponse, eventResponse, type Response } from "./response.js";
-import { type BaseStream, VARIANTS, type Watcher, type WatcherGroup } from "./watcher.js";
+import { type BaseStream, VARIANTS, type Watcher } from "./watcher.js";
 import type { WatcherIndex } from "./watcher-index.js";
 
 /** What one watcher gets from one slice. */
@@ -48,7 +48,6 @@ export class CatchUp {
 
   // The state of the slice being read.
   private readonly events: SharedEvent[] = [];
-  private readonly groups: WatcherGroup[] = [];
   private readonly touched: Watcher[] = [];
   /** The most recent responses for each watcher variant, so that they can be shared. */
   private readonly batches: (Batch | undefined)[] = slotsOf(VARIANTS, undefined);
@@ -80,7 +79,6 @@ export class CatchUp {
 
   constructor(
     private readonly history: History,
-    /** All lagging watchers, indexed by the keys that they watch. */
     private readonly index: WatcherIndex,
     /** The bytes that one slice reads from history. */
     private readonly sliceBytes: number,
@@ -90,25 +88,21 @@ export class CatchUp {
     private readonly onTooLarge: (revision: number) => void = () => {},
   ) {}
 
-  get size(): number {
-    return this.index.size;
-  }
-
   /**
-   * Adds a watcher whose cursor is at or below the hub's revision, or cancels it if the cursor has been
-   * compacted.
+   * Takes a new or synced watcher whose cursor is at or below the hub's revision, or cancels it if the cursor
+   * has been compacted.
    */
   add(watcher: Watcher): void {
     const { stream } = watcher;
-    this.index.add(watcher);
+    this.index.place(watcher, "lagging");
     stream.lagging.add(watcher);
     if (this.suspended !== undefined) this.latecomers.add(watcher);
     if (!this.endIfCompacted(watcher) && !stream.catchingUp && stream.isDrained) this.resume(stream);
   }
 
-  remove(watcher: Watcher): void {
+  /** Stops serving a watcher, but leaves it in the index. */
+  release(watcher: Watcher): void {
     const { stream } = watcher;
-    this.index.remove(watcher);
     stream.lagging.delete(watcher);
     this.latecomers.delete(watcher);
     watcher.pending = undefined;
@@ -122,9 +116,14 @@ export class CatchUp {
   endIfCompacted(watcher: Watcher): boolean {
     const compacted = this.history.compactedRevision;
     if (watcher.cursor >= compacted) return false;
-    this.remove(watcher);
-    watcher.stream.end(watcher, canceledResponse(0, compacted));
+    this.end(watcher, compacted);
     return true;
+  }
+
+  private end(watcher: Watcher, compactRevision: number): void {
+    this.release(watcher);
+    this.index.remove(watcher);
+    watcher.stream.end(watcher, canceledResponse(0, compactRevision));
   }
 
   /** Resumes catch-up for a stream whose queue has space again. */
@@ -137,7 +136,7 @@ export class CatchUp {
 
   /**
    * Processes one slice, or a part of it. Returns the watchers that have reached `revision`, the hub's
-   * revision, and have been removed from catch-up.
+   * revision, and have been released.
    */
   step(records: number, revision: number, stream: BaseStream): readonly Watcher[] {
     this.served = 0;
@@ -219,7 +218,7 @@ export class CatchUp {
     }
     this.recordsLeft--;
     this.bytesLeft -= kv.length;
-    const groups = this.groupsOf(keyOfRecord(kv));
+    const groups = this.index.groupsOf(keyOfRecord(kv), false);
     if (groups.length === 0) return true;
     this.groupsFound += groups.length;
     this.stepRecordsLeft -= Math.floor(groups.length / MATCHES_PER_RECORD);
@@ -232,15 +231,6 @@ export class CatchUp {
     }
     this.events.push(new SharedEvent(main, tombstone, kv));
     return true;
-  }
-
-  /** Returns the groups that watch a key. The list is valid until the next call. */
-  private groupsOf(key: Uint8Array): readonly WatcherGroup[] {
-    const { groups } = this;
-    // Setting the length to 0 would call into V8's runtime, and free the array's memory each time.
-    while (groups.length > 0) groups.pop();
-    this.index.collect(key, groups);
-    return groups;
   }
 
   /** Leaves `main` to the next slice if this one has earlier events, which must precede a cancellation. */
@@ -291,7 +281,7 @@ export class CatchUp {
         began = { i, visits, prevBytes };
         yield;
       }
-      for (const group of this.groupsOf(event.key)) {
+      for (const group of this.index.groupsOf(event.key, false)) {
         const touched = this.touched.length;
         visits += group.watchers.length;
         // Canceling a watcher changes its group.
@@ -334,8 +324,7 @@ export class CatchUp {
   }
 
   private endAsTooLarge(watcher: Watcher, revision: number): void {
-    this.remove(watcher);
-    watcher.stream.end(watcher, canceledResponse(0, revision + 1));
+    this.end(watcher, revision + 1);
     if (revision !== this.reported) this.onTooLarge(revision);
     this.reported = revision;
   }
@@ -356,7 +345,7 @@ export class CatchUp {
       if (!stream.hasRoom) this.pause(stream);
     }
     this.latecomers.clear();
-    for (const watcher of arrived) this.remove(watcher);
+    for (const watcher of arrived) this.release(watcher);
     return arrived;
   }
 
@@ -400,11 +389,4 @@ export class CatchUp {
     watcher.cursor = this.through + 1;
     if (watcher.cursor > this.revision) arrived.push(watcher);
   }
-}
-
-function areSame(a: readonly SharedEvent[], b: readonly SharedEvent[]): boolean {
-  if (a === b) return true;
-  if (a.length !== b.length) return false;
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
-  return true;
 }

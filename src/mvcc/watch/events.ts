@@ -146,3 +146,10 @@ export function segmentsOf(events: readonly SharedEvent[], bytesMax: number): (r
   segments.push(start === 0 ? events : events.slice(start));
   return segments;
 }
+
+export function areSame(a: readonly SharedEvent[], b: readonly SharedEvent[]): boolean {
+  if (a === b) return true;
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
+}

@@ -2,7 +2,7 @@
 // a group, and events are gathered per group, so the cost per event does not depend on the number of watchers
 // in a group. Once per event-loop iteration, each group's events become one response that its watchers share
 // and that is encoded once. A watcher that matches hundreds of writes in one iteration therefore gets a
-// single message.
+// single message. Consecutive groups with the same events share their responses too.
 //
 // A large response is split, but only on revision boundaries. Watchers with different filters or prev_kv
 // settings get different variants of a response. A watcher whose start revision falls among the gathered
@@ -13,12 +13,14 @@
 
 import { Backlog, type Totals, type Variants } from "./backlog.js";
 import type { CatchUp } from "./catch-up.js";
-import { type EventBatch, type SharedEvent, segmentsOf } from "./events.js";
+import { areSame, type EventBatch, type SharedEvent, segmentsOf } from "./events.js";
 import type { History } from "./history.js";
 import {
   FAN_OUT_MATCHES,
   FAN_OUT_MATCHES_PER_EVENT,
   FAN_OUT_STEP_EVENTS,
+  FAN_OUT_STEP_MATCHES,
+  FAN_OUT_TICK_MATCHES,
   GATHERED_BYTES_MAX,
   SMALL_GROUP_PART,
 } from "./limits.js";
@@ -33,6 +35,13 @@ interface Hub {
   readonly revisionBytesMax: number;
 }
 
+/** The events of a group, with the responses that have been built for each of their segments. */
+interface Delivery {
+  readonly events: readonly SharedEvent[];
+  readonly segments: readonly (readonly SharedEvent[])[];
+  readonly variants: readonly Variants[];
+}
+
 export class FanOut {
   /** The groups that have gathered events since the last flush. */
   private readonly groups: WatcherGroup[] = [];
@@ -41,29 +50,23 @@ export class FanOut {
   /** Of the revision that is being gathered: the bytes of its previous values, and its matches. */
   private prevBytes = 0;
   private matches = 0;
+  /** See FAN_OUT_TICK_MATCHES. The hub resets it. */
+  matchesSinceTick = 0;
   private readonly totals = new Map<WatcherGroup, Totals>();
   /** In the order of their next turns. */
   readonly backlogs = new Map<WatcherGroup, Backlog<Watcher>>();
   /** How many responses the current flush may still queue. */
   private responsesLeft = 0;
-
-  // Scratch arrays, reused to avoid allocations per event.
-  private readonly found: WatcherGroup[] = [];
+  private lastDelivery: Delivery | undefined = undefined;
   private readonly overflowed: Watcher[] = [];
-  private readonly variants: Variants = new Array(VARIANTS).fill(undefined);
 
   constructor(
     private readonly hub: Hub,
     private readonly catchUp: CatchUp,
-    /** The synced watchers. */
     private readonly index: WatcherIndex,
     private readonly responseBytesMax: number,
     private readonly stepResponses: number,
   ) {}
-
-  get size(): number {
-    return this.index.size;
-  }
 
   /** Whether a flush is due. With very many groups, each further segment would make it much longer. */
   get isFull(): boolean {
@@ -72,40 +75,27 @@ export class FanOut {
     );
   }
 
-  /** Adds a watcher that has caught up, and marks it as synced. */
-  add(watcher: Watcher): void {
-    watcher.synced = true;
-    this.index.add(watcher);
-  }
-
-  remove(watcher: Watcher): void {
-    watcher.synced = false;
-    this.index.remove(watcher);
-  }
-
-  /** Hands a synced watcher over to catch-up, which continues from the watcher's cursor. */
-  fallBehind(watcher: Watcher): void {
-    this.remove(watcher);
-    this.catchUp.add(watcher);
-  }
-
   /**
    * Gathers one step of a revision's changes, from index `start` on, for the groups that watch them.
    * @returns the index at which to continue, or undefined if their previous values are too large, or if too
    *   many groups watch them
    */
   gather({ events: changes }: EventBatch, start: number): number | undefined {
-    const { index, found, groups } = this;
+    const { index, groups } = this;
     if (start === 0) this.prevBytes = this.matches = 0;
     const matchesMax = FAN_OUT_MATCHES + FAN_OUT_MATCHES_PER_EVENT * changes.length;
     const end = Math.min(changes.length, start + FAN_OUT_STEP_EVENTS);
     const bytesMax = this.bytes + GATHERED_BYTES_MAX;
+    const stepMatchesMax = this.matches + FAN_OUT_STEP_MATCHES;
     for (let i = start; i < end; i++) {
-      if (this.bytes > bytesMax) return i;
+      if (this.bytes > bytesMax || this.matches > stepMatchesMax) return i;
       const event = changes[i];
-      while (found.length > 0) found.pop();
-      index.collect(event.key, found);
+      const found = index.groupsOf(event.key, true);
       if (found.length === 0) continue;
+      if (found.length > this.stepResponses) {
+        this.matchesSinceTick += found.length;
+        if (this.matchesSinceTick > FAN_OUT_TICK_MATCHES) return undefined;
+      }
       for (let j = 0; j < found.length; j++) {
         const group = found[j];
         // Look it up now, because a compaction in the same event-loop iteration could remove the previous
@@ -142,6 +132,7 @@ export class FanOut {
     this.responsesLeft = this.stepResponses;
     for (let i = 0; i < groups.length; i++) this.deliver(groups[i]);
     groups.length = 0;
+    this.lastDelivery = undefined;
     if (this.totals.size > 0) this.totals.clear();
     this.bytes = 0;
   }
@@ -152,17 +143,24 @@ export class FanOut {
       if (!backlog.add(group.takeGathered(), this.hub.queueBytesMax)) this.dropBacklog(group, backlog);
       return;
     }
-    const segments = segmentsOf(group.takeGathered(), this.responseBytesMax);
+    const { segments, variants } = this.deliveryOf(group.takeGathered());
     const totals = this.totals.get(group);
     const responses = segments.length * watchers.length;
     if (responses > this.responsesLeft && watchers.length > this.stepResponses * SMALL_GROUP_PART) {
-      group.backlog = new Backlog(watchers, segments, totals);
+      group.backlog = new Backlog(watchers, [...segments], totals);
       this.backlogs.set(group, group.backlog);
       return;
     }
     this.responsesLeft = Math.max(0, this.responsesLeft - responses);
-    for (const events of segments)
-      this.deliverSegment(watchers, events, this.variants.fill(undefined), totals);
+    for (let i = 0; i < segments.length; i++) this.deliverSegment(watchers, segments[i], variants[i], totals);
+  }
+
+  private deliveryOf(events: readonly SharedEvent[]): Delivery {
+    if (this.lastDelivery === undefined || !areSame(this.lastDelivery.events, events)) {
+      const segments = segmentsOf(events, this.responseBytesMax);
+      this.lastDelivery = { events, segments, variants: segments.map(() => new Array(VARIANTS)) };
+    }
+    return this.lastDelivery;
   }
 
   /** Queues responses from the backlogs, which take turns. `part` is the part of a whole step to do. */
@@ -199,7 +197,7 @@ export class FanOut {
         this.deliverFromBacklog(
           own.filter(({ synced }) => synced),
           events,
-          this.variants.fill(undefined),
+          [],
         );
     }
   }
@@ -260,7 +258,7 @@ export class FanOut {
   private settleOverflowed(revision: number): void {
     for (const watcher of this.overflowed) {
       watcher.cursor = Math.max(watcher.cursor, revision);
-      this.fallBehind(watcher);
+      this.catchUp.add(watcher);
     }
     this.overflowed.length = 0;
   }

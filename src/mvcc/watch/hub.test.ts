@@ -1,8 +1,9 @@
 // Tests what the hub holds for clients that do not read, and that it handles a large revision in steps.
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { SeededRandom, utf8 } from "#base";
 import { WatchHub } from "./hub.js";
+import { IntervalTree } from "./interval-tree.js";
 import {
   ENCODE_STEP_BYTES,
   FAN_OUT_STEP_EVENTS,
@@ -74,14 +75,54 @@ test("a key with very many watchers is served in steps, which delay no other wat
   expect(read(last).map(({ events }) => events.length)).toEqual([1, 2, 0]);
 });
 
+function withManyRanges(length: number) {
+  const kit = setUp();
+  return { ...kit, streams: Array.from({ length }, (_, i) => kit.watch(0, { rangeEnd: utf8(`l${i}`) })) };
+}
+
+test("different ranges with the same events share a response", () => {
+  const { put, streams } = withManyRanges(10);
+  put(1, 1000);
+  expect(streams[0].proportionalBytes).toBe(Math.round(streams[0].queuedBytes / 10));
+});
+
+test("watchers fall behind and catch up without a search for their ranges", () => {
+  const { store, hub, read, streams } = withManyRanges(10);
+  using searches = vi.spyOn(IntervalTree.prototype, "ensure");
+  store.apply([{ key: "k", value: "" }]);
+  hub.requeueAll();
+  expect(streams.map(read).map(revisionsOf)).toEqual(Array(10).fill([hub.revision]));
+  expect([hub.slowWatchers, searches.mock.calls.length]).toEqual([0, 0]);
+});
+
+test("a few keys in very many ranges are gathered in steps", () => {
+  const { store, hub, read, streams } = withManyRanges(FAN_OUT_STEP_RESPONSES + 1);
+  const batch = store.apply(Array.from({ length: 20 }, (_, i) => ({ key: `k${i}`, value: "" })))!;
+  expect([...hub.onEventsInSteps(batch)].length).toBeGreaterThan(2);
+  expect(read(streams[0])).toMatchObject([{ events: { length: 20 } }]);
+});
+
+test.each([true, false])(
+  "a burst for very many ranges is left to catch-up unless ticks pass: %s",
+  (ticks) => {
+    const { store, hub, streams } = withManyRanges(FAN_OUT_STEP_RESPONSES + 1);
+    for (let i = 0; i < 300; i++) {
+      hub.onEvents(store.apply([{ key: "k", value: "" }])!);
+      if (ticks) hub.tick(0);
+    }
+    expect(hub.slowWatchers).toBe(ticks ? 0 : streams.length);
+  },
+);
+
 test("unread streams hold a fixed amount together, and lose no event", () => {
-  const { hub, watch, put, read } = setUp(10_000);
-  // Watchers of different ranges share no responses.
-  const streams = Array.from({ length: 50 }, (_, i) =>
-    Object.assign(watch(0, { rangeEnd: utf8(`l${i}`) }), { blockedSinceMs: 0 }),
+  const { store, hub, watch, put, read } = setUp(10_000);
+  // Watchers that start among the events of one flush share no responses.
+  const streams = Array.from({ length: 50 }, () =>
+    Object.assign(watch(hub.revision + 2), { blockedSinceMs: 0 }),
   );
   const held = (): number => streams.reduce((sum, { queuedBytes }) => sum + queuedBytes, 0);
-  const revisions = put(20, 1000);
+  hub.onEvents(store.apply([{ key: "k", value: "" }])!);
+  const revisions = put(20, 10_000);
   hub.tick(0);
   expect(held()).toBeGreaterThan(50 * 10_000);
   hub.tick(UNREAD_MS);

@@ -87,6 +87,7 @@ export class WatchHub implements EventSink {
   readonly streams = new Set<BaseStream>();
   readonly catchUp: CatchUp;
   readonly fanOut: FanOut;
+  private readonly index: WatcherIndex;
   private readonly random: Random;
   private readonly progressIntervalMs: number;
   private nextUnreadMs = 0;
@@ -103,23 +104,23 @@ export class WatchHub implements EventSink {
     this.revisionBytesMax = options.revisionBytesMax ?? Number.POSITIVE_INFINITY;
     this.progressIntervalMs = Math.max(PROGRESS_INTERVAL_MS_MIN, options.progressIntervalMs);
     this.random = options.random;
+    this.index = new WatcherIndex(options.random);
     this.catchUp = new CatchUp(
       history,
-      new WatcherIndex(options.random),
+      this.index,
       Math.min(CATCH_UP_BYTES, this.queueBytesMax / 2),
       this.queueBytesMax * CATCH_UP_RESPONSE_PART,
       this.fragmentBytes,
       this.revisionBytesMax,
       options.onTooLarge,
     );
-    const synced = new WatcherIndex(options.random);
     const responseBytesMax = options.responseBytesMax ?? RESPONSE_BYTES_MAX;
     const stepResponses = options.stepResponses ?? FAN_OUT_STEP_RESPONSES;
-    this.fanOut = new FanOut(this, this.catchUp, synced, responseBytesMax, stepResponses);
+    this.fanOut = new FanOut(this, this.catchUp, this.index, responseBytesMax, stepResponses);
   }
 
   get watchers(): number {
-    return this.fanOut.size + this.catchUp.size;
+    return this.index.counts.synced + this.slowWatchers;
   }
 
   /** The number of events that are queued but not yet sent, counted once per watcher. */
@@ -131,12 +132,12 @@ export class WatchHub implements EventSink {
 
   /** The number of lagging watchers, whether their client is slow or they started at a past revision. */
   get slowWatchers(): number {
-    return this.catchUp.size;
+    return this.index.counts.lagging;
   }
 
   /** False if there are no synced watchers. Lagging watchers read their events from history instead. */
   get wantsEvents(): boolean {
-    return this.fanOut.size > 0;
+    return this.index.counts.synced > 0;
   }
 
   /**
@@ -177,7 +178,7 @@ export class WatchHub implements EventSink {
     const { fanOut } = this;
     const { length } = batch.events;
     let next: number | undefined = length;
-    if (fanOut.size > 0) next = batch.isPartial === true ? undefined : fanOut.gather(batch, start);
+    if (this.wantsEvents) next = batch.isPartial === true ? undefined : fanOut.gather(batch, start);
     if (next !== undefined && next < length) return next;
     this.revision = batch.revision;
     if (next === undefined) {
@@ -193,10 +194,10 @@ export class WatchHub implements EventSink {
   }
 
   private endGathering(): void {
-    const { fanOut, latecomers, progressRequests } = this;
+    const { catchUp, latecomers, progressRequests } = this;
     this.isGathering = false;
     if (latecomers.size + progressRequests.size > 0) {
-      for (const late of latecomers) if (late.synced && late.cursor <= this.revision) fanOut.fallBehind(late);
+      for (const late of latecomers) if (late.synced && late.cursor <= this.revision) catchUp.add(late);
       for (const stream of progressRequests) stream.requestProgress();
       latecomers.clear();
       progressRequests.clear();
@@ -204,7 +205,7 @@ export class WatchHub implements EventSink {
   }
 
   private addSynced(watcher: Watcher): void {
-    this.fanOut.add(watcher);
+    this.index.place(watcher, "synced");
     if (this.isGathering) this.latecomers.add(watcher);
   }
 
@@ -261,7 +262,7 @@ export class WatchHub implements EventSink {
     this.catchUp.pause(stream);
     for (const [watcher, cursor] of stream.rewind(this.history.compactedRevision)) {
       if (watcher.group === undefined) continue; // It was canceled.
-      this.removeWatcher(watcher);
+      if (!watcher.synced) this.catchUp.release(watcher);
       watcher.cursor = cursor;
       this.catchUp.add(watcher);
     }
@@ -269,6 +270,7 @@ export class WatchHub implements EventSink {
 
   /** Releases unread events, and sends the progress notifications that are due. Most calls are cheap. */
   tick(nowMs: number): void {
+    this.fanOut.matchesSinceTick = 0;
     if (nowMs >= this.nextUnreadMs) {
       this.nextUnreadMs = nowMs + UNREAD_MS;
       this.releaseUnread(nowMs - UNREAD_MS, UNREAD_QUEUES * this.queueBytesMax);
@@ -328,7 +330,7 @@ export class WatchHub implements EventSink {
       for (const watcher of stream.watchers.values()) {
         if (!watcher.synced) continue;
         watcher.cursor = Math.max(watcher.cursor, revision);
-        if (watcher.cursor <= this.revision) this.fanOut.fallBehind(watcher);
+        if (watcher.cursor <= this.revision) this.catchUp.add(watcher);
       }
     }
   }
@@ -364,7 +366,7 @@ export class WatchHub implements EventSink {
   }
 
   removeWatcher(watcher: Watcher): void {
-    if (watcher.synced) this.fanOut.remove(watcher);
-    else this.catchUp.remove(watcher);
+    if (!watcher.synced) this.catchUp.release(watcher);
+    this.index.remove(watcher);
   }
 }

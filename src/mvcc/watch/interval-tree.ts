@@ -2,13 +2,17 @@
 // ordered by (begin, end). Each node also stores the greatest end in its subtree, so a query skips subtrees
 // that end before the key. A query costs O(log n), plus O(log n) for each range found. Priorities are random,
 // so clients cannot unbalance the tree through the order in which they create watches. Watchers of the same
-// range share a node.
+// range share a node, and a query also skips subtrees that have no synced watchers, or no lagging ones.
 
 import { compareBytes, type Random } from "#base";
-import { WatcherGroup } from "./watcher.js";
+import { WatchedRange, type WatcherGroup } from "./watcher.js";
 
-class Node {
+class Node extends WatchedRange {
+  /** These three fields describe the node's subtree. */
+  hasSynced = false;
+  hasLagging = false;
   maxEnd: Uint8Array | undefined;
+  parent: Node | undefined = undefined;
   left: Node | undefined = undefined;
   right: Node | undefined = undefined;
 
@@ -17,50 +21,61 @@ class Node {
     /** The exclusive end of the range, or undefined if it is unbounded. */
     readonly end: Uint8Array | undefined,
     readonly priority: number,
-    readonly group: WatcherGroup,
   ) {
+    super();
     this.maxEnd = end;
+  }
+
+  override onChange(): void {
+    if (this.refreshKinds()) this.parent?.onChange();
+  }
+
+  /** Returns true if the kinds of watchers in the subtree have changed. */
+  refreshKinds(): boolean {
+    const { hasLagging, hasSynced, left, right } = this;
+    this.hasSynced = Boolean(this.synced || left?.hasSynced || right?.hasSynced);
+    this.hasLagging = Boolean(this.lagging || left?.hasLagging || right?.hasLagging);
+    return this.hasSynced !== hasSynced || this.hasLagging !== hasLagging;
   }
 }
 
 export class IntervalTree {
   private root: Node | undefined = undefined;
-  /** The number of distinct ranges. */
-  size = 0;
 
   constructor(private readonly random: Random) {}
 
-  /** Returns the group for the range [begin, end), creating an empty one if necessary. */
-  ensure(begin: Uint8Array, end: Uint8Array | undefined): WatcherGroup {
+  /** Returns the range [begin, end), creating an empty one if necessary. */
+  ensure(begin: Uint8Array, end: Uint8Array | undefined): WatchedRange {
     for (let node = this.root; node !== undefined; ) {
       const order = compareRanges(begin, end, node);
-      if (order === 0) return node.group;
+      if (order === 0) return node;
       node = order < 0 ? node.left : node.right;
     }
-    const group = new WatcherGroup(begin, end);
-    this.root = insert(this.root, new Node(begin, end, this.random.uint32(), group));
-    this.size++;
-    return group;
+    const fresh = new Node(begin, end, this.random.uint32());
+    this.root = insert(this.root, fresh);
+    this.root.parent = undefined;
+    return fresh;
   }
 
-  /** Removes a range. Its group must be empty. */
+  /** Removes a range. It must have no watchers. */
   remove(begin: Uint8Array, end: Uint8Array | undefined): void {
     this.root = remove(this.root, begin, end);
-    this.size--;
+    if (this.root !== undefined) this.root.parent = undefined;
   }
 
-  /** Appends the groups of all ranges that contain `key`, in key order. */
-  collect(key: Uint8Array, into: WatcherGroup[]): void {
-    if (this.root !== undefined) collect(this.root, key, into);
+  /** Appends the synced or the lagging groups of all ranges that contain `key`, in key order. */
+  collect(key: Uint8Array, synced: boolean, into: WatcherGroup[]): void {
+    if (this.root !== undefined) collect(this.root, key, synced, into);
   }
 }
 
-function collect(node: Node, key: Uint8Array, into: WatcherGroup[]): void {
-  if (!beyond(node.maxEnd, key)) return;
-  if (node.left !== undefined) collect(node.left, key, into);
+function collect(node: Node, key: Uint8Array, synced: boolean, into: WatcherGroup[]): void {
+  if (!(synced ? node.hasSynced : node.hasLagging) || !beyond(node.maxEnd, key)) return;
+  if (node.left !== undefined) collect(node.left, key, synced, into);
   if (compareBytes(node.begin, key) > 0) return;
-  if (beyond(node.end, key)) into.push(node.group);
-  if (node.right !== undefined) collect(node.right, key, into);
+  const group = synced ? node.synced : node.lagging;
+  if (group !== undefined && beyond(node.end, key)) into.push(group);
+  if (node.right !== undefined) collect(node.right, key, synced, into);
 }
 
 /** Whether the exclusive end lies after `key`. */
@@ -79,10 +94,15 @@ function compareRanges(begin: Uint8Array, end: Uint8Array | undefined, node: Nod
 }
 
 function refresh(node: Node): void {
-  let max = node.end;
-  if (node.left !== undefined && compareEnds(node.left.maxEnd, max) > 0) max = node.left.maxEnd;
-  if (node.right !== undefined && compareEnds(node.right.maxEnd, max) > 0) max = node.right.maxEnd;
-  node.maxEnd = max;
+  node.maxEnd = node.end;
+  if (node.left !== undefined) adopt(node, node.left);
+  if (node.right !== undefined) adopt(node, node.right);
+  node.refreshKinds();
+}
+
+function adopt(parent: Node, child: Node): void {
+  child.parent = parent;
+  if (compareEnds(child.maxEnd, parent.maxEnd) > 0) parent.maxEnd = child.maxEnd;
 }
 
 function rotateRight(node: Node): Node {

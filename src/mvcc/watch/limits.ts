@@ -60,6 +60,13 @@ export const CATCH_UP_VISITS = 40_000;
  */
 export const FAN_OUT_MATCHES = 500_000;
 export const FAN_OUT_MATCHES_PER_EVENT = 4;
+/**
+ * The same for the matches of keys in very many ranges between two ticks. A member that is far behind applies
+ * entries without yielding to the event loop.
+ */
+export const FAN_OUT_TICK_MATCHES = 2_000_000;
+/** One step of the fan-out of a revision ends after this many matches. */
+export const FAN_OUT_STEP_MATCHES = 40_000;
 /** This many matches take about as long as reading one record. */
 export const MATCHES_PER_RECORD = 16;
 /** What a match counts toward the limit on one revision. It takes about three times as much. */

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { compareBytes, SeededRandom } from "#base";
 import { cases } from "#testing";
-import { BaseStream, intervalOf, Watcher, type WatcherGroup } from "./watcher.js";
+import { BaseStream, intervalOf, Watcher } from "./watcher.js";
 import { WatcherIndex } from "./watcher-index.js";
 
 const random = new SeededRandom(3);
@@ -22,9 +22,8 @@ function covers({ interval }: Watcher, key: Uint8Array): boolean {
   return inside && (interval.end === undefined || compareBytes(key, interval.end) < 0);
 }
 
-function found(index: WatcherIndex, key: Uint8Array): bigint[] {
-  const groups: WatcherGroup[] = [];
-  index.collect(key, groups);
+function found(index: WatcherIndex, key: Uint8Array, synced = true): bigint[] {
+  const groups = index.groupsOf(key, synced);
   return groups.flatMap((group) => group.watchers.map((watcher) => watcher.id)).sort(ascending);
 }
 
@@ -52,16 +51,19 @@ test("finds exactly the watchers of a key", () => {
           }
           const watcher = watcherOf(all.length, spec.key, spec.end);
           if (watcher.interval.isEmpty) continue;
-          index.add(watcher);
+          index.place(watcher, "synced");
           all.push(watcher);
+          index.place(all[random.below(all.length)], random.below(2) === 0 ? "synced" : "lagging");
         }
-        expect(index.size).toBe(all.length);
+        expect(index.counts.synced + index.counts.lagging).toBe(all.length);
         for (const probe of probes) {
-          const expected = all.filter((watcher) => covers(watcher, probe)).map((watcher) => watcher.id);
-          expect(found(index, probe)).toEqual(expected.sort(ascending));
+          for (const synced of [true, false]) {
+            const expected = all.filter((watcher) => watcher.synced === synced && covers(watcher, probe));
+            expect(found(index, probe, synced)).toEqual(expected.map(({ id }) => id).sort(ascending));
+          }
         }
         for (const watcher of all) index.remove(watcher);
-        expect(index.size).toBe(0);
+        expect(index.counts).toEqual({ synced: 0, lagging: 0 });
         for (const probe of probes) expect(found(index, probe)).toEqual([]);
       },
     ),
@@ -74,12 +76,12 @@ test("lookups stay fast with many ranges and keys, in any insertion order", () =
   const count = 20_000;
   const keyOf = (n: number) => Buffer.from(String(n).padStart(6, "0"));
   for (let n = 0; n < count; n++) {
-    index.add(watcherOf(n, keyOf(n), keyOf(n + 1)));
-    index.add(watcherOf(n, keyOf(n), new Uint8Array(0)));
+    index.place(watcherOf(n, keyOf(n), keyOf(n + 1)), "synced");
+    index.place(watcherOf(n, keyOf(n), new Uint8Array(0)), "synced");
   }
-  const groups: WatcherGroup[] = [];
-  for (let n = 0; n < count; n++) index.collect(keyOf(n), groups);
-  expect(groups.length).toBe(2 * count);
+  let groups = 0;
+  for (let n = 0; n < count; n++) groups += index.groupsOf(keyOf(n), true).length;
+  expect(groups).toBe(2 * count);
 });
 
 test("a key stays watched when another key with the same hash loses its watcher", () => {
@@ -87,7 +89,7 @@ test("a key stays watched when another key with the same hash loses its watcher"
   // Among 8000 keys, about 30 pairs share a hash.
   const keys = Array.from({ length: 8000 }, () => Uint8Array.from({ length: 8 }, () => random.below(256)));
   const watchers = keys.map((key, id) => watcherOf(id, key, new Uint8Array(0)));
-  for (const watcher of watchers) index.add(watcher);
+  for (const watcher of watchers) index.place(watcher, "synced");
   for (const [id, watcher] of watchers.entries()) {
     expect(found(index, keys[id])).toEqual([BigInt(id)]);
     index.remove(watcher);

@@ -1,63 +1,82 @@
 // Finds the watchers of a key. Single-key watchers are in a hash map and range watchers in an interval tree.
-// Watchers of the same key or range form one group. The cost of a lookup depends mainly on the groups that
-// match, not on the total number of watchers. A watcher knows its slot in its group, so adding or removing it
-// there is O(1).
+// Each key or range has a group of synced watchers and one of lagging watchers. The cost of a lookup depends
+// mainly on the groups that match, not on the total number of watchers. Moving a watcher between its two groups
+// needs no lookup, because tens of thousands can fall behind, or catch up, at the same revision.
 
 import { crc32c, latin1Text, panic, type Random } from "#base";
 import { IntervalTree } from "./interval-tree.js";
-import { type Watcher, WatcherGroup } from "./watcher.js";
+import { WatchedRange, type Watcher, WatcherGroup } from "./watcher.js";
 
 export class WatcherIndex {
-  private readonly keys = new Map<string, WatcherGroup>();
+  private readonly keys = new Map<string, WatchedRange>();
   /**
    * How many of those keys have each hash. Only a key with such a hash is looked up, because on Node 26 a million
    * lookups by new strings include single ones of 200 ms.
    */
   private readonly hashes = new Map<number, number>();
   private readonly ranges: IntervalTree;
-  /** The number of watchers in the index. */
-  size = 0;
+  private readonly found: WatcherGroup[] = [];
+  /** The number of watchers of each kind. */
+  readonly counts = { synced: 0, lagging: 0 };
 
   constructor(random: Random) {
     this.ranges = new IntervalTree(random);
   }
 
-  add(watcher: Watcher): void {
-    const { key, end, single } = watcher.interval;
-    const group = single ? this.ensureKey(key) : this.ranges.ensure(key, end);
-    group.add(watcher);
-    this.size++;
+  /** Adds a watcher, or moves one that is already in the index. */
+  place(watcher: Watcher, kind: "synced" | "lagging"): void {
+    const range = watcher.group === undefined ? this.ensure(watcher) : this.leaveGroup(watcher);
+    watcher.synced = kind === "synced";
+    range[kind] ??= new WatcherGroup(range);
+    range[kind].add(watcher);
+    range.onChange();
+    this.counts[kind]++;
   }
 
   remove(watcher: Watcher): void {
-    const group = watcher.group;
-    if (group === undefined) panic("watcher is in no index", { id: watcher.id });
-    group.remove(watcher);
-    this.size--;
-    if (group.watchers.length > 0) return;
-    if (watcher.interval.single) {
-      this.keys.delete(latin1Text(group.begin));
-      this.countHash(group.begin, -1);
-    } else this.ranges.remove(group.begin, group.end);
+    const { key, end, single } = watcher.interval;
+    const range = this.leaveGroup(watcher);
+    if (range.synced !== undefined || range.lagging !== undefined) range.onChange();
+    else if (single) {
+      this.keys.delete(latin1Text(key));
+      this.countHash(key, -1);
+    } else this.ranges.remove(key, end);
   }
 
-  /** Appends all groups that watch `key`. */
-  collect(key: Uint8Array, into: WatcherGroup[]): void {
+  /** Returns the synced or the lagging groups that watch `key`. The list is valid until the next call. */
+  groupsOf(key: Uint8Array, synced: boolean): readonly WatcherGroup[] {
+    const { found } = this;
+    // Setting the length to 0 would call into V8's runtime, and free the array's memory each time.
+    while (found.length > 0) found.pop();
     const mayBeWatched = this.keys.size > 0 && this.hashes.has(hashOf(key));
-    const group = mayBeWatched ? this.keys.get(latin1Text(key)) : undefined;
-    if (group !== undefined) into.push(group);
-    if (this.ranges.size > 0) this.ranges.collect(key, into);
+    const single = mayBeWatched ? this.keys.get(latin1Text(key)) : undefined;
+    const group = synced ? single?.synced : single?.lagging;
+    if (group !== undefined) found.push(group);
+    this.ranges.collect(key, synced, found);
+    return found;
   }
 
-  private ensureKey(key: Uint8Array): WatcherGroup {
+  private leaveGroup(watcher: Watcher): WatchedRange {
+    const { group } = watcher;
+    if (group === undefined) panic("watcher is in no index", { id: watcher.id });
+    const kind = watcher.synced ? "synced" : "lagging";
+    watcher.synced = false;
+    group.remove(watcher);
+    if (group.watchers.length === 0) group.range[kind] = undefined;
+    this.counts[kind]--;
+    return group.range;
+  }
+
+  private ensure({ interval: { key, end, single } }: Watcher): WatchedRange {
+    if (!single) return this.ranges.ensure(key, end);
     const name = latin1Text(key);
-    let group = this.keys.get(name);
-    if (group === undefined) {
-      group = new WatcherGroup(key, undefined);
-      this.keys.set(name, group);
+    let range = this.keys.get(name);
+    if (range === undefined) {
+      range = new WatchedRange();
+      this.keys.set(name, range);
       this.countHash(key, 1);
     }
-    return group;
+    return range;
   }
 
   private countHash(key: Uint8Array, by: 1 | -1): void {

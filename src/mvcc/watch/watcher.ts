@@ -121,9 +121,18 @@ export class Watcher extends Receiver {
   }
 }
 
+/** A key or range that has watchers. The index (watcher-index.ts) has no empty groups. */
+export class WatchedRange {
+  synced: WatcherGroup | undefined = undefined;
+  lagging: WatcherGroup | undefined = undefined;
+
+  /** Called when it may have gained or lost a group. */
+  onChange(): void {}
+}
+
 /**
- * All watchers of one key or range. They are in a dense, unordered array, so fanning out an event is a single
- * loop. Each watcher knows its slot, so removal is O(1).
+ * The synced or the lagging watchers of one key or range. They are in a dense, unordered array, so fanning out an
+ * event is a single loop. Each watcher knows its slot, so removal is O(1).
  */
 export class WatcherGroup {
   watchers: Watcher[] = [];
@@ -133,10 +142,7 @@ export class WatcherGroup {
   /** The events that have not yet been queued for the watchers, in order. See fan-out.ts. */
   private gathered: SharedEvent[] | undefined = undefined;
 
-  constructor(
-    readonly begin: Uint8Array,
-    readonly end: Uint8Array | undefined,
-  ) {}
+  constructor(readonly range: WatchedRange) {}
 
   add(watcher: Watcher): void {
     watcher.group = this;
