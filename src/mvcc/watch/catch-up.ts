@@ -26,6 +26,7 @@ import {
   CATCH_UP_IDLE_PART,
   CATCH_UP_REVISIONS,
   CATCH_UP_VISITS,
+  CATCH_UP_WATCHER_MATCHES,
   MATCH_BYTES,
   MATCHES_PER_RECORD,
 } from "./limits.js";
@@ -164,7 +165,10 @@ export class CatchUp {
   private *slice(from: number, records: number): Generator<void> {
     this.from = from;
     yield* this.read(records);
+    const isLong = this.groupsFound > 2 * CATCH_UP_VISITS;
+    if (isLong) yield;
     yield* this.route(records);
+    if (isLong) yield;
   }
 
   /** Drops a suspended slice. No cursor has moved yet, so no event is lost. */
@@ -213,7 +217,7 @@ export class CatchUp {
     if (main !== this.atRevision && !this.enterRevision(main)) return false;
     if (this.stepRecordsLeft-- <= 0) {
       // A large revision gets a slice of its own, so that watchers with different cursors share its events.
-      if (!this.endsSliceBefore(main)) this.nextSub = sub;
+      if (sub === 0 || !this.endsSliceBefore(main)) this.nextSub = sub;
       return false;
     }
     this.recordsLeft--;
@@ -249,7 +253,8 @@ export class CatchUp {
     if (found > 0 && this.events[found - 1].revision === this.atRevision) this.revisionsLeft--;
     const spare = found === 0 ? this.idleSpare : 0;
     const isFull = this.recordsLeft <= spare || this.bytesLeft <= 0 || this.revisionsLeft <= 0;
-    if (isFull || this.groupsFound > CATCH_UP_VISITS) {
+    const matchesMax = Math.max(CATCH_UP_VISITS, CATCH_UP_WATCHER_MATCHES * this.index.counts.lagging);
+    if (isFull || this.groupsFound > matchesMax) {
       this.through = main - 1;
       return false;
     }
@@ -267,7 +272,7 @@ export class CatchUp {
     for (let i = 0; i < events.length; i++) {
       const event = events[i];
       if (i === 0 || event.revision !== events[i - 1].revision) {
-        if (visits > CATCH_UP_VISITS || prevBytes > this.sliceBytes) {
+        if (visits > Math.max(CATCH_UP_VISITS, this.groupsFound) || prevBytes > this.sliceBytes) {
           this.through = event.revision - 1;
           break;
         }

@@ -16,6 +16,7 @@ import type { CatchUp } from "./catch-up.js";
 import { areSame, type EventBatch, type SharedEvent, segmentsOf } from "./events.js";
 import type { History } from "./history.js";
 import {
+  FAN_OUT_BURST_MATCHES,
   FAN_OUT_MATCHES,
   FAN_OUT_MATCHES_PER_EVENT,
   FAN_OUT_STEP_EVENTS,
@@ -50,8 +51,9 @@ export class FanOut {
   /** Of the revision that is being gathered: the bytes of its previous values, and its matches. */
   private prevBytes = 0;
   private matches = 0;
-  /** See FAN_OUT_TICK_MATCHES. The hub resets it. */
-  matchesSinceTick = 0;
+  /** What is left of FAN_OUT_BURST_MATCHES, and the gathered event that has exceeded it. */
+  private burstLeft = FAN_OUT_BURST_MATCHES;
+  private excessive: SharedEvent | undefined = undefined;
   private readonly totals = new Map<WatcherGroup, Totals>();
   /** In the order of their next turns. */
   readonly backlogs = new Map<WatcherGroup, Backlog<Watcher>>();
@@ -70,9 +72,14 @@ export class FanOut {
 
   /** Whether a flush is due. With very many groups, each further segment would make it much longer. */
   get isFull(): boolean {
+    if (this.excessive !== undefined) return true;
     return (
       this.bytes > (this.groups.length > this.stepResponses ? this.responseBytesMax : GATHERED_BYTES_MAX)
     );
+  }
+
+  tick(): void {
+    this.burstLeft = Math.min(FAN_OUT_BURST_MATCHES, this.burstLeft + FAN_OUT_TICK_MATCHES);
   }
 
   /**
@@ -93,8 +100,8 @@ export class FanOut {
       const found = index.groupsOf(event.key, true);
       if (found.length === 0) continue;
       if (found.length > this.stepResponses) {
-        this.matchesSinceTick += found.length;
-        if (this.matchesSinceTick > FAN_OUT_TICK_MATCHES) return undefined;
+        if (found.length > this.burstLeft) this.excessive = event;
+        else this.burstLeft -= found.length;
       }
       for (let j = 0; j < found.length; j++) {
         const group = found[j];
@@ -132,7 +139,7 @@ export class FanOut {
     this.responsesLeft = this.stepResponses;
     for (let i = 0; i < groups.length; i++) this.deliver(groups[i]);
     groups.length = 0;
-    this.lastDelivery = undefined;
+    this.lastDelivery = this.excessive = undefined;
     if (this.totals.size > 0) this.totals.clear();
     this.bytes = 0;
   }
@@ -143,7 +150,9 @@ export class FanOut {
       if (!backlog.add(group.takeGathered(), this.hub.queueBytesMax)) this.dropBacklog(group, backlog);
       return;
     }
-    const { segments, variants } = this.deliveryOf(group.takeGathered());
+    const { events, segments, variants } = this.deliveryOf(group.takeGathered());
+    if (this.excessive !== undefined && events.includes(this.excessive))
+      return this.fallBehind(group, events[0].revision);
     const totals = this.totals.get(group);
     const responses = segments.length * watchers.length;
     if (responses > this.responsesLeft && watchers.length > this.stepResponses * SMALL_GROUP_PART) {
@@ -222,9 +231,13 @@ export class FanOut {
   private dropBacklog(group: WatcherGroup, { segments }: Backlog<Watcher>): void {
     this.backlogs.delete(group);
     group.backlog = undefined;
+    this.fallBehind(group, segments[0][0].revision);
+  }
+
+  private fallBehind(group: WatcherGroup, revision: number): void {
     for (const watcher of group.watchers)
       if (watcher.cursor <= this.hub.revision) this.overflowed.push(watcher);
-    this.settleOverflowed(segments[0][0].revision);
+    this.settleOverflowed(revision);
   }
 
   private deliverSegment(

@@ -105,12 +105,15 @@ test("a few keys in very many ranges are gathered in steps", () => {
 test.each([true, false])(
   "a burst for very many ranges is left to catch-up unless ticks pass: %s",
   (ticks) => {
-    const { store, hub, streams } = withManyRanges(FAN_OUT_STEP_RESPONSES + 1);
-    for (let i = 0; i < 300; i++) {
+    const { store, hub, read, streams, watch } = withManyRanges(FAN_OUT_STEP_RESPONSES + 1);
+    watch(0, { key: utf8("k1") });
+    for (let i = 0; i < 35; i++) {
       hub.onEvents(store.apply([{ key: "k", value: "" }])!);
       if (ticks) hub.tick(0);
     }
     expect(hub.slowWatchers).toBe(ticks ? 0 : streams.length);
+    for (const stream of streams.slice(1)) stream.close();
+    expect(revisionsOf(read(streams[0]))).toEqual(store.log.map(({ main }) => main));
   },
 );
 

@@ -270,7 +270,7 @@ export class WatchHub implements EventSink {
 
   /** Releases unread events, and sends the progress notifications that are due. Most calls are cheap. */
   tick(nowMs: number): void {
-    this.fanOut.matchesSinceTick = 0;
+    this.fanOut.tick();
     if (nowMs >= this.nextUnreadMs) {
       this.nextUnreadMs = nowMs + UNREAD_MS;
       this.releaseUnread(nowMs - UNREAD_MS, UNREAD_QUEUES * this.queueBytesMax);

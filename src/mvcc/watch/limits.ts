@@ -53,6 +53,8 @@ export const CATCH_UP_REVISIONS = 1000;
 export const CATCH_UP_BYTES = 4 * 1024 * 1024;
 /** The maximum number of (event, watcher) pairs that one catch-up slice examines. */
 export const CATCH_UP_VISITS = 40_000;
+/** With very many ranges, a slice has this many per watcher instead, or each event would be a message of its own. */
+export const CATCH_UP_WATCHER_MATCHES = 8;
 
 /**
  * A match is a pair of an event and a watched key or range. A revision is left to catch-up, which works in
@@ -61,10 +63,11 @@ export const CATCH_UP_VISITS = 40_000;
 export const FAN_OUT_MATCHES = 500_000;
 export const FAN_OUT_MATCHES_PER_EVENT = 4;
 /**
- * The same for the matches of keys in very many ranges between two ticks. A member that is far behind applies
- * entries without yielding to the event loop.
+ * Keys that lie in very many watched ranges may have this many matches in a burst, and this many per tick, which
+ * is about what a member can send. Beyond that their watchers are left to catch-up, so that writes do not wait.
  */
-export const FAN_OUT_TICK_MATCHES = 2_000_000;
+export const FAN_OUT_BURST_MATCHES = 250_000;
+export const FAN_OUT_TICK_MATCHES = 50_000;
 /** One step of the fan-out of a revision ends after this many matches. */
 export const FAN_OUT_STEP_MATCHES = 40_000;
 /** This many matches take about as long as reading one record. */
