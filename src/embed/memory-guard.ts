@@ -114,11 +114,11 @@ export class MemoryGuard {
   };
 
   /** Returns how many stored bytes a transaction may copy now. Garbage does not count against `neededBytes`. */
-  readonly copyRoom = (neededBytes: number): number => {
+  readonly copyRoom = (neededBytes: number, copies = RESPONSE_COPIES): number => {
     const { wholeResponseBytes } = this.plan;
     // This much always fits, so most transactions need no sample.
     if (neededBytes <= wholeResponseBytes) return wholeResponseBytes;
-    const room = (): number => Math.floor((this.limitBytes - this.heldBytes) / RESPONSE_COPIES);
+    const room = (): number => Math.floor((this.limitBytes - this.heldBytes) / copies);
     if (neededBytes > room() && this.clock.now() - this.collected.atMs >= SAMPLE_MS_MAX) this.collect();
     return Math.max(wholeResponseBytes, room());
   };

@@ -44,6 +44,17 @@ test("a response of 6 MB is served although every sample of it is a large value"
   for (let i = 0; i < 6; i++) await kv.put(`large/${i}`, new Uint8Array(1e6), LONG);
   const large = op.get("large/", { prefix: true });
   await expect(kv.txn({ success: Array(100).fill(large) }, LONG)).rejects.toThrow(/larger than max/);
+  // The buffer of such a response is given to the transport, so the next write must not reuse it.
+  const writes = ["a", "b"].map((key) =>
+    kv.txn({ success: [large, large, op.put(key, ""), op.get(key)] }, LONG),
+  );
+  for (const { header, responses } of await Promise.all(writes))
+    expect(responses).toMatchObject([
+      { count: 6 },
+      { count: 6 },
+      {},
+      { kvs: [{ modRevision: header.revision }] },
+    ]);
   expect(await kv.delete("s/", { prefix: true, prevKv: true, ...LONG })).toHaveProperty(
     "prevKvs.length",
     32_768,

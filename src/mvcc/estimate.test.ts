@@ -72,6 +72,23 @@ test("without a memory limit, a write gets its response even if that was underes
   expect(out.length).toBeGreaterThan(2000);
 });
 
+test.each([
+  [30e6, undefined],
+  [6e6, "MessageTooLarge"],
+])(
+  "an underestimated response may exceed its share of the memory, with %i bytes free",
+  (freeBytes, error) => {
+    const { store } = filledStore(writeLimits(128, 1e6, 1e6));
+    const out = new WireWriter(16);
+    store.limitCopiesBy((_bytes, copies = 4) => freeBytes / copies);
+    const put = Object.assign(putOf("k"), { value: new Uint8Array(1e6) });
+    const request = Object.assign(new TxnRequest(), { success: [put, ...Array(10).fill(GET)] });
+    expect(store.estimate(request).rejection).toBeUndefined();
+    expect(store.applyTxn(request, out).error?.name).toBe(error);
+    expect(Math.floor(out.length / 1e6)).toBe(error === undefined ? 10 : 0);
+  },
+);
+
 test("etcd's flags raise the limits", () => {
   expect(writeLimits(1280).keys).toBe(10 * writeLimits(128).keys);
   expect(writeLimits(128, 10e6).responseBytes).toBeGreaterThan(3 * writeLimits(128, 1.5e6).responseBytes);

@@ -60,8 +60,6 @@ function isOneKey(op: Compare | RequestOp): boolean {
 export class Estimator {
   private cost = 0;
   private bytes = 0;
-  /** See `Store.limitCopiesBy`. */
-  copyRoom = (_neededBytes: number): number => Number.POSITIVE_INFINITY;
   private readonly cursor: KeyCursor;
   /** How many more keys the ranges may visit, and how many more records may be read as samples. */
   private visitsLeft = 0;
@@ -116,7 +114,7 @@ export class Estimator {
     const copied = bytes + this.keptBytes;
     // What could be written can be read.
     if (copied <= valueBytes) return undefined;
-    const roomBytes = copied > copyBytes ? copyBytes : this.copyRoom(copied);
+    const roomBytes = copied > copyBytes ? copyBytes : this.state.copyRoom(copied);
     if (copied > roomBytes) return tooLargeForMemory(copied, roomBytes);
     return bytes > responseBytes ? messageTooLarge(bytes, responseBytes) : undefined;
   }

@@ -45,13 +45,13 @@ export interface WriteLimits {
 /** Returns the limits for these values of --max-txn-ops and --max-request-bytes. */
 export function writeLimits(opsMax = 0, requestBytes = 0, copyBytes = Number.POSITIVE_INFINITY): WriteLimits {
   // gRPC sends no message of 2 GiB.
-  const sendableBytes = 2 ** 31 - 2 ** 27;
+  const sendableBytes = 2 ** 31 - 1;
   const responseBytes = Math.min(Math.max(2 ** 29, 256 * requestBytes), sendableBytes);
   return {
     keys: 100_000 * Math.max(128, opsMax),
     // The estimate does not see what the transaction itself writes.
     responseBytes: Math.min(responseBytes, copyBytes + requestBytes),
-    builtBytes: Math.min(sendableBytes, copyBytes + requestBytes),
+    builtBytes: sendableBytes,
     copyBytes,
     valueBytes: requestBytes,
     // Under a low limit, a few large values between the samples would matter. The estimate is not sliced.

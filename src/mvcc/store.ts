@@ -104,12 +104,7 @@ export class Store implements History {
     this.prefixRules = options.prefixRules ?? [];
     const limits = options.limits ?? writeLimits();
     this.createRunner = () => {
-      const write = new WriteTxn(
-        this.state,
-        this.leases,
-        limits.builtBytes,
-        new StepBudget(options.stepKeys),
-      );
+      const write = new WriteTxn(this.state, this.leases, limits, new StepBudget(options.stepKeys));
       return new TxnRunner(this.state, this.leases, write);
     };
     this.txns = this.lastRunner = this.createRunner();
@@ -245,8 +240,8 @@ export class Store implements History {
   }
 
   /** @param room returns how much a write may copy at the moment, if that is less than `WriteLimits.copyBytes` */
-  limitCopiesBy(room: (neededBytes: number) => number): void {
-    this.estimator.copyRoom = room;
+  limitCopiesBy(room: StoreState["copyRoom"]): void {
+    this.state.copyRoom = room;
   }
 
   get lastWrite(): WriteTrace {

@@ -10,7 +10,7 @@
 // of every reader, and so invisible. Only compaction changes the index between the steps, and it removes no live
 // key.
 
-import type { Steps, WireWriter } from "#base";
+import { type Steps, WireWriter } from "#base";
 import {
   type DeleteRangeRequest,
   EventType,
@@ -22,6 +22,7 @@ import {
 import { RefList } from "./keys/arrivals.js";
 import { KeyCursor } from "./keys/cursor.js";
 import { sortRefs } from "./keys/sort.js";
+import type { WriteLimits } from "./limits.js";
 import type { EventSink, Leases } from "./ports.js";
 import { exclusiveEndOf, readStored } from "./range.js";
 import { RecordWriter, valueOfRecord } from "./record.js";
@@ -32,6 +33,8 @@ import { type EventBatch, eventBytes, SharedEvent } from "./watch/events.js";
 const TAG_PUT_PREV_KV = 0x12;
 const TAG_DELETED = 0x10;
 const TAG_DELETE_PREV_KVS = 0x1a;
+/** The free memory must be this many times as large as a response that uses it. */
+const FREE_MEMORY_MARGIN = 1.25;
 
 export class WriteTxn {
   /** The main revision being built. */
@@ -40,8 +43,10 @@ export class WriteTxn {
   changes = 0;
   /** Receives the changes of every revision; set by `Store.publishTo`. */
   sink: EventSink | undefined = undefined;
-  /** The length of the output buffer beyond which the response is too large. */
-  private responseEnd = 0;
+  /** Where the response begins in the output buffer, and the size that it may reach. */
+  private responseStart = 0;
+  private responseBytesMax = 0;
+  private hasGrown = false;
   private events: SharedEvent[] = [];
   /** How many more bytes of events the sink accepts for this revision. */
   private eventBytesLeft = 0;
@@ -51,7 +56,7 @@ export class WriteTxn {
   constructor(
     private readonly state: StoreState,
     private readonly leases: Leases,
-    private readonly responseBytesMax: number,
+    private readonly limits: WriteLimits,
     readonly budget: StepBudget,
   ) {
     this.cursor = new KeyCursor(state.index);
@@ -65,7 +70,9 @@ export class WriteTxn {
     if (this.events.length > 0) this.events = [];
     this.budget.reset();
     this.eventBytesLeft = this.sink?.revisionBytesMax ?? Number.POSITIVE_INFINITY;
-    this.responseEnd = out === undefined ? 0 : out.length + this.responseBytesMax;
+    this.responseStart = out?.length ?? 0;
+    this.responseBytesMax = Math.min(this.limits.builtBytes, this.limits.copyBytes + this.limits.valueBytes);
+    this.hasGrown = false;
   }
 
   /**
@@ -73,7 +80,24 @@ export class WriteTxn {
    * large.
    */
   room(out: WireWriter): number {
-    return this.responseEnd - out.length;
+    const bytes = out.length - this.responseStart;
+    if (bytes > this.responseBytesMax && !this.hasGrown) this.grow(out);
+    return this.responseBytesMax - bytes;
+  }
+
+  /**
+   * Lets a response that exceeds its share of a memory limit use the free memory, because it is too late to reject
+   * the write. The new buffer is never copied again, and takes memory only as far as it is filled.
+   */
+  private grow(out: WireWriter): void {
+    const { builtBytes, valueBytes } = this.limits;
+    this.hasGrown = true;
+    const bytesMax = Math.min(builtBytes, this.state.copyRoom(builtBytes, FREE_MEMORY_MARGIN));
+    if (bytesMax < out.length) return;
+    this.responseBytesMax = bytesMax;
+    const grown = new WireWriter(bytesMax + 2 * valueBytes);
+    grown.raw(out.view());
+    out.buf = grown.buf;
   }
 
   /**
@@ -82,8 +106,8 @@ export class WriteTxn {
    */
   tooLong(out: WireWriter | undefined): RpcError | undefined {
     if (out === undefined || this.room(out) >= 0) return undefined;
-    const error = messageTooLarge(this.responseBytesMax - this.room(out), this.responseBytesMax);
-    out.length = this.responseEnd - this.responseBytesMax;
+    const error = messageTooLarge(out.length - this.responseStart, this.responseBytesMax);
+    out.length = this.responseStart;
     return error;
   }
 

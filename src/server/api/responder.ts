@@ -161,6 +161,7 @@ export class WriteReply extends Waiter {
     call.agreedMs = outcome.beganMs;
     if (outcome.error !== undefined) return failWith(call, outcome.error);
     const out = this.responder.begin(outcome.revision);
+    if (outcome.body.length > SCRATCH_BYTES_KEPT) return replyInPlace(call, out.view(), outcome.body);
     out.rawRange(outcome.body.buf, 0, outcome.body.length);
     outcome.dropBody();
     this.responder.reply(call);
@@ -170,4 +171,12 @@ export class WriteReply extends Waiter {
     this.release?.();
     if (!this.asked.cancelled) failWith(this.asked, error);
   }
+}
+
+/** Gives the buffer of a large body to the transport, because the memory may have no space for a copy. */
+function replyInPlace(call: UnaryCall, header: Uint8Array, body: WireWriter): void {
+  body.reserve(header.length);
+  body.buf.copyWithin(header.length, 0, body.length).set(header);
+  call.replyLent(body.buf.subarray(0, header.length + body.length), () => {});
+  body.resetWithin(SCRATCH_BYTES_KEPT);
 }
