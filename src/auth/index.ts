@@ -5,7 +5,7 @@ export { Access, accessesOf } from "./access.js";
 export { Auth } from "./auth.js";
 export { ANONYMOUS, Identity, ROOT } from "./identity.js";
 export { AUTH_OPERATIONS, ROOT_OPERATIONS } from "./operations.js";
-export { type KeyRange, type Permission, PermissionType } from "./record.js";
+export { type Permission, PermissionType } from "./record.js";
 export { SimpleTokens } from "./simple-tokens.js";
 export { parseTokenOptions, type TokenOptions } from "./token-options.js";
 export { type KeptToken, type Login, NO_TOKENS, type TokenProvider } from "./tokens.js";

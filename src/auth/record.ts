@@ -9,16 +9,10 @@
 //   authRoles  role name     authpb.Role { 1 name, 2 keyPermission { 1 permType, 2 key, 3 range_end } }
 
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
-import { compareBytes, copyBytes, Secret, utf8, utf8Text } from "#base";
+import { compareBytes, copyBytes, type KeyRange, Secret, utf8, utf8Text } from "#base";
 import { authpb, messageBytes, withValidStrings } from "#proto";
 
 export const PermissionType = { Read: 0, Write: 1, ReadWrite: 2 } as const;
-
-export interface KeyRange {
-  readonly key: Uint8Array;
-  /** Empty for a single key, and one zero byte for all keys from `key` on. */
-  readonly rangeEnd: Uint8Array;
-}
 
 export interface Permission extends KeyRange {
   /** A `PermissionType`. Any other number, as a newer client might send, permits nothing. */

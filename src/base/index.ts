@@ -13,6 +13,7 @@ export * from "./edit-distance.js";
 export * from "./exit.js";
 export * from "./failure.js";
 export * from "./histogram.js";
+export * from "./key-ranges.js";
 export * from "./limited-log.js";
 export * from "./maps.js";
 export { type Merged, MergingQueue } from "./merging-queue.js";

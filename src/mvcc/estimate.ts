@@ -6,7 +6,7 @@
 // revision. If the response turns out too large after all, `WriteTxn` stops building it. If it only looks too
 // large, response-size.ts has to confirm that.
 
-import type { Steps } from "#base";
+import { exclusiveEndOf, type Steps } from "#base";
 import {
   Compare,
   CompareTarget,
@@ -24,7 +24,7 @@ import {
 import { KeyCursor } from "./keys/cursor.js";
 import { LEAF_KEYS_MAX } from "./keys/order.js";
 import { DELETE_COST, PUT_COST, RECORD_COST, type WriteLimits } from "./limits.js";
-import { exclusiveEndOf, hasRevisionFilters, passes, readStored } from "./range.js";
+import { hasRevisionFilters, passes, readStored } from "./range.js";
 import { responseSize } from "./response-size.js";
 import type { StoreState } from "./state.js";
 

@@ -6,7 +6,7 @@
 // Unlike a Range, a stream does not pin its revision, because a slow client would then block compaction. If a
 // compaction passes its revision, the stream fails with ErrCompacted, as in etcd.
 
-import { copyBytes, type WireWriter } from "#base";
+import { copyBytes, exclusiveEndOf, successorOf, type WireWriter } from "#base";
 import {
   ErrCompacted,
   ErrFutureRev,
@@ -19,12 +19,10 @@ import {
 import { KeyCursor } from "./keys/cursor.js";
 import { RECORD_COST } from "./limits.js";
 import {
-  exclusiveEndOf,
   hasRevisionFilters,
   ownedRange,
   type RangeSource,
   readStored,
-  successorOf,
   writeBareKey,
   writeTotals,
 } from "./range.js";

@@ -13,7 +13,7 @@
 // applied afterwards. With sort order NONE and a sort target other than KEY, however, only the first limit +
 // 1 keys in key order are read and sorted.
 
-import { copyBytes, EMPTY_BYTES, panic, varintSize, type WireWriter } from "#base";
+import { copyBytes, EMPTY_BYTES, exclusiveEndOf, panic, varintSize, type WireWriter } from "#base";
 import {
   beginMessage,
   decodeKeyValue,
@@ -367,22 +367,6 @@ export class RangeReader implements Pin, RangeSource {
     cursor.index = state.index;
     cursor.resume();
   }
-}
-
-/**
- * Returns the exclusive end of a range, or undefined if range_end is "\0", which means all keys from `key`
- * on.
- */
-export function exclusiveEndOf(key: Uint8Array, rangeEnd: Uint8Array): Uint8Array | undefined {
-  if (rangeEnd.length === 0) return successorOf(key);
-  return rangeEnd.length === 1 && rangeEnd[0] === 0 ? undefined : rangeEnd;
-}
-
-/** Returns the smallest key that is greater than `key`. */
-export function successorOf(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
 }
 
 /** True if the request has any of the four revision filters. */

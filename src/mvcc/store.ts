@@ -10,7 +10,7 @@
 //
 // Response bodies are written without their header, because only the API layer knows its fields.
 
-import { assert, EMPTY_BYTES, runSteps, type Steps, type WireWriter } from "#base";
+import { assert, EMPTY_BYTES, runSteps, type Steps, successorOf, type WireWriter } from "#base";
 import {
   type Backend,
   type DeleteRangeRequest,
@@ -30,7 +30,7 @@ import { type WriteLimits, writeLimits } from "./limits.js";
 import type { EventSink, Leases } from "./ports.js";
 import type { PrefixRule } from "./prefix-table.js";
 import type { PrefixUsage } from "./prefix-usage.js";
-import { ownedRange, RangeReader, readStored, successorOf } from "./range.js";
+import { ownedRange, RangeReader, readStored } from "./range.js";
 import { RangeStream } from "./range-stream.js";
 import { valueOfRecord } from "./record.js";
 import { type BuiltIndex, buildIndex, loadIndex, restoreState, saveIndex } from "./restore.js";

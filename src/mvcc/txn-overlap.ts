@@ -18,7 +18,7 @@
 // Keys are compared as Latin-1 strings, which sort like their bytes. The smaller set of puts is merged into
 // the larger one, because deep nesting would otherwise take quadratic time.
 
-import { latin1Text } from "#base";
+import { exclusiveEndOf, latin1Text } from "#base";
 import {
   DeleteRangeRequest,
   ErrDuplicateKey,
@@ -28,7 +28,6 @@ import {
   TxnRequest,
 } from "#proto";
 import { hashBytes } from "./keys/hash.js";
-import { exclusiveEndOf } from "./range.js";
 
 /** Checks both branches of a transaction. */
 export function checkOverlaps(req: TxnRequest): RpcError | undefined {

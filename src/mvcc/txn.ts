@@ -11,7 +11,7 @@
 // The first and the last pass run in steps. A transaction that only reads may run beside later writes, so
 // nothing here reads at the store's current revision.
 
-import { compareBytes, EMPTY_BYTES, panic, type Steps, type WireWriter } from "#base";
+import { compareBytes, EMPTY_BYTES, exclusiveEndOf, panic, type Steps, type WireWriter } from "#base";
 import {
   beginMessage,
   type Compare,
@@ -37,7 +37,7 @@ import { KeyCursor } from "./keys/cursor.js";
 import { KeyRevision } from "./keys/history.js";
 import { STEP_BYTES_PER_KEY } from "./limits.js";
 import type { Leases } from "./ports.js";
-import { exclusiveEndOf, RangeReader, readStored } from "./range.js";
+import { RangeReader, readStored } from "./range.js";
 import { valueOfRecord } from "./record.js";
 import type { StoreState } from "./state.js";
 import type { WriteTxn } from "./write-txn.js";

@@ -10,7 +10,7 @@
 // of every reader, and so invisible. Only compaction changes the index between the steps, and it removes no live
 // key.
 
-import { type Steps, WireWriter } from "#base";
+import { exclusiveEndOf, type Steps, WireWriter } from "#base";
 import {
   type DeleteRangeRequest,
   EventType,
@@ -24,7 +24,7 @@ import { KeyCursor } from "./keys/cursor.js";
 import { sortRefs } from "./keys/sort.js";
 import type { WriteLimits } from "./limits.js";
 import type { EventSink, Leases } from "./ports.js";
-import { exclusiveEndOf, readStored } from "./range.js";
+import { readStored } from "./range.js";
 import { RecordWriter, valueOfRecord } from "./record.js";
 import type { StoreState } from "./state.js";
 import type { StepBudget } from "./step-budget.js";

@@ -1,7 +1,7 @@
 // The member's API through the client library. These are all the requests that a trial sends.
 
 import { PermissionType } from "#auth";
-import { errorText } from "#base";
+import { errorText, OPEN_END } from "#base";
 import { type CallOptions, type Client, EtcdError, type StatusResponse } from "#client";
 import { hexId } from "#cluster";
 import { ErrAuthFailed, ErrRoleNotFound, ErrUserNotFound, type RpcError } from "#proto";
@@ -13,7 +13,6 @@ export interface Owner {
   readonly localId: bigint;
 }
 
-const ZERO = Uint8Array.of(0);
 const TYPES = { read: PermissionType.Read, write: PermissionType.Write, readwrite: PermissionType.ReadWrite };
 
 export function isOwner({ header }: StatusResponse, { clusterId, localId }: Owner): boolean {
@@ -28,7 +27,7 @@ export function liveMember(client: Client, owner: Owner, options: CallOptions): 
     snapshot: () => snapshotOf(client),
     watch(startRevision, onEvents, onFailed) {
       // No fragments: the Go etcd splits a response in quadratic time, which is minutes for a large delete.
-      const watcher = client.watch.create(ZERO, { fromKey: true, startRevision });
+      const watcher = client.watch.create(OPEN_END, { fromKey: true, startRevision });
       const read = async (): Promise<void> => {
         for await (const { events } of watcher) onEvents(events.map((event) => event.kv));
       };
@@ -38,7 +37,7 @@ export function liveMember(client: Client, owner: Owner, options: CallOptions): 
     },
     range: async (key, rangeEnd, revision, limit) =>
       (await call(kv.get(key, { ...options, rangeEnd, revision, limit, serializable: true }))).kvs,
-    revision: async () => (await call(kv.get(ZERO, { ...options, countOnly: true }))).header.revision,
+    revision: async () => (await call(kv.get(OPEN_END, { ...options, countOnly: true }))).header.revision,
     async hash() {
       // The client would otherwise spend the whole timeout waiting for a member that has stopped.
       const down = new AbortController();

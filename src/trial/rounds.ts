@@ -1,7 +1,7 @@
 // Makes one comparison of each subject between the copy and the member. Requests are sent one at a time,
 // each after a pause. Samples move on from round to round, so that a long trial reads everything.
 
-import { sleep } from "#base";
+import { OPEN_END, sleep } from "#base";
 import type { RevisionHash } from "#mvcc";
 import type { Change } from "./changes.js";
 import { changeOf, describeVersions, firstUnequal } from "./changes.js";
@@ -25,11 +25,8 @@ import { ACCOUNTS, LEASES_PER_ROUND, RANGE_BYTES, RANGE_KEYS, RANGES, REQUEST_PA
 import { type Member, MemberError, type Status, type TrialEnvironment } from "./ports.js";
 import { type Difference, DifferenceFound, type Subject } from "./report.js";
 
-/** As a key it is the first possible one, and as the end of a range it means no end. */
-const ZERO = Uint8Array.of(0);
-
 export class Rounds {
-  private nextKey: Uint8Array = ZERO;
+  private nextKey: Uint8Array = OPEN_END;
   private nextLease = 0;
   private nextHashMs = 0;
   /** The auth revision at which each user and role was last found equal, and at which all of them were. */
@@ -83,7 +80,7 @@ export class Rounds {
   /** Reads ranges at the copy's revision. Our keys bound each, because the member counts all keys in it. */
   private async compareRanges(count: number): Promise<void> {
     const { copy } = this.follower;
-    for (let i = 0; i < count && (i === 0 || this.nextKey !== ZERO); i++) {
+    for (let i = 0; i < count && (i === 0 || this.nextKey !== OPEN_END); i++) {
       const { ours, end } = this.nextRange();
       const kvs = await this.ask((member) => member.range(this.nextKey, end, copy.revision, ours.length + 1));
       const unequal = firstUnequal(ours, kvs.map(changeOf));
@@ -101,12 +98,12 @@ export class Rounds {
   private nextRange(): { ours: Change[]; end: Uint8Array } {
     const ours: Change[] = [];
     let bytes = 0;
-    for (const kv of this.follower.copy.replayer.keys({ key: this.nextKey, rangeEnd: ZERO })) {
+    for (const kv of this.follower.copy.replayer.keys({ key: this.nextKey, rangeEnd: OPEN_END })) {
       if (ours.length === RANGE_KEYS || bytes >= RANGE_BYTES) return { ours, end: Uint8Array.from(kv.key) };
       ours.push(changeOf(kv));
       bytes += kv.value.length;
     }
-    return { ours, end: ZERO };
+    return { ours, end: OPEN_END };
   }
 
   private async compareLeases(before: Status): Promise<void> {
@@ -216,7 +213,7 @@ export class Rounds {
 
   /** Looks for a more exact difference than that of two hashes, and throws it. */
   private async searchKey(): Promise<void> {
-    this.nextKey = ZERO;
+    this.nextKey = OPEN_END;
     try {
       await this.compareRevisions();
       await this.compareRanges(RANGES.afterHash);

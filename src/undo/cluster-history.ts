@@ -1,8 +1,8 @@
 // Reads the past that a running cluster still has: keys at old revisions, their changes through a watch, and
 // the times of revisions from a member's timeline. All but the times work on the Go etcd too.
 
-import { ExitCode, ExitError, latin1Text } from "#base";
-import { type CallOptions, type Client, EtcdError, OPEN_END, WatchCanceledError } from "#client";
+import { ExitCode, ExitError, latin1Text, successorOf } from "#base";
+import { type CallOptions, type Client, EtcdError, WatchCanceledError } from "#client";
 import { ErrCompacted, type KeyValue, type ResponseHeader, StatusCode, timelinepb } from "#proto";
 import { combinedMarks, type Mark, timeOfChange } from "./marks.js";
 import type { Selection } from "./selection.js";
@@ -80,7 +80,7 @@ export class ClusterHistory {
       });
       yield* kvs;
       if (!more) return;
-      key = Buffer.concat([kvs[kvs.length - 1].key, OPEN_END]);
+      key = successorOf(kvs[kvs.length - 1].key);
     }
   }
 

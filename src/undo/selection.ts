@@ -1,6 +1,6 @@
 // Which keys a command concerns: a prefix or a single key, optionally narrowed by a regular expression.
 
-import type { KeyRange } from "#backup";
+import type { KeyRange } from "#base";
 import { rangeOf } from "#client";
 
 export interface Selection extends KeyRange {

@@ -7,4 +7,4 @@ export { type BackupReader, openBackups } from "./reader.js";
 export { Replayer } from "./replayer.js";
 export { temporaryDirectory } from "./scratch.js";
 export { isLocation, type SourceOptions } from "./source.js";
-export type { Beginning, KeyChange, KeyRange, ResolvedPoint, RestorePoint } from "./types.js";
+export type { Beginning, KeyChange, ResolvedPoint, RestorePoint } from "./types.js";

@@ -2,17 +2,16 @@
 // database that has only the keys which matter for its range (relevant-keys.ts), so a small range of a large
 // backup takes little memory.
 
-import { EMPTY_BYTES } from "#base";
+import { EMPTY_BYTES, type KeyRange, KeyRanges } from "#base";
 import { OfflineError } from "#offline";
 import type { KeyValue } from "#proto";
 import { lineageOfArchive } from "../labels.js";
 import { baseFor, select } from "./choose.js";
 import { type Inventory, periodsOf } from "./inventory.js";
-import { KeyRanges } from "./key-ranges.js";
 import { hasBackup, hasBase, linesOf, loneBackups, mayHaveForked, shareHistory } from "./lines.js";
 import { type Route, rebased, replay } from "./route.js";
 import { BackupSource, type SourceOptions, type WorkingCopy } from "./source.js";
-import type { Beginning, KeyChange, KeyRange, ResolvedPoint, RestorePoint } from "./types.js";
+import type { Beginning, KeyChange, ResolvedPoint, RestorePoint } from "./types.js";
 
 const NO_KEYS: KeyRange = { key: EMPTY_BYTES, rangeEnd: EMPTY_BYTES };
 
@@ -146,7 +145,7 @@ export class BackupReader {
         `the changes from revision ${after + 1} to ${oldestRevision} are in a gap: they are not archived, and are compacted in ${source}`,
       );
     }
-    const wanted = KeyRanges.of(range);
+    const wanted = new KeyRanges([range]);
     const wants = (key: Uint8Array): boolean => wanted.has(key);
     const copy = await this.source.copyFor(route, range);
     try {

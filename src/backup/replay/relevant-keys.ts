@@ -13,7 +13,7 @@
 // key is kept, all its later records are kept as well. The store therefore sees what a compaction could have
 // left.
 
-import { crc32c } from "#base";
+import { crc32c, type KeyRange, KeyRanges } from "#base";
 import { keyOfRecord } from "#mvcc";
 import {
   type Backend,
@@ -33,8 +33,6 @@ import {
   type RequestOp,
   TxnRequest,
 } from "#proto";
-import { KeyRanges } from "./key-ranges.js";
-import type { KeyRange } from "./types.js";
 
 /** The bitmap takes 8 MiB. With a million relevant keys, it admits 1.5 % of the others. */
 const HASH_BITS = 26;

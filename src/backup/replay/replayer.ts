@@ -23,7 +23,7 @@ import {
 import { State } from "#state";
 import { BboltBackend, NodeDisk } from "#storage";
 import type { RelevantKeys } from "./relevant-keys.js";
-import type { KeyChange, KeyRange } from "./types.js";
+import type { KeyChange } from "./types.js";
 
 /** The pending writes at which the database is committed. */
 const COMMIT_BYTES = 4 << 20;

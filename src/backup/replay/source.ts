@@ -3,7 +3,7 @@
 // replayer.ts applies the entries up to it.
 
 import { rmSync, statSync } from "node:fs";
-import { errorText } from "#base";
+import { errorText, type KeyRange } from "#base";
 import { OfflineError } from "#offline";
 import { clusterOfArchive, type SegmentFile } from "../archive/index.js";
 import { backupOf } from "../backup-files.js";
@@ -38,7 +38,7 @@ import { assertNoCopyHas, withoutAncestors } from "./running.js";
 import { Scratch } from "./scratch.js";
 import { BadBackupError, isFileFault, SegmentReader } from "./segment-reader.js";
 import { Spool } from "./spool.js";
-import type { KeyRange, RestorePoint } from "./types.js";
+import type { RestorePoint } from "./types.js";
 
 export interface SourceOptions extends Selection {
   /** The private keys for encrypted files, from `loadIdentities`. */

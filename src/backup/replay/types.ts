@@ -13,13 +13,6 @@ export type RestorePoint =
   | { readonly timeMs: number }
   | "newest";
 
-/** A key or a range of keys, as in a Range request. */
-export interface KeyRange {
-  readonly key: Uint8Array;
-  /** Empty for a single key, and "\0" for all keys from `key` on. */
-  readonly rangeEnd: Uint8Array;
-}
-
 /** The state that a `RestorePoint` was understood to mean. */
 export interface ResolvedPoint {
   readonly revision: number;

@@ -2,7 +2,7 @@
 // the history for good, and frees nothing if live keys fill the database. No etcd reports their size, so this
 // reads them.
 
-import { ExitCode, ExitError, OPEN_END } from "#base";
+import { ExitCode, ExitError, OPEN_END, successorOf } from "#base";
 import { type CallOptions, type Client, EtcdError } from "#client";
 import { ErrCompacted } from "#proto";
 import { size } from "#text";
@@ -51,7 +51,7 @@ async function liveBytes(client: Client, revision: number, options: CallOptions)
     const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length + RECORD_OVERHEAD_BYTES, 0);
     total += bytes;
     if (!more) return total;
-    key = Buffer.concat([kvs[kvs.length - 1].key, OPEN_END]);
+    key = successorOf(kvs[kvs.length - 1].key);
     limit = Math.min(2 * limit, Math.ceil((limit * RESPONSE_BYTES) / bytes), RESPONSE_KEYS_MAX);
   }
 }

@@ -1,6 +1,7 @@
 // Reads all keys under a prefix in pages, so that no single response gets too large. Every page is read at
 // the revision of the first one, so together they are a consistent snapshot of the prefix.
 
+import { successorOf } from "#base";
 import { ErrCompacted, type KeyValue } from "#proto";
 import type { BaseClient } from "../base-client.js";
 import type { CallOptions } from "../config.js";
@@ -52,6 +53,6 @@ export async function* pagesOf(
     revision ??= page.header.revision;
     yield { kvs: page.kvs, revision };
     if (!page.more) return;
-    key = Buffer.concat([page.kvs[page.kvs.length - 1].key, OPEN_END]);
+    key = successorOf(page.kvs[page.kvs.length - 1].key);
   }
 }

@@ -4,7 +4,7 @@
 // so clients cannot unbalance the tree through the order in which they create watches. Watchers of the same
 // range share a node, and a query also skips subtrees that have no synced watchers, or no lagging ones.
 
-import { compareBytes, type Random } from "#base";
+import { compareBytes, compareEnds, type Random } from "#base";
 import { WatchedRange, type WatcherGroup } from "./watcher.js";
 
 class Node extends WatchedRange {
@@ -81,11 +81,6 @@ function collect(node: Node, key: Uint8Array, synced: boolean, into: WatcherGrou
 /** Whether the exclusive end lies after `key`. */
 function beyond(end: Uint8Array | undefined, key: Uint8Array): boolean {
   return end === undefined || compareBytes(key, end) < 0;
-}
-
-function compareEnds(a: Uint8Array | undefined, b: Uint8Array | undefined): number {
-  if (a === undefined) return b === undefined ? 0 : 1;
-  return b === undefined ? -1 : compareBytes(a, b);
 }
 
 function compareRanges(begin: Uint8Array, end: Uint8Array | undefined, node: Node): number {

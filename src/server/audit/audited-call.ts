@@ -2,8 +2,8 @@
 // A write that has been proposed is logged when its entry is applied or times out instead, because it takes
 // effect even if its client has left by then.
 
-import { type Auth, Identity, type KeyRange } from "#auth";
-import { BytePages, copyInto, EMPTY_BYTES, utf8, WireError } from "#base";
+import { type Auth, Identity } from "#auth";
+import { BytePages, copyInto, EMPTY_BYTES, type KeyRange, utf8, WireError } from "#base";
 import { isTxnReadOnly, type WriteTrace } from "#mvcc";
 import {
   decodeRangeRequest,

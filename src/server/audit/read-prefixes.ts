@@ -1,7 +1,6 @@
 // Decides whether a read is logged: it is if its range overlaps a prefix of --audit-log-read-prefixes.
 
-import type { KeyRange } from "#auth";
-import { compareBytes, utf8 } from "#base";
+import { compareBytes, type KeyRange, utf8 } from "#base";
 
 export class ReadPrefixes {
   private readonly prefixes: readonly Uint8Array[];

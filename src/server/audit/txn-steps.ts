@@ -1,7 +1,6 @@
 // Flattens a transaction into the list of comparisons and operations that its audit line shows.
 
-import type { KeyRange } from "#auth";
-import { EMPTY_BYTES } from "#base";
+import { EMPTY_BYTES, type KeyRange } from "#base";
 import type { WriteTrace } from "#mvcc";
 import { DeleteRangeRequest, NO_LEASE, PutRequest, RangeRequest, type TxnRequest } from "#proto";
 import type { LineWriter } from "./line-writer.js";

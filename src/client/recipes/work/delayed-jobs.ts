@@ -2,6 +2,7 @@
 // to `waiting/`. Every worker does this in the background, so a large number of due jobs does not hold up the
 // jobs that are ready. A job keeps its priority and time when it moves.
 
+import { successorOf } from "#base";
 import type { KeyValue } from "#proto";
 import type { BaseClient } from "../../base-client.js";
 import { isTooLarge } from "../../errors.js";
@@ -11,7 +12,7 @@ import { compare } from "../../txn.js";
 import { eventsOf } from "../events.js";
 import { pause } from "../persist.js";
 import { jobRange, type QueueKeys, type StoredJob } from "./keys.js";
-import { keyAfter, scan } from "./scan.js";
+import { scan } from "./scan.js";
 
 /** Jobs that one request moves, and the size at which a batch is split without trying. */
 const BATCH_JOBS = 64;
@@ -78,7 +79,7 @@ export class DelayedJobs {
   private async readAndMove(jobs: readonly StoredJob[]): Promise<void> {
     const { client, signal } = this;
     await this.inHalves(jobs, async (some) => {
-      const rangeEnd = keyAfter(some[some.length - 1].key);
+      const rangeEnd = successorOf(Buffer.from(some[some.length - 1].key));
       const { kvs } = await client.kv.get(some[0].key, { rangeEnd, signal });
       const values = new Map(kvs.map((kv) => [this.keys.jobOf(kv)?.key, kv.value]));
       await this.move(

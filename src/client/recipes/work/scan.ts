@@ -2,10 +2,10 @@
 // whatever the limit is, so pages of a fixed size cost quadratic time. These pages grow with the number of
 // keys that remain.
 
+import { successorOf } from "#base";
 import type { BaseClient } from "../../base-client.js";
 import type { BytesLike } from "../../check.js";
 import type { GetResponse } from "../../kv-messages.js";
-import { OPEN_END } from "../../range.js";
 
 /** Keys of the first page, which is short so that work on it begins soon. */
 const PAGE_KEYS_MIN = 256;
@@ -27,12 +27,7 @@ export async function* scan(
     const page = await client.kv.get(key, { rangeEnd: end, keysOnly: true, limit, revision, signal });
     yield page;
     if (!page.more) return;
-    key = keyAfter(page.kvs[page.kvs.length - 1].key);
+    key = successorOf(page.kvs[page.kvs.length - 1].key);
     limit = pageKeys(page.count);
   }
-}
-
-/** The smallest key that is greater than `key`. */
-export function keyAfter(key: BytesLike): Uint8Array {
-  return Buffer.concat([typeof key === "string" ? Buffer.from(key) : key, OPEN_END]);
 }

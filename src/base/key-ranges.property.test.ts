@@ -2,10 +2,9 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { compareBytes } from "#base";
 import { cases } from "#testing";
-import type { KeyRange } from "./record.js";
-import { KeyRanges } from "./rights.js";
+import { compareBytes } from "./bytes.js";
+import { type KeyRange, KeyRanges } from "./key-ranges.js";
 
 const ALPHABET = [0x00, 0x61, 0x62, 0xff];
 
