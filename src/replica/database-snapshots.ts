@@ -9,7 +9,7 @@
 import type { DiskFile } from "#base";
 import type { Environment } from "#config";
 import { type ConfState, type MemberId, type RaftMessage, type RevisionLog, Snapshot } from "#proto";
-import { type Snapshotter, type StorageBackend, writeSnapshot } from "#storage";
+import { type Snapshotter, type StorageBackend, withFile, writeSnapshot } from "#storage";
 import type { Origin } from "./origin.js";
 import type { Links, StateMachine } from "./ports.js";
 
@@ -115,14 +115,11 @@ export class SnapshotReceiver {
   }
 
   private async write(path: string, chunks: AsyncIterable<Uint8Array>): Promise<number> {
-    const file = await this.files.disk.open(path, "w+");
-    try {
+    return withFile(this.files.disk, path, "w+", async (file) => {
       const bytes = await writeSnapshot(file, chunks);
       await Promise.all([this.sync(file), this.files.backend.checkFile(path)]);
       return bytes;
-    } finally {
-      await file.close();
-    }
+    });
   }
 
   private async sync(file: DiskFile): Promise<void> {

@@ -3,6 +3,7 @@
 // complete. I/O errors are only logged, because the member can always start without it.
 
 import { type Disk, DiskError, type DiskFile, type Logger } from "#base";
+import { withFile } from "./disk/whole-file.js";
 
 export class KeptFile {
   constructor(
@@ -17,8 +18,7 @@ export class KeptFile {
    */
   async save(loss: string, write: (file: DiskFile) => Promise<void>): Promise<void> {
     try {
-      const file = await this.disk.open(this.path, "w+");
-      await write(file).finally(() => file.close());
+      await withFile(this.disk, this.path, "w+", write);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.logger.warn(loss, { error });
@@ -32,8 +32,7 @@ export class KeptFile {
   async consume<T>(read: (file: DiskFile) => Promise<T>): Promise<T | undefined> {
     if ((await this.disk.stat(this.path)) === undefined) return undefined;
     try {
-      const file = await this.disk.open(this.path, "r");
-      return await read(file).finally(() => file.close());
+      return await withFile(this.disk, this.path, "r", read);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.logger.warn("cannot read a file that was saved at the last shutdown; starting without it", {

@@ -17,6 +17,7 @@ import { crc32 } from "node:zlib";
 import type { Disk, DiskFile, Logger } from "#base";
 import { contentId } from "./bbolt/database.js";
 import { readUint64LE, viewOf, writeUint64LE } from "./bbolt/format.js";
+import { withFile } from "./disk/whole-file.js";
 import { KeptFile } from "./kept-file.js";
 
 const MAGIC = 0x7379656b64637465n;
@@ -86,12 +87,7 @@ export class KeptIndex {
   }
 
   private async databaseId(): Promise<Uint8Array | undefined> {
-    const file = await this.disk.open(this.databasePath, "r");
-    try {
-      return await contentId(file);
-    } finally {
-      await file.close();
-    }
+    return withFile(this.disk, this.databasePath, "r", (file) => contentId(file));
   }
 }
 

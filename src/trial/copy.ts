@@ -12,6 +12,7 @@ import {
   hasTrailer,
   readBack,
   TRAILER_BYTES,
+  withFile,
   writeSnapshot,
 } from "#storage";
 import { changeOf, type OurRevision } from "./changes.js";
@@ -115,14 +116,11 @@ export class Copy {
 
 async function download(snapshot: AsyncIterable<Uint8Array>, disk: Disk, path: string): Promise<void> {
   await disk.remove(path);
-  const file = await disk.open(path, "wx+");
-  try {
+  await withFile(disk, path, "wx+", async (file) => {
     const size = await writeSnapshot(file, snapshot);
     await file.datasync();
     if (!hasTrailer(size) || (await readBack(file)) !== undefined)
       throw new MemberError("the snapshot does not match its checksum");
     await file.truncate(size - TRAILER_BYTES);
-  } finally {
-    await file.close();
-  }
+  });
 }

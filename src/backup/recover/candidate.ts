@@ -8,9 +8,8 @@ import type { LogPosition } from "#raft";
 import { RECOVERY_TERMS, readApplied, writeAppliedIndex, writeAppliedTerm, writeConfState } from "#replica";
 import { completeDatabase, type StoppedMember, writeHistoryToDatabase } from "#server";
 import { AlarmType, type State } from "#state";
-import { BboltBackend, databasePaths, revisionKey } from "#storage";
+import { BboltBackend, copyFile, databasePaths, revisionKey } from "#storage";
 import { Replayer } from "../replay/index.js";
-import { copyFile } from "./original.js";
 
 export class Candidate {
   /** The last entry that has been applied. */

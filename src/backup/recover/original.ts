@@ -4,9 +4,8 @@
 import type { Disk } from "#base";
 import type { History } from "#cluster";
 import type { StoppedMember } from "#server";
-import { dataDirPaths } from "#storage";
+import { copyFile, dataDirPaths } from "#storage";
 
-const CHUNK_BYTES = 4 << 20;
 /** Locks, caches and temporary files are left out. */
 const KEPT = /^(?:db|removed|history\.json|auto-join\.json)$|\.(?:snap|wal)$/;
 
@@ -38,22 +37,4 @@ async function copyDirectory(disk: Disk, from: string, to: string): Promise<void
   for (const name of await disk.list(from))
     if (KEPT.test(name)) await copyFile(disk, `${from}/${name}`, `${to}/${name}`);
   await disk.syncDirectory(to);
-}
-
-export async function copyFile(disk: Disk, from: string, to: string): Promise<void> {
-  const source = await disk.open(from, "r");
-  try {
-    const size = await source.size();
-    const memory = new Uint8Array(Math.min(size, CHUNK_BYTES));
-    const target = await disk.open(to, "w+");
-    try {
-      for (let at = 0; at < size; at += CHUNK_BYTES)
-        await target.write(at, await source.read(at, Math.min(CHUNK_BYTES, size - at), memory));
-      await target.sync();
-    } finally {
-      await target.close();
-    }
-  } finally {
-    await source.close();
-  }
 }

@@ -5,6 +5,7 @@
 import { type Disk, type DiskFile, EMPTY_BYTES } from "#base";
 import { CorruptBackendError } from "../backend/backend.js";
 import { parentOf } from "../disk/directories.js";
+import { withFile } from "../disk/whole-file.js";
 import { Changes } from "./changes.js";
 import {
   CorruptImageError,
@@ -83,8 +84,7 @@ export async function writerOf(file: DiskFile, options: WriterOptions = {}): Pro
 /** Atomically creates a database without buckets. After a crash, the file is either complete or absent. */
 export async function createDatabase(disk: Disk, path: string): Promise<void> {
   const temporary = `${path}.new`;
-  const file = await disk.open(temporary, "w+");
-  try {
+  await withFile(disk, temporary, "w+", async (file) => {
     const root = new Uint8Array(PAGE_SIZE);
     writeUint64LE(viewOf(root), 0, FIRST_ROOT);
     viewOf(root).setUint16(8, FLAG_LEAF, true);
@@ -99,9 +99,7 @@ export async function createDatabase(disk: Disk, path: string): Promise<void> {
     await file.write(PAGE_SIZE, metaPage(meta));
     await file.write(FIRST_ROOT * PAGE_SIZE, root);
     await file.sync();
-  } finally {
-    await file.close();
-  }
+  });
   await disk.rename(temporary, path);
   await disk.syncDirectory(parentOf(path));
 }

@@ -11,4 +11,4 @@ export { MemoryDisk } from "./memory-disk.js";
 export { useNativeCrc32c } from "./native-crc.js";
 export { NodeDisk } from "./node-disk.js";
 export { openUncached } from "./uncached-file.js";
-export { readText, replaceFile } from "./whole-file.js";
+export { copyFile, readText, replaceFile, withFile } from "./whole-file.js";

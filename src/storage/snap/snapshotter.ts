@@ -12,7 +12,7 @@
 
 import { crc32c, type Disk, type Logger, SILENT, WireError, WireReader, WireWriter } from "#base";
 import { decodeSnapshot, encodeSnapshot, type Snapshot } from "#proto";
-import { replaceFile } from "../disk/whole-file.js";
+import { replaceFile, withFile } from "../disk/whole-file.js";
 import { hex16 } from "../wal/names.js";
 import type { WalSnapshot } from "../wal/record.js";
 import { validSnapshots } from "../wal/scan.js";
@@ -131,12 +131,7 @@ const DATABASE_NAME = /^([0-9a-f]{16})\.snap\.db$/;
 
 /** Throws SnapError if the file is corrupt, and DiskError if it cannot be read. */
 export async function readSnapFile(disk: Disk, path: string): Promise<Snapshot> {
-  const file = await disk.open(path, "r");
-  try {
-    return decodeSnapFile(await file.read(0, await file.size()));
-  } finally {
-    await file.close();
-  }
+  return withFile(disk, path, "r", async (file) => decodeSnapFile(await file.read(0, await file.size())));
 }
 
 export function encodeSnapFile(snapshot: Snapshot): Uint8Array {

@@ -7,6 +7,7 @@
 
 import type { Disk } from "#base";
 import { decodeEntry, type Entry } from "#proto";
+import { withFile } from "../disk/whole-file.js";
 import { listSegments, type SegmentName } from "./names.js";
 import { decodeStateRecord, decodeWalSnapshot, RecordType } from "./record.js";
 import { SegmentReader, Step } from "./segment-reader.js";
@@ -92,8 +93,7 @@ export class CommittedReader {
     position: Position,
     isDone: () => boolean,
   ): Promise<void> {
-    const file = await this.disk.open(`${this.directory}/${name}`, "r");
-    try {
+    await withFile(this.disk, `${this.directory}/${name}`, "r", async (file) => {
       const reader = new SegmentReader(file, await file.size(), position.crc, { isLast, checkAll: true });
       reader.offset = position.offset;
       while (!isDone()) {
@@ -104,9 +104,7 @@ export class CommittedReader {
       }
       position.offset = reader.offset;
       position.crc = reader.crc;
-    } finally {
-      await file.close();
-    }
+    });
   }
 }
 

@@ -1,6 +1,7 @@
 // Reads the metadata of a WAL, which names its member and cluster, without opening the WAL for writing.
 
 import type { Disk } from "#base";
+import { withFile } from "../disk/whole-file.js";
 import { listSegments } from "./names.js";
 import { RecordType } from "./record.js";
 import { SegmentReader, Step } from "./segment-reader.js";
@@ -12,8 +13,7 @@ import { SegmentReader, Step } from "./segment-reader.js";
 export async function metadataOfWal(disk: Disk, directory: string): Promise<Uint8Array | undefined> {
   const newest = (await listSegments(disk, directory)).at(-1);
   if (newest === undefined) return undefined;
-  const file = await disk.open(`${directory}/${newest.name}`, "r");
-  try {
+  return withFile(disk, `${directory}/${newest.name}`, "r", async (file) => {
     const reader = new SegmentReader(file, await file.size(), 0, { isLast: true, checkAll: true });
     for (const { head } = reader; ; ) {
       const step = reader.next();
@@ -23,7 +23,5 @@ export async function metadataOfWal(disk: Disk, directory: string): Promise<Uint
         return reader.window.slice(head.dataStart, head.dataEnd);
       else throw reader.corrupt("the segment does not begin with its metadata");
     }
-  } finally {
-    await file.close();
-  }
+  });
 }

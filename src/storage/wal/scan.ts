@@ -4,6 +4,7 @@
 
 import type { AsyncFile, Disk } from "#base";
 import type { HardState } from "#proto";
+import { withFile } from "../disk/whole-file.js";
 import { listSegments, type SegmentName, segmentsFrom } from "./names.js";
 import { WalSnapshot } from "./record.js";
 import { Replay } from "./replay.js";
@@ -95,12 +96,9 @@ export async function verifyWal(disk: Disk, directory: string, snapshot: WalSnap
   const replay = new Replay(snapshot, segments[0].firstIndex, false);
   const end = await scanSegments(disk, directory, segments, replay, true);
   if (!replay.matched) throw snapshotNotFound(directory, snapshot);
-  const file = await disk.open(`${directory}/${segments[segments.length - 1].name}`, "r");
-  try {
-    await endOfTornWrite(file, end, replay.hardState);
-  } finally {
-    await file.close();
-  }
+  await withFile(disk, `${directory}/${segments[segments.length - 1].name}`, "r", (file) =>
+    endOfTornWrite(file, end, replay.hardState),
+  );
   return replay.hardState;
 }
 

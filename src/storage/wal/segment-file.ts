@@ -4,6 +4,7 @@
 
 import { type AsyncFile, type Disk, DiskError, type Logger } from "#base";
 import type { HardState } from "#proto";
+import { copyContent, withFile } from "../disk/whole-file.js";
 import { endOfTornWrite, type ScanEnd, ZEROS } from "./scan.js";
 
 /**
@@ -110,8 +111,7 @@ export async function removeSegment(disk: Disk, directory: string, name: string)
   const path = `${directory}/${name}`;
   // A backup may consist of hard links to the segments, which must not be truncated.
   const isLinked = ((await disk.stat(path))?.links ?? 1) > 1;
-  const file = await disk.open(path, "r+");
-  try {
+  await withFile(disk, path, "r+", async (file) => {
     await disk.remove(path);
     // Otherwise a crash could bring the name back with a truncated file.
     await disk.syncDirectory(directory);
@@ -120,9 +120,7 @@ export async function removeSegment(disk: Disk, directory: string, name: string)
       await file.truncate(left);
       await file.datasync();
     }
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 /**
@@ -137,7 +135,7 @@ async function keepCopy(
 ): Promise<string | undefined> {
   const path = `${file.path}.broken`;
   try {
-    await copyTo(disk, path, file, bytes);
+    await copyContent(disk, file, bytes, path);
     return path;
   } catch (error) {
     if (!(error instanceof DiskError && error.isFull)) throw error;
@@ -145,16 +143,5 @@ async function keepCopy(
     await disk.remove(path);
     logger.warn("no space for a copy of the broken file; repairing without one", { path: file.path, error });
     return undefined;
-  }
-}
-
-async function copyTo(disk: Disk, path: string, file: AsyncFile, bytes: number): Promise<void> {
-  const copy = await disk.open(path, "w+");
-  try {
-    for (let at = 0; at < bytes; at += ZEROS.length)
-      await copy.write(at, await file.read(at, Math.min(ZEROS.length, bytes - at)));
-    await copy.sync();
-  } finally {
-    await copy.close();
   }
 }
