@@ -29,6 +29,16 @@ export async function unlessCode<T>(expected: readonly string[], call: Promise<T
   }
 }
 
+/** Returns undefined after a system error. Other systems and minimal containers lack files of /etc and /proc. */
+export function ifReadable<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (errorCode(error) === undefined) throw error;
+    return undefined;
+  }
+}
+
 /** Returns the stack trace, if there is one. */
 export function errorStack(thrown: unknown): string | undefined {
   const stack = fieldOf(thrown, "stack");

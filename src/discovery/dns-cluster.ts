@@ -9,7 +9,7 @@
 import type { SrvRecord } from "node:dns";
 import { resolveSrv } from "node:dns/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { errorCode, errorText, type Logger } from "#base";
+import { errorText, type Logger, unlessCode } from "#base";
 import { ConfigError, type EtcdConfig } from "#config";
 import { resolverConfig, searchedNames } from "#rpc";
 import { resolveUrl } from "#server";
@@ -32,7 +32,7 @@ const SERVICES = [
   ["http", "etcd-server"],
 ] as const;
 /** These codes mean that the service has no records, so it is skipped. Any other error may be temporary. */
-const ABSENT = new Set(["ENOTFOUND", "ENODATA"]);
+const ABSENT = ["ENOTFOUND", "ENODATA"];
 
 /**
  * @returns the initial cluster, in the format of --initial-cluster
@@ -89,7 +89,7 @@ class RetryingDns {
    */
   async services(query: string): Promise<SrvRecord[]> {
     for (const name of searchedNames(query, this.access.resolverConfig())) {
-      const records = await this.withRetries(name, () => recordsOf(name));
+      const records = (await this.withRetries(name, () => unlessCode(ABSENT, resolveSrv(name)))) ?? [];
       if (records.length > 0)
         return records.sort(
           (a, b) =>
@@ -115,14 +115,5 @@ class RetryingDns {
         await sleep(retryMs);
       }
     }
-  }
-}
-
-async function recordsOf(name: string): Promise<SrvRecord[]> {
-  try {
-    return await resolveSrv(name);
-  } catch (error) {
-    if (ABSENT.has(errorCode(error) ?? "")) return [];
-    throw error;
   }
 }

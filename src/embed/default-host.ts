@@ -4,7 +4,7 @@
 
 import { readFileSync } from "node:fs";
 import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
-import { bracketed, errorCode } from "#base";
+import { bracketed, ifReadable } from "#base";
 import { type EtcdConfig, parseMemberUrl } from "#config";
 
 const ROUTES = { IPv4: "/proc/net/route", IPv6: "/proc/net/ipv6_route" } as const;
@@ -61,12 +61,7 @@ export function advertisedPeerUrls(config: EtcdConfig, initialCluster = ""): str
 }
 
 function routesOf(family: Family): string {
-  try {
-    return readFileSync(ROUTES[family], "utf8");
-  } catch (error) {
-    if (errorCode(error) === undefined) throw error;
-    return "";
-  }
+  return ifReadable(() => readFileSync(ROUTES[family], "utf8")) ?? "";
 }
 
 /** Returns the interface of the default route with the lowest metric, or "" if there is none. */

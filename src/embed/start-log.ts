@@ -4,7 +4,7 @@
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { arch, version as nodeVersion, platform } from "node:process";
-import { errorCode, formatDuration, type Logger } from "#base";
+import { formatDuration, ifReadable, type Logger } from "#base";
 import {
   dataDirOf,
   type EtcdConfig,
@@ -108,11 +108,7 @@ function duration(ms: number): string {
 }
 
 function hasWal(directory: string): boolean {
-  try {
-    return readdirSync(directory).some((name) => name.endsWith(".wal"));
-  } catch (error) {
-    // The problem with the directory is reported later, when the files are opened.
-    if (errorCode(error) !== undefined) return false;
-    throw error;
-  }
+  // A problem with the directory is reported later, when the files are opened.
+  const names = ifReadable(() => readdirSync(directory)) ?? [];
+  return names.some((name) => name.endsWith(".wal"));
 }

@@ -3,7 +3,7 @@
 
 import { readFileSync } from "node:fs";
 import { isIP, SocketAddress } from "node:net";
-import { ifReadable } from "../system-files.js";
+import { ifReadable } from "#base";
 
 /** Returns every name that the text of a hosts file lists for `address`, on any of its lines. */
 export function namesInHostsFile(address: string, hostsFile: string): string[] {

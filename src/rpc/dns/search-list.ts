@@ -2,7 +2,7 @@
 // address lookups through getaddrinfo, so SRV discovery and direct DNS queries need this file.
 
 import { readFileSync } from "node:fs";
-import { ifReadable } from "../system-files.js";
+import { ifReadable } from "#base";
 
 /** Returns the names to try, in order, according to `search`, `domain` and `ndots` in resolv.conf(5). */
 export function searchedNames(name: string, resolverConfig: string): string[] {

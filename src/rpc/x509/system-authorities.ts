@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { rootCertificates } from "node:tls";
-import { ifReadable } from "../system-files.js";
+import { ifReadable } from "#base";
 
 /** The CA bundles of Linux distributions and BSDs. The first one that exists is read. */
 const BUNDLES = [

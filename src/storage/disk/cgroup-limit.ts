@@ -3,6 +3,7 @@
 
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { ifReadable } from "#base";
 
 const V1_ROOT = "/sys/fs/cgroup/memory";
 const V2_ROOT = "/sys/fs/cgroup";
@@ -68,9 +69,5 @@ function ancestry(path: string | undefined): string[] {
 
 /** Other systems have no cgroups, and a sandbox may hide them. Neither is an error. */
 function textOf(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return "";
-  }
+  return ifReadable(() => readFileSync(path, "utf8")) ?? "";
 }

@@ -5,7 +5,7 @@
 import { readlinkSync } from "node:fs";
 import { hostname } from "node:os";
 import { basename, join } from "node:path";
-import { errorCode } from "#base";
+import { ifReadable } from "#base";
 import type { Account } from "../../command/privileges.js";
 import { ETCD_NAME, type Machine, namesIn, THIS_MACHINE, textOf } from "./machine.js";
 import { type Started, startedBy } from "./unit.js";
@@ -32,14 +32,8 @@ const CONTAINER = /(?:docker|containerd|crio|libpod)[-/:]([0-9a-f]{12,64})|\/([0
 export function findEtcd(machine: Machine = THIS_MACHINE): Found[] {
   const service = ofUnit(machine);
   const pids = namesIn(machine, "/proc").map(Number).filter(Number.isInteger);
-  const running = pids.flatMap((pid) => {
-    try {
-      return ofProcess(machine, pid, service) ?? [];
-    } catch (error) {
-      if (errorCode(error) === undefined) throw error;
-      return []; // The process has exited, or belongs to another user.
-    }
-  });
+  // A process may have exited, or belong to another user.
+  const running = pids.flatMap((pid) => ifReadable(() => ofProcess(machine, pid, service)) ?? []);
   // What a wrapper starts may run outside the unit, as a container does.
   const isRunning = running.some(({ unit, container }) => unit === UNIT || (service?.isWrapped && container));
   return service === undefined || isRunning ? running : [...running, service];
