@@ -18,8 +18,5 @@ export function membersOf(dataDir: string): { version: string; names: string[] }
 }
 
 export function membershipIn(database: string): Membership {
-  return readDatabase(database, (file) => {
-    const membership = Membership.load(new FileBackend(file));
-    return membership;
-  });
+  return readDatabase(database, (file) => Membership.load(new FileBackend(file)));
 }

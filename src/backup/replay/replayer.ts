@@ -3,7 +3,7 @@
 // The few settings that affect applying are chosen so that the members' own values do not matter.
 
 import { NO_TOKENS } from "#auth";
-import { copyBytes, panic, SeededRandom, SILENT, WireReader, WireWriter } from "#base";
+import { copyBytes, delimitedFields, type KeyRange, panic, SeededRandom, SILENT, WireWriter } from "#base";
 import { defaultConfig } from "#config";
 import { CompactionProgress } from "#mvcc";
 import {
@@ -132,13 +132,7 @@ export class Replayer {
     for (let isDone = false; !isDone; out.reset()) {
       isDone = range.step(PAGE_KEYS, PAGE_BYTES);
       if (range.error !== undefined) panic("cannot read the current revision", { error: range.error.name });
-      const page = copyBytes(out.view());
-      const reader = new WireReader(page, 0, page.length);
-      while (!reader.done) {
-        const tag = reader.tag();
-        if (tag === TAG_KVS) yield decodeKeyValue(reader.bytes());
-        else reader.skip(tag);
-      }
+      for (const record of delimitedFields(copyBytes(out.view()), TAG_KVS)) yield decodeKeyValue(record);
     }
   }
 
