@@ -14,7 +14,7 @@
 import { existsSync, readdirSync, renameSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
-import { errorCode, type Logger, uint64Bytes, utf8, utf8Text, WireWriter } from "#base";
+import { errorCode, type Logger, uint64Bytes, utf8, utf8Text } from "#base";
 import {
   bootstrapContext,
   clusterIdOf,
@@ -34,7 +34,6 @@ import {
   ConfState,
   Entry,
   EntryType,
-  encodeConfChange,
   HardState,
   isStandby,
   messageBytes,
@@ -42,6 +41,7 @@ import {
   Snapshot,
   serverpb,
 } from "#proto";
+import { confChangeEntry } from "#raft";
 import { HISTORY_KEY, historyBytes, sha1 } from "#server";
 import {
   allOrNothing,
@@ -425,7 +425,6 @@ async function writeWal(cluster: NewCluster, walDirectory: string, snapDirectory
 }
 
 function additionOf(member: Member, at: number): Entry {
-  const out = new WireWriter(256);
-  encodeConfChange(out, new ConfChange(0n, ConfChangeType.AddNode, member.id, bootstrapContext(member)));
-  return new Entry(TERM, at + 1, EntryType.ConfChange, out.finish());
+  const change = new ConfChange(0n, ConfChangeType.AddNode, member.id, bootstrapContext(member));
+  return new Entry(TERM, at + 1, EntryType.ConfChange, confChangeEntry(change).data);
 }

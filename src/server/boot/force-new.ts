@@ -7,7 +7,7 @@
 // remove another member. A member records commits with a delay, so these entries may have been acknowledged to
 // clients by a quorum that included it.
 
-import { sleep, WireWriter } from "#base";
+import { sleep } from "#base";
 import { changeContext, hexId, type Member, Membership, membersJson, parseMembers, quorumOf } from "#cluster";
 import { ConfigError } from "#config";
 import {
@@ -16,11 +16,10 @@ import {
   decodeConfChange,
   Entry,
   EntryType,
-  encodeConfChange,
   HardState,
   type MemberId,
 } from "#proto";
-import { BOOTSTRAP_TERM } from "#raft";
+import { BOOTSTRAP_TERM, confChangeEntry } from "#raft";
 import { RECOVERY_TERMS, readApplied, readConfState } from "#replica";
 import { listOf } from "../auto-join/poll.js";
 import { type Address, sharesUrl } from "../auto-join/report.js";
@@ -121,7 +120,7 @@ export async function forceNewCluster(
     );
   const changes = removals(ids, local, localId);
   const added = changes.map((change, i) => {
-    return new Entry(term, last + 1 + i, EntryType.ConfChange, encoded(change));
+    return new Entry(term, last + 1 + i, EntryType.ConfChange, confChangeEntry(change).data);
   });
   // A log that has seen no election is recognized by its term.
   const skipped = ids.size > 1 && term > BOOTSTRAP_TERM ? RECOVERY_TERMS : 0;
@@ -204,10 +203,4 @@ function removals(ids: ReadonlySet<MemberId>, local: Member | undefined, localId
   for (const id of ids)
     if (id !== localId) changes.push(new ConfChange(0n, ConfChangeType.RemoveNode, id, new Uint8Array(0)));
   return changes;
-}
-
-function encoded(change: ConfChange): Uint8Array {
-  const out = new WireWriter(256);
-  encodeConfChange(out, change);
-  return out.finish();
 }
