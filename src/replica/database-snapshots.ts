@@ -114,7 +114,7 @@ export class SnapshotReceiver {
     this.environment.logger.info("saved database snapshot to disk", { "snapshot-index": index, bytes });
   }
 
-  private async write(path: string, chunks: AsyncIterable<Uint8Array>): Promise<number> {
+  private write(path: string, chunks: AsyncIterable<Uint8Array>): Promise<number> {
     return withFile(this.files.disk, path, "w+", async (file) => {
       const bytes = await writeSnapshot(file, chunks);
       await Promise.all([this.sync(file), this.files.backend.checkFile(path)]);

@@ -86,8 +86,8 @@ export class KeptIndex {
     return pieces;
   }
 
-  private async databaseId(): Promise<Uint8Array | undefined> {
-    return withFile(this.disk, this.databasePath, "r", (file) => contentId(file));
+  private databaseId(): Promise<Uint8Array | undefined> {
+    return withFile(this.disk, this.databasePath, "r", contentId);
   }
 }
 

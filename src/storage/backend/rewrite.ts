@@ -7,6 +7,7 @@ import type { BucketName } from "#proto";
 import { Changes } from "../bbolt/changes.js";
 import { openReader, openWriter } from "../bbolt/database.js";
 import { parentOf } from "../disk/directories.js";
+import { withFile } from "../disk/whole-file.js";
 import { REVISION_BUCKET } from "./backend.js";
 import { EXCHANGE_BUCKETS, revisionKey, type StoredRecord } from "./exchange.js";
 
@@ -61,8 +62,7 @@ async function write(
   } finally {
     await writer.close();
   }
-  const file = await disk.open(path, "r+");
-  await file.sync().finally(() => file.close());
+  await withFile(disk, path, "r+", (file) => file.sync());
 }
 
 function* transactionsOf(

@@ -130,7 +130,7 @@ const SNAP_NAME = /^([0-9a-f]{16})-([0-9a-f]{16})\.snap$/;
 const DATABASE_NAME = /^([0-9a-f]{16})\.snap\.db$/;
 
 /** Throws SnapError if the file is corrupt, and DiskError if it cannot be read. */
-export async function readSnapFile(disk: Disk, path: string): Promise<Snapshot> {
+export function readSnapFile(disk: Disk, path: string): Promise<Snapshot> {
   return withFile(disk, path, "r", async (file) => decodeSnapFile(await file.read(0, await file.size())));
 }
 

@@ -96,9 +96,8 @@ export async function verifyWal(disk: Disk, directory: string, snapshot: WalSnap
   const replay = new Replay(snapshot, segments[0].firstIndex, false);
   const end = await scanSegments(disk, directory, segments, replay, true);
   if (!replay.matched) throw snapshotNotFound(directory, snapshot);
-  await withFile(disk, `${directory}/${segments[segments.length - 1].name}`, "r", (file) =>
-    endOfTornWrite(file, end, replay.hardState),
-  );
+  const last = `${directory}/${segments[segments.length - 1].name}`;
+  await withFile(disk, last, "r", (file) => endOfTornWrite(file, end, replay.hardState));
   return replay.hardState;
 }
 
