@@ -27,7 +27,7 @@ import {
   parseMember,
 } from "#cluster";
 import { ConfigError, checkOwnUrls, ownUrls, parseInitialCluster, parsePeerUrls } from "#config";
-import { checkSnapshotHash, compactedRevisionOf, OfflineError } from "#offline";
+import { checkSnapshotHash, OfflineError, revisionOf } from "#offline";
 import {
   ConfChange,
   ConfChangeType,
@@ -398,11 +398,6 @@ function bump(source: DatabaseFile, amount: number, { entries = [] }: DatabaseCh
     entries: [...entries, { bucket: "meta", key: utf8("scheduledCompactRev"), value: revisionKey(revision) }],
     emptyRevision: revision,
   };
-}
-
-function revisionOf(source: DatabaseFile): number {
-  // A compaction may have removed the last record, such as the empty one of an earlier restore.
-  return Math.max(source.lastRevision(), compactedRevisionOf(source));
 }
 
 /** Writes the WAL of a new cluster: one entry that adds each member, and a Raft snapshot after the last. */

@@ -79,3 +79,8 @@ export function metaNumber(file: DatabaseFile, name: string): number {
 export function compactedRevisionOf(file: DatabaseFile): number {
   return Math.max(metaNumber(file, "scheduledCompactRev"), metaNumber(file, "finishedCompactRev"));
 }
+
+/** Returns the current revision, even if a compaction has removed its record, or 0 if nothing was written. */
+export function revisionOf(file: DatabaseFile): number {
+  return Math.max(file.lastRevision(), compactedRevisionOf(file));
+}

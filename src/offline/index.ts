@@ -2,7 +2,7 @@
 // the work of etcdutl, except for verifying and restoring snapshots, which the backup module does.
 
 export { defragmentDataDir } from "./defragment.js";
-export { compactedRevisionOf, metaNumber, readDatabase } from "./file-backend.js";
+export { compactedRevisionOf, metaNumber, readDatabase, revisionOf } from "./file-backend.js";
 export { hashKvOfFile } from "./hash-kv.js";
 export { type DatabaseContent, loadDatabase } from "./load-database.js";
 export { type OfflineOptions, onceUnlocked } from "./locked-data-dir.js";

@@ -6,8 +6,17 @@ import { createHash, randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadIdentities, withSnapshotFile } from "#backup";
-import { ExitCode, ExitError, errorCode, errorText, orExit, readUint64BE } from "#base";
-import { checkSnapshotHash, compactedRevisionOf } from "#offline";
+import {
+  ExitCode,
+  ExitError,
+  errorCode,
+  errorText,
+  latin1Bytes,
+  latin1Text,
+  orExit,
+  readUint64BE,
+} from "#base";
+import { checkSnapshotHash, compactedRevisionOf, revisionOf } from "#offline";
 import { decodeKeyValue, ErrCompacted, ErrFutureRev, isTombstoneKey } from "#proto";
 import { type DatabaseFile, openDatabaseFile } from "#storage";
 
@@ -44,24 +53,22 @@ function keysInFile(path: string, prefix: Uint8Array, revision: number): KeySum[
   const file = opened(path);
   try {
     if (revision > 0 && revision < compactedRevisionOf(file)) throw rejected(path, ErrCompacted.message);
+    if (revision > Math.max(1, revisionOf(file))) throw rejected(path, ErrFutureRev.message);
+    const start = latin1Text(prefix);
     const sums = new Map<string, Uint8Array>();
-    let latest = 1;
     for (const { bucket, key: name, value } of file.records()) {
       if (bucket !== "key") continue;
-      latest = readUint64BE(name);
-      if (revision > 0 && latest > revision) break;
+      if (revision > 0 && readUint64BE(name) > revision) break;
       const record = decodeKeyValue(value);
-      const key = Buffer.from(record.key);
-      if (!key.subarray(0, prefix.length).equals(prefix)) continue;
-      if (isTombstoneKey(name)) sums.delete(key.toString("latin1"));
-      else sums.set(key.toString("latin1"), sumOf(record.value));
+      const key = latin1Text(record.key);
+      // The record that --bump-revision appends has no key.
+      if (key === "" || !key.startsWith(start)) continue;
+      if (isTombstoneKey(name)) sums.delete(key);
+      else sums.set(key, sumOf(record.value));
     }
-    if (revision > latest) throw rejected(path, ErrFutureRev.message);
     // Latin-1 strings sort in the order of their bytes.
-    return [...sums.keys()].sort().map((key) => ({
-      key: Buffer.from(key, "latin1").subarray(prefix.length),
-      sum: sums.get(key)!,
-    }));
+    const keys = [...sums.keys()].sort();
+    return keys.map((key) => ({ key: latin1Bytes(key.slice(start.length)), sum: sums.get(key)! }));
   } finally {
     file.close();
   }
