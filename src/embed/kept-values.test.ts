@@ -26,13 +26,16 @@ async function start() {
   return { client, fill, scheduler: (etcd as unknown as { server: Server }).server.services.scheduler };
 }
 
-test("a transaction is rejected once the values that it keeps have grown", async () => {
-  const { client, fill } = await start();
+test("a member catches up before it measures them", async () => {
+  const { client, fill, scheduler } = await start();
+  const read = vi.spyOn(scheduler, "read").mockImplementationOnce(() => {});
+  const outcome = client.kv.txn(KEEP).catch((error: Error) => error.message);
+  await vi.waitFor(() => expect(read).toHaveBeenCalled());
   await fill(MIB);
-  await expect(client.kv.txn(KEEP)).rejects.toThrow(/returns or keeps/);
+  scheduler.read(...read.mock.calls[0]);
+  expect(await outcome).toMatch(/returns or keeps/);
 });
 
-// This check follows the plan of write-plan.ts, so the table of that file's tests does not cover it.
 test("a transaction that has waited for its turn is measured again", async () => {
   const { client, fill, scheduler } = await start();
   const { writes } = scheduler;

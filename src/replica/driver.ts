@@ -170,6 +170,11 @@ export class RaftDriver implements AppendListener {
     this.environment.failure.report(error);
   }
 
+  /** Sends the messages that wait for the end of the turn. */
+  flush(): void {
+    this.outbox.flush();
+  }
+
   /**
    * A candidate cannot tell anyone of its term before that is durable, and ignores the old leader from then on.
    * So a member with a hung disk would stop serving if it took the offer of leadership.
@@ -216,7 +221,7 @@ export class RaftDriver implements AppendListener {
       if (readAttempt > 0) node.readIndex(uint64Bytes(readAttempt));
       if (proposals.queued.length > 0) proposals.give(this.canPropose);
       while (node.hasReady() && !this.stopped) this.handle(node.ready());
-      if (!this.stopped) this.outbox.flush();
+      if (!this.stopped) this.flush();
       this.isSwamped = this.isBetweenSlices && !this.fitsFrom(host.committer.appliedIndex + 1);
       if (!this.hasTurned) {
         this.hasTurned = true;
@@ -241,7 +246,7 @@ export class RaftDriver implements AppendListener {
       else this.outbox.add(message);
     }
     // The other members work on these messages while this one writes and applies.
-    this.outbox.flush();
+    this.flush();
     if (toAppend !== undefined) this.appends.add(toAppend);
     // The same member may lead again in a later term, with another log.
     if (ready.softState !== undefined || this.node.term !== this.term)

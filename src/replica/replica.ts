@@ -456,7 +456,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
 
   setConfState(confState: ConfState): void {
     // Send pending messages first, because the change may close the link to a member, or stop this one.
-    this.driver.outbox.flush();
+    this.driver.flush();
     const { leader } = this.node;
     // The others will not hear from a removed leader again.
     if (isVoter(this.confState, leader) && !isVoter(confState, leader)) this.onGone(leader);
