@@ -205,7 +205,7 @@ export class Archiver {
       return true;
     } catch (error) {
       this.counts.failures++;
-      this.finder.searchedAtMs = undefined;
+      this.finder.requireSearch();
       // The other members get their full time to continue once the destination is back.
       this.blockedSinceMs = undefined;
       if (this.isClosing || clock.now() - (this.warnedAtMs ?? -WARNING_INTERVAL_MS) < WARNING_INTERVAL_MS)
@@ -222,16 +222,16 @@ export class Archiver {
   }
 
   private async round(): Promise<boolean> {
-    const { clock, log, store } = this.options;
+    const { log, store } = this.options;
     if (await this.hearsOfProgress()) return true;
     const known = await this.finder.knownEnd();
     if (known !== undefined && (await this.follow(known)) === "done") return true;
-    this.finder.searchedAtMs = undefined;
+    this.finder.requireSearch();
     const directories = await listHistories(store, log.clusterId);
     let unreadable: End | undefined;
     for await (const end of this.finder.candidates(directories)) {
       const outcome = await this.follow(end);
-      if (outcome === "done") this.finder.searchedAtMs = clock.now();
+      if (outcome === "done") this.finder.onSearched();
       if (outcome === "done" || outcome === "retry") return outcome === "done";
       if (outcome === "foreign") this.finder.foreign.add(end.directory);
       else unreadable ??= end;

@@ -29,7 +29,7 @@ export class TipFinder {
   private checkedRivals: readonly string[] = [];
   private adoptedAtMs = 0;
   /** Undefined if the next round has to search all directories. */
-  searchedAtMs: number | undefined;
+  private searchedAtMs: number | undefined;
 
   /** @param onMissing is called when a listing lacks a segment that this process has written */
   constructor(
@@ -98,6 +98,14 @@ export class TipFinder {
   async isInLog({ last, checksum }: SegmentFile): Promise<boolean | undefined> {
     const [entry] = await this.log.read(last, last, 1);
     return entry && entryChecksum(entry) === checksum;
+  }
+
+  requireSearch(): void {
+    this.searchedAtMs = undefined;
+  }
+
+  onSearched(): void {
+    this.searchedAtMs = this.clock.now();
   }
 
   adopt(directory: string): void {
