@@ -94,7 +94,11 @@ export class Quotas {
     const counters = this.store.prefixUsage!.countersOf(message, head.keyEnd - head.keyLength, head.keyEnd);
     for (const { bytes, inFlight, table } of counters)
       if (inFlight + cost > UNCHECKED_SHARE * (table.rule.limitBytes - bytes)) return undefined;
-    return this.hold(counters.map((counter) => ({ counter, bytes: cost, puts: [] })));
+    // Nearly every put passes here, so it does not build the charges that `hold` takes.
+    for (const counter of counters) counter.table.add(counter, 0, cost);
+    return () => {
+      for (const counter of counters) counter.table.add(counter, 0, -cost);
+    };
   }
 
   /** Returns the fullest of the visible prefixes that hold data. */
