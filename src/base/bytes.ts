@@ -132,8 +132,9 @@ export function printable(bytes: Uint8Array): string {
   return text;
 }
 
-/** A single zero byte. As an end, it makes a range unbounded. As a key, it is the first possible key. */
+/** A single zero byte. As an end, it makes a range unbounded. */
 export const OPEN_END: Uint8Array = Uint8Array.of(0);
+export const FIRST_KEY: Uint8Array = Uint8Array.of(0);
 
 /** Returns the exclusive end of the range of all keys that start with `prefix`. */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {

@@ -218,10 +218,11 @@ export function behindOf(one: MemberFacts, { members }: ClusterFacts): number {
   return furthest - (figureOf(one, "etcd_server_proposals_applied_total") ?? 0);
 }
 
-/** The fraction of its quota that a member's database uses; undefined if it has no quota. */
+/** The fraction of its quota that a member's database uses; undefined if either is unknown. */
 export function quotaShare(member: MemberFacts): number | undefined {
   const quota = figureOf(member, "etcd_server_quota_backend_bytes") ?? 0;
-  return quota > 0 ? (figureOf(member, "etcd_mvcc_db_total_size_in_bytes") ?? 0) / quota : undefined;
+  const bytes = figureOf(member, "etcd_mvcc_db_total_size_in_bytes");
+  return quota > 0 && bytes !== undefined ? bytes / quota : undefined;
 }
 
 export interface Certificate {

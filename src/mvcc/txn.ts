@@ -44,6 +44,8 @@ import type { WriteTxn } from "./write-txn.js";
 
 const TAG_SUCCEEDED = 0x10;
 const TAG_RESPONSES = 0x1a;
+/** The field numbers of Compare.target_union. */
+const Operand = { Version: 4, Create: 5, Mod: 6, Value: 7, Lease: 8 } as const;
 const NO_REVISION = new KeyRevision();
 
 export class TxnRunner {
@@ -136,25 +138,31 @@ export class TxnRunner {
   }
 
   /**
-   * If the operand that is set does not match the target, the target is compared with zero. The numbers are the
-   * protobuf field numbers of Compare.target_union.
+   * If the operand that is set does not match the target, the target is compared with zero.
+   * @param ref the key's entry in the index, or 0 if it has none
    */
   private holdsFor(compare: Compare, ref: number, revision: KeyRevision): boolean {
     const { unionField } = compare;
     switch (compare.target) {
       case CompareTarget.Version:
-        return outcome(compare, revision.version - (unionField === 4 ? compare.version : 0));
+        return outcome(compare, revision.version - (unionField === Operand.Version ? compare.version : 0));
       case CompareTarget.Create:
-        return outcome(compare, revision.created - (unionField === 5 ? compare.createRevision : 0));
+        return outcome(
+          compare,
+          revision.created - (unionField === Operand.Create ? compare.createRevision : 0),
+        );
       case CompareTarget.Mod:
-        return outcome(compare, revision.main - (unionField === 6 ? compare.modRevision : 0));
+        return outcome(compare, revision.main - (unionField === Operand.Mod ? compare.modRevision : 0));
       case CompareTarget.Value: {
         const value = valueOfRecord(this.recordAt(revision));
-        return outcome(compare, compareBytes(value, unionField === 7 ? compare.value : EMPTY_BYTES));
+        return outcome(
+          compare,
+          compareBytes(value, unionField === Operand.Value ? compare.value : EMPTY_BYTES),
+        );
       }
       case CompareTarget.Lease: {
         const lease = ref === 0 ? NO_LEASE : this.leaseAt(ref, revision);
-        return outcome(compare, orderOf(lease, unionField === 8 ? compare.lease : NO_LEASE));
+        return outcome(compare, orderOf(lease, unionField === Operand.Lease ? compare.lease : NO_LEASE));
       }
       default:
         return outcome(compare, 0);

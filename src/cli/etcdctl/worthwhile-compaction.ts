@@ -2,7 +2,7 @@
 // the history for good, and frees nothing if live keys fill the database. No etcd reports their size, so this
 // reads them.
 
-import { ExitCode, ExitError, OPEN_END, successorOf } from "#base";
+import { ExitCode, ExitError, FIRST_KEY, OPEN_END, successorOf } from "#base";
 import { type CallOptions, type Client, EtcdError } from "#client";
 import { ErrCompacted } from "#proto";
 import { size } from "#text";
@@ -46,7 +46,7 @@ export async function compactIfWorthwhile(context: Context, revision: number): P
 /** Each request is sized by the previous response, because a full database often has large values. */
 async function liveBytes(client: Client, revision: number, options: CallOptions): Promise<number> {
   let [total, limit] = [0, 1];
-  for (let key: Uint8Array = OPEN_END; ; ) {
+  for (let key = FIRST_KEY; ; ) {
     const { kvs, more } = await client.kv.get(key, { ...options, rangeEnd: OPEN_END, limit, revision });
     const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length + RECORD_OVERHEAD_BYTES, 0);
     total += bytes;

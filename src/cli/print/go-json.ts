@@ -20,7 +20,7 @@ export type JsonValue =
   | JsonObject;
 type JsonObject = { readonly [name: string]: JsonValue | undefined };
 
-/** Serializes a value as encoding/json does. Undefined properties are omitted, and names need no escapes. */
+/** Serializes a value as encoding/json does. Undefined properties are omitted. */
 export function toJson(value: JsonValue): string {
   if (value === null) return "null";
   if (typeof value === "string") return jsonString(value);
@@ -30,7 +30,7 @@ export function toJson(value: JsonValue): string {
   const members: string[] = [];
   for (const name in value) {
     const member = value[name];
-    if (member !== undefined) members.push(`"${name}":${toJson(member)}`);
+    if (member !== undefined) members.push(`${JSON.stringify(name)}:${toJson(member)}`);
   }
   return `{${members.join(",")}}`;
 }

@@ -9,7 +9,7 @@
 // once it has caught up. A slow caller therefore neither blocks others nor fills the proxy's memory.
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { compareBytes, EMPTY_BYTES, equalBytes, getOrCreate, latin1Text, OPEN_END } from "#base";
+import { compareBytes, EMPTY_BYTES, equalBytes, FIRST_KEY, getOrCreate, latin1Text, OPEN_END } from "#base";
 import { type Client, EtcdError, WatchCanceledError, type WatchEvent } from "#client";
 import {
   ErrCompacted,
@@ -168,7 +168,7 @@ class ProxyStream implements CallObserver {
   /** Returns the header with the revision at which the watch is created, or the reason for rejecting it. */
   private async startOf(request: rpcpb.WatchCreateRequest): Promise<ResponseHeader | string> {
     if (request.startRevision < 0n) return ErrCompacted.message;
-    if (request.key.length === 0) request.key = OPEN_END;
+    if (request.key.length === 0) request.key = FIRST_KEY;
     const { key, rangeEnd } = request;
     if (rangeEnd.length > 0 && !equalBytes(rangeEnd, OPEN_END) && compareBytes(rangeEnd, key) <= 0)
       return "mvcc: watcher range is empty";

@@ -2,7 +2,17 @@
 // roles of RBAC. A role has read or write permissions on key ranges, and user.ts grants roles to users.
 
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
-import { badArgs, EMPTY_BYTES, OPEN_END, quoteBytes, quoteText, rawBytes, utf8, utf8Text } from "#base";
+import {
+  badArgs,
+  EMPTY_BYTES,
+  FIRST_KEY,
+  OPEN_END,
+  quoteBytes,
+  quoteText,
+  rawBytes,
+  utf8,
+  utf8Text,
+} from "#base";
 import { type Client, prefixEnd, type UnaryMethod } from "#client";
 import { authpb, rpcpb } from "#proto";
 import { flag } from "../../flags/index.js";
@@ -156,7 +166,7 @@ function permissionRange({ flags }: Context, args: string[]): { key: Uint8Array;
   if (prefix && fromKey && (key.length === 0 || args.length === 1)) {
     throw badArgs("--from-key and --prefix flags are mutually exclusive");
   }
-  if (key.length === 0) return { key: OPEN_END, rangeEnd: prefix || fromKey ? OPEN_END : EMPTY_BYTES };
+  if (key.length === 0) return { key: FIRST_KEY, rangeEnd: prefix || fromKey ? OPEN_END : EMPTY_BYTES };
   if (args.length === 1) return { key, rangeEnd: prefix ? prefixEnd(key) : fromKey ? OPEN_END : EMPTY_BYTES };
   if (prefix) throw badArgs("unexpected endkey argument with --prefix flag");
   if (fromKey) throw badArgs("unexpected endkey argument with --from-key flag");
