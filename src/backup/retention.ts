@@ -15,6 +15,7 @@
 // This runs on the member's event loop, and a location can hold many thousands of backups, above all if the
 // members may not delete. So nothing here may search one list for each item of another.
 
+import { partitionPoint } from "#base";
 import type { Base } from "./archive/index.js";
 import { type Backup, byStem, isCopy, madeAtOf, stemOf } from "./backup-files.js";
 import { indexOfBackup } from "./labels.js";
@@ -188,13 +189,8 @@ class Ages {
   }
 
   private ageOf(timeMs: number): number {
-    let [low, high] = [0, this.series.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (this.series[middle].madeAt > timeMs) low = middle + 1;
-      else high = middle;
-    }
-    const next = low === 0 ? undefined : this.series[low - 1];
+    const newer = partitionPoint(this.series, ({ madeAt }) => madeAt > timeMs);
+    const next = newer === 0 ? undefined : this.series[newer - 1];
     return next === undefined ? 0 : next.ageMs + Math.min(next.madeAt - timeMs, this.policy.intervalMs);
   }
 }

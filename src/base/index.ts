@@ -28,6 +28,7 @@ export * from "./random.js";
 export * from "./raw-text.js";
 export * from "./ring.js";
 export * from "./room-ahead.js";
+export * from "./search.js";
 export * from "./secret.js";
 export * from "./sleep.js";
 export * from "./steps.js";

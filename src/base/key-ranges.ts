@@ -2,6 +2,7 @@
 // `exclusiveEndOf`, so they agree on which keys it contains.
 
 import { compareBytes, copyBytes } from "./bytes.js";
+import { partitionPoint } from "./search.js";
 
 /** A key or a range of keys, as in a request. */
 export interface KeyRange {
@@ -68,14 +69,9 @@ export class KeyRanges {
 
   private intervalWith(key: Uint8Array): Interval | undefined {
     if (this.intervals.length > this.mergedCount) this.merge();
-    let [low, high] = [0, this.intervals.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (compareBytes(this.intervals[middle].start, key) <= 0) low = middle + 1;
-      else high = middle;
-    }
-    if (low === 0) return undefined;
-    const interval = this.intervals[low - 1];
+    const next = partitionPoint(this.intervals, ({ start }) => compareBytes(start, key) <= 0);
+    if (next === 0) return undefined;
+    const interval = this.intervals[next - 1];
     return compareEnds(key, interval.end) < 0 ? interval : undefined;
   }
 

@@ -18,7 +18,7 @@
 // Keys are compared as Latin-1 strings, which sort like their bytes. The smaller set of puts is merged into
 // the larger one, because deep nesting would otherwise take quadratic time.
 
-import { exclusiveEndOf, latin1Text } from "#base";
+import { exclusiveEndOf, latin1Text, partitionPoint } from "#base";
 import {
   DeleteRangeRequest,
   ErrDuplicateKey,
@@ -182,14 +182,8 @@ class KeyIntervals {
   }
 
   contains(key: string): boolean {
-    let low = 0;
-    let high = this.starts.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.starts[middle] <= key) low = middle + 1;
-      else high = middle;
-    }
-    return low > 0 && key < this.ends[low - 1];
+    const next = partitionPoint(this.starts, (start) => start <= key);
+    return next > 0 && key < this.ends[next - 1];
   }
 
   union(other: KeyIntervals): KeyIntervals {

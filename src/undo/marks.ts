@@ -1,6 +1,8 @@
 // The times of revisions, as the members report them. A member dates a revision when it applies it, so one
 // that was stalled or partitioned dates it late, and one whose clock is behind dates it early.
 
+import { partitionPoint } from "#base";
+
 /** By `timeMs`, the member had applied `revision`. */
 export interface Mark {
   readonly revision: number;
@@ -37,11 +39,5 @@ export function timeOfChange(marks: readonly Mark[], revision: number): number |
 
 /** Returns the index of the first mark that includes a revision, or the number of marks. */
 function placeOf(marks: readonly Mark[], revision: number): number {
-  let [low, high] = [0, marks.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (marks[middle].revision < revision) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(marks, (mark) => mark.revision < revision);
 }
