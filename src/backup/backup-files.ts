@@ -3,6 +3,7 @@
 // its encoding if it has one. It contains the database, followed by its SHA-256.
 
 import { createHash } from "node:crypto";
+import { getOrCreate } from "#base";
 import type { DatabaseSnapshot } from "#proto";
 import { type BackupStore, openStore } from "./store/index.js";
 
@@ -68,9 +69,7 @@ export function byStem<T>(items: readonly T[], nameOf: (item: T) => string): Map
   const groups = new Map<string, T[]>();
   for (const item of items) {
     const stem = stemOf(nameOf(item));
-    const group = groups.get(stem);
-    if (group === undefined) groups.set(stem, [item]);
-    else group.push(item);
+    getOrCreate(groups, stem, (): T[] => []).push(item);
   }
   return groups;
 }

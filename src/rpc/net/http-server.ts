@@ -7,7 +7,7 @@
 
 import { type RequestListener, Server, type ServerOptions } from "node:http";
 import type { Socket } from "node:net";
-import { NODE_CLOCK, Ring } from "#base";
+import { getOrCreate, NODE_CLOCK, Ring } from "#base";
 import { BUDGETS } from "../budgets.js";
 
 /** How often node:http checks for connections whose headers are overdue. */
@@ -32,8 +32,7 @@ export class BoundedHttpServer extends Server {
     const total = { waiting: 0, waitingMax };
     this.on("request", (request, response) => {
       const { socket } = request;
-      const pipeline = this.pipelines.get(socket) ?? new Pipeline(socket, listener, total);
-      this.pipelines.set(socket, pipeline);
+      const pipeline = getOrCreate(this.pipelines, socket, () => new Pipeline(socket, listener, total));
       pipeline.add(request, response);
     });
   }
