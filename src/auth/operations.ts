@@ -3,7 +3,7 @@
 // which makes them linearizable.
 
 import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
-import { EMPTY_BYTES, Secret, type WireWriter } from "#base";
+import { EMPTY_BYTES, Secret, utf8, type WireWriter } from "#base";
 import {
   ErrRoleNotFound,
   ErrUserNotFound,
@@ -108,10 +108,7 @@ function login(
     nowMs,
   );
   if (typeof token !== "string") return token;
-  if (token !== "") {
-    out?.byte(0x12);
-    out?.string(token);
-  }
+  out?.bytesField(0x12, utf8(token));
   return undefined;
 }
 

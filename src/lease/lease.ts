@@ -2,7 +2,7 @@
 // keys. Keys are stored as Latin-1 strings, which take one byte per character and sort in the same order as
 // the bytes.
 
-import { latin1Text, printable, runSteps, type Steps } from "#base";
+import { latin1Bytes, latin1Text, printable, runSteps, type Steps } from "#base";
 import type { LeaseId } from "#proto";
 
 /** The expiry time of a lease on a member that is not the primary. */
@@ -64,12 +64,12 @@ export class Lease {
   }
 
   keys(): Uint8Array[] {
-    return this.keySet === undefined ? [] : Array.from(this.keySet, bytesOf);
+    return this.keySet === undefined ? [] : Array.from(this.keySet, latin1Bytes);
   }
 
   /** Like `keys`, without building a list. */
   *eachKey(): Generator<Uint8Array> {
-    for (const key of this.keySet ?? []) yield bytesOf(key);
+    for (const key of this.keySet ?? []) yield latin1Bytes(key);
   }
 
   sortedKeys(): Uint8Array[] {
@@ -80,7 +80,7 @@ export class Lease {
   *sortedKeysInSteps(): Steps<Uint8Array[]> {
     const keys: Uint8Array[] = [];
     for (const key of yield* mergeSort(Array.from(this.keySet ?? [])))
-      if (keys.push(bytesOf(key)) % STEP_KEYS === 0) yield;
+      if (keys.push(latin1Bytes(key)) % STEP_KEYS === 0) yield;
     return keys;
   }
 
@@ -111,8 +111,4 @@ function* mergeSort(keys: string[]): Steps<string[]> {
     if (at % STEP_KEYS === 0) yield;
   }
   return keys;
-}
-
-function bytesOf(text: string): Uint8Array {
-  return Buffer.from(text, "latin1");
 }

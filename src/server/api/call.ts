@@ -3,7 +3,7 @@
 // implementation. `reply` and `send` copy the message before they return, so its buffer can be reused.
 
 import { type DescMessage, fromBinary, type MessageShape } from "@bufbuild/protobuf";
-import { errorText, WireError } from "#base";
+import { errorText, WireError, WireReader } from "#base";
 import { type Outcome, type RpcError, withoutMisreadFields } from "#proto";
 import type { CallAudit, CallMeter, CallObserver, CallOrigin, ConnectionSlot, Metadata } from "#rpc";
 
@@ -132,4 +132,15 @@ export function decodeMessage<Desc extends DescMessage>(schema: Desc, bytes: Uin
   } catch (error) {
     throw new WireError(errorText(error));
   }
+}
+
+/** Decodes a message whose only field is an ID: a LeaseKeepAliveRequest or a WatchCancelRequest. */
+export function decodeId(message: Uint8Array): bigint {
+  const r = new WireReader(message);
+  let id = 0n;
+  for (let tag = r.tag(); tag > 0; tag = r.tag()) {
+    if (tag === 0x08) id = r.bigInt64();
+    else r.skip(tag);
+  }
+  return id;
 }

@@ -6,7 +6,7 @@
 // etcd's protocol takes a round trip to the leader for each renewal, which is too slow for a stream with many
 // leases if the leader is busy or far away. The renewals that would have to queue are therefore sent as a batch.
 
-import { type Merged, MergingQueue, WireReader } from "#base";
+import { type Merged, MergingQueue } from "#base";
 import { type BatchTtls, RENEWAL_BATCH_MAX } from "#peer";
 import {
   ErrLeaseNotFound,
@@ -14,7 +14,6 @@ import {
   ErrNotLeader,
   ErrUnreadRenewals,
   type LeaseId,
-  NO_LEASE,
   type Outcome,
   type RpcError,
 } from "#proto";
@@ -22,7 +21,7 @@ import type { CallObserver } from "#rpc";
 import { auditOf } from "../audit/audited-call.js";
 import { KEEPALIVE_QUEUE_MAX } from "../limits.js";
 import type { Authorizer } from "./authorizer.js";
-import { failWith, type StreamCall } from "./call.js";
+import { decodeId, failWith, type StreamCall } from "./call.js";
 import type { Renewals } from "./renewals.js";
 import type { Responder } from "./responder.js";
 
@@ -74,7 +73,7 @@ export class KeepAliveStream implements CallObserver {
 
   onMessage(message: Uint8Array): void {
     if (this.rejection !== undefined) return;
-    const id = decodeLeaseId(message);
+    const id = decodeId(message);
     this.rejection = this.responder.authorizer.renewalRejection(this.call, id);
     if (this.rejection !== undefined) {
       auditOf(this.call)?.onRenewalDenied(this.call, id, this.rejection);
@@ -181,16 +180,4 @@ export class KeepAliveStream implements CallObserver {
     this.forget(false);
     this.call.end();
   }
-}
-
-/** LeaseKeepAliveRequest has one field. */
-function decodeLeaseId(message: Uint8Array): LeaseId {
-  const r = new WireReader(message);
-  let id = NO_LEASE;
-  while (!r.done) {
-    const tag = r.tag();
-    if (tag === 0x08) id = r.bigInt64();
-    else r.skip(tag);
-  }
-  return id;
 }

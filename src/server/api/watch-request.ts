@@ -4,6 +4,7 @@
 import { EMPTY_BYTES, WireReader } from "#base";
 import type { WatchSpec } from "#mvcc";
 import { rpcpb } from "#proto";
+import { decodeId } from "./call.js";
 
 export class CreateRequest implements WatchSpec {
   key: Uint8Array = EMPTY_BYTES;
@@ -27,7 +28,7 @@ export function decodeWatchRequest(message: Uint8Array): WatchRequest {
   while (!r.done) {
     const tag = r.tag();
     if (tag === 0x0a) request = readCreate(new WireReader(r.bytes()));
-    else if (tag === 0x12) request = readCancel(new WireReader(r.bytes()));
+    else if (tag === 0x12) request = decodeId(r.bytes());
     else if (tag === 0x1a) request = readProgress(new WireReader(r.bytes()));
     else r.skip(tag);
   }
@@ -56,16 +57,6 @@ function readCreate(r: WireReader): CreateRequest {
 function addFilter(request: CreateRequest, filter: number): void {
   if (filter === rpcpb.WatchCreateRequest_FilterType.NOPUT) request.noPut = true;
   if (filter === rpcpb.WatchCreateRequest_FilterType.NODELETE) request.noDelete = true;
-}
-
-function readCancel(r: WireReader): bigint {
-  let watchId = 0n;
-  while (!r.done) {
-    const tag = r.tag();
-    if (tag === 0x08) watchId = r.bigInt64();
-    else r.skip(tag);
-  }
-  return watchId;
 }
 
 /** The message has no fields yet. */

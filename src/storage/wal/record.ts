@@ -180,11 +180,8 @@ export function decodeWalSnapshot(buf: Uint8Array, start: number, end: number): 
     const tag = r.tag();
     if (tag === 0x08) index = r.uint64();
     else if (tag === 0x10) term = r.uint64();
-    else if (tag === 0x1a) {
-      const inner = r.delimited();
-      confState = decodeConfState(buf, r.pos, inner);
-      r.pos = inner;
-    } else throw new WireError(`unexpected field ${tag >>> 3} in a snapshot record`);
+    else if (tag === 0x1a) confState = r.message(decodeConfState);
+    else throw new WireError(`unexpected field ${tag >>> 3} in a snapshot record`);
   }
   return new WalSnapshot(index, term, confState);
 }
