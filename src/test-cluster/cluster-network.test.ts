@@ -16,7 +16,7 @@ test("a partition also holds a member's messages on a connection that began with
     network.name(place, BigInt(place + 10));
   }
   const socket = connect(port, "127.0.0.1");
-  network.cut(0, 1);
+  network.cutOnly((from, to) => from === 0 && to === 1);
   socket.write("GET /version HTTP/1.1\r\n\r\n");
   await expect.poll(() => received.join("")).toContain("GET /version");
   socket.write("POST /raft HTTP/1.1\r\nX-Server-From: a\r\n\r\n");
@@ -25,7 +25,7 @@ test("a partition also holds a member's messages on a connection that began with
   other.write("POST /raft HTTP/1.1\r\nX-Server-From: c\r\n\r\n");
   await expect.poll(() => received.join("")).toContain("From: c");
   expect(received.join("")).not.toContain("From: a");
-  network.heal();
+  network.cutOnly(() => false);
   await expect.poll(() => received.join("")).toContain("From: a");
   for (const one of [socket, other]) one.destroy();
   await network.close();

@@ -1,6 +1,6 @@
 // A simulated network for clusters under test. It puts a TCP proxy in front of one port of each member.
-// Members advertise the proxy's port, so all traffic passes through here and can be held back, delayed or
-// reset. A cluster uses one network for peer traffic, and may use a second one for client traffic.
+// Members advertise the proxy's port, so all traffic passes through here and can be held back or reset.
+// A cluster uses one network for peer traffic, and may use a second one for client traffic.
 //
 // Both members of a pair open connections, and messages travel in both directions on each. Cutting the link
 // from A to B therefore holds back the bytes from A to B on all of those connections. The proxy learns who
@@ -23,14 +23,14 @@ interface Endpoint {
   id: string;
 }
 
+/** Returns the indexes of the sender and the receiver. A connection's dialer can be slow to find. */
+export type Direction = () => readonly [from: number, to: number];
+
 export class ClusterNetwork {
-  /** The delay of each direction that has none of its own. `heal` keeps it. */
-  baseDelayMs = 0;
   private readonly endpoints: Endpoint[] = [];
   private readonly connections = new Set<Connection>();
   /** The directions that are blocked, as "from>to". */
-  private readonly cuts = new Set<string>();
-  private readonly delays = new Map<string, number>();
+  protected readonly cuts = new Set<string>();
 
   /**
    * @param dialer returns the index of the member that connected from a given source port. It is needed with
@@ -67,26 +67,11 @@ export class ClusterNetwork {
     return this.endpoints.findIndex((endpoint) => endpoint.id === id);
   }
 
-  cut(from: number, to: number): void {
-    this.cuts.add(`${from}>${to}`);
-  }
-
   /** Replaces all cuts. Bytes that were held back in a direction that is now open are delivered. */
   cutOnly(isCut: (from: number, to: number) => boolean): void {
     this.cuts.clear();
     for (const from of this.endpoints.keys())
-      for (const to of this.endpoints.keys()) if (isCut(from, to)) this.cut(from, to);
-    for (const connection of this.connections) connection.flush();
-  }
-
-  delay(from: number, to: number, ms: number): void {
-    this.delays.set(`${from}>${to}`, ms);
-  }
-
-  /** Removes all cuts and delays, and delivers the bytes that were held back. */
-  heal(): void {
-    this.cuts.clear();
-    this.delays.clear();
+      for (const to of this.endpoints.keys()) if (isCut(from, to)) this.cuts.add(`${from}>${to}`);
     for (const connection of this.connections) connection.flush();
   }
 
@@ -108,7 +93,9 @@ export class ClusterNetwork {
     socket.once("close", () => this.connections.delete(connection));
   }
 
-  private isCut(from: number, to: number): boolean {
+  isCut(direction: Direction): boolean {
+    if (this.cuts.size === 0) return false;
+    const [from, to] = direction();
     if (from >= 0 && to >= 0) return this.cuts.has(`${from}>${to}`);
     const index = from < 0 ? to : from;
     if (this.cuts.has(`${index}>${index}`)) return true;
@@ -119,13 +106,8 @@ export class ClusterNetwork {
     );
   }
 
-  /** Whether nothing is cut or delayed. A connection's dialer, which can be slow to find, does not matter then. */
-  get isIntact(): boolean {
-    return this.cuts.size === 0 && this.delays.size === 0 && this.baseDelayMs === 0;
-  }
-
-  stateOf(from: number, to: number): FlowState {
-    return [this.isCut(from, to), this.delays.get(`${from}>${to}`) ?? this.baseDelayMs];
+  createFlow(source: Socket, target: Socket, direction: Direction): Flow {
+    return new Flow(source, target, () => this.isCut(direction));
   }
 
   async close(): Promise<void> {
@@ -149,29 +131,16 @@ class Connection {
     port: number,
     readonly to: number,
   ) {
-    this.there = new Flow(near, this.far, () => (network.isIntact ? OPEN : network.stateOf(this.from, to)));
-    this.back = new Flow(this.far, near, () => (network.isIntact ? OPEN : network.stateOf(to, this.from)));
+    // This listener comes first, because the sender decides whether the chunk may pass.
     near.on("data", (chunk: Buffer) => {
       if (this.sender === "" && isRequest(chunk))
         this.sender = SENDER.exec(chunk.toString("latin1"))?.[1] ?? "";
-      this.there.carry(chunk);
     });
-    this.far.on("data", (chunk: Buffer) => this.back.carry(chunk));
-    for (const [socket, other] of [
-      [near, this.far],
-      [this.far, near],
-    ]) {
+    this.there = network.createFlow(near, this.far, () => [this.from, to]);
+    this.back = network.createFlow(this.far, near, () => [to, this.from]);
+    for (const socket of [near, this.far]) {
       socket.setNoDelay(true);
       socket.on("error", () => this.destroy());
-      const close = (): void => {
-        this.stop();
-        // Bytes that were sent earlier may still be on their way to a slow reader.
-        other.destroySoon();
-      };
-      // The end of a connection must not overtake its last bytes.
-      socket.on("close", () =>
-        network.baseDelayMs === 0 ? close() : setTimeout(close, 2 * network.baseDelayMs + 5),
-      );
     }
     this.far.connect(port, "127.0.0.1");
   }
@@ -191,12 +160,6 @@ class Connection {
   destroy(): void {
     this.near.destroy();
     this.far.destroy();
-    this.stop();
-  }
-
-  private stop(): void {
-    this.there.stop();
-    this.back.stop();
   }
 }
 
@@ -205,49 +168,41 @@ function isRequest(chunk: Buffer): boolean {
   return chunk[0] === 0x47 || chunk[0] === 0x50;
 }
 
-type FlowState = readonly [isCut: boolean, delayMs: number];
-const OPEN: FlowState = [false, 0];
-
 /** One direction of a connection. It preserves the order of the bytes. */
-class Flow {
-  private readonly held: { readonly chunk: Buffer; readonly due: number }[] = [];
+export class Flow {
+  private readonly held: Buffer[] = [];
   private heldBytes = 0;
-  private timer: NodeJS.Timeout | undefined;
 
   constructor(
     private readonly source: Socket,
     private readonly target: Socket,
-    private readonly state: () => FlowState,
-  ) {}
-
-  carry(chunk: Buffer): void {
-    const [, delayMs] = this.state();
-    this.held.push({ chunk, due: performance.now() + delayMs });
-    this.heldBytes += chunk.length;
-    if (this.heldBytes > HELD_BYTES_MAX) this.source.pause();
-    this.flush();
+    private readonly mustWait: (chunk: Buffer) => boolean,
+  ) {
+    source.on("data", (chunk: Buffer) => this.carry(chunk));
+    source.on("close", () => this.end());
   }
 
-  /** Forwards the chunks whose delay has elapsed, unless the direction is cut. */
+  /** Forwards the chunks up to the first one that must wait. */
   flush(): void {
-    clearTimeout(this.timer);
-    const [isCut, delayMs] = this.state();
-    if (isCut) return;
     while (this.held.length > 0) {
-      const wait = delayMs === 0 ? 0 : this.held[0].due - performance.now();
-      if (wait > 0) {
-        this.timer = setTimeout(() => this.flush(), wait);
-        return;
-      }
-      const { chunk } = this.held.shift()!;
+      if (this.mustWait(this.held[0])) return;
+      const chunk = this.held.shift()!;
       this.heldBytes -= chunk.length;
       this.target.write(chunk);
     }
     this.source.resume();
   }
 
-  stop(): void {
-    clearTimeout(this.timer);
+  protected carry(chunk: Buffer): void {
+    this.held.push(chunk);
+    this.heldBytes += chunk.length;
+    if (this.heldBytes > HELD_BYTES_MAX) this.source.pause();
+    this.flush();
+  }
+
+  protected end(): void {
     this.held.length = 0;
+    // Bytes that were sent earlier may still be on their way to a slow reader.
+    this.target.destroySoon();
   }
 }

@@ -15,7 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client } from "#client";
-import { ClusterNetwork } from "../../../src/test-cluster/cluster-network.js";
+import { FaultyNetwork } from "../../support/faulty-network.js";
 import {
   type EtcdProcess,
   etcdCommand,
@@ -61,7 +61,7 @@ export interface RunOptions {
 
 export class DiagnosedCluster {
   readonly folder = mkdtempSync(join(tmpdir(), "etcd-fault-"));
-  readonly network = new ClusterNetwork((port) => this.dialer(port));
+  readonly network = new FaultyNetwork((port) => this.dialer(port));
   private readonly members: Member[] = [];
   /** Where others reach the member that has a place. */
   private readonly peerPorts: number[] = [];

@@ -1,4 +1,4 @@
-// A cluster of processes whose peer traffic passes through a ClusterNetwork. Members are known by their
+// A cluster of processes whose peer traffic passes through a FaultyNetwork. Members are known by their
 // place: 0, 1, 2, and so on. A replacement has an empty directory, a new id and a new place.
 
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { StatusCode } from "#proto";
 import type { MemberEvent } from "#sim";
 import { Cluster, Maintenance } from "../../../src/proto/gen/etcdserverpb/rpc_pb.js";
-import { ClusterNetwork } from "../../../src/test-cluster/cluster-network.js";
+import { FaultyNetwork } from "../../support/faulty-network.js";
 import { freePort, newMember, type ProcessMember, type TargetName, TestClient } from "../../support/index.js";
 import { StallableDisk } from "./stallable-disk.js";
 
@@ -25,7 +25,7 @@ export interface FaultMember {
 }
 
 export class FaultCluster {
-  readonly network = new ClusterNetwork();
+  readonly network = new FaultyNetwork();
   readonly members: FaultMember[] = [];
   /** For the checkers, which must know when a member began a new life. */
   readonly events: MemberEvent[] = [];
