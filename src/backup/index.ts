@@ -8,7 +8,7 @@ export { type Backup, backupOf, backupsIn } from "./backup-files.js";
 export { registerBackups } from "./backup-metrics.js";
 export { Backups } from "./backups.js";
 export { fetchBackup, withSnapshotFile } from "./fetch-backup.js";
-export { type Labels, type Lineage, lineageOfBackup } from "./labels.js";
+export { type Labels, lineageOfBackup } from "./labels.js";
 export { runningMembers, withPeerClient } from "./recover/ask-peers.js";
 export { listForRecovery } from "./recover/backups.js";
 export { type RecoverPorts, type Recovery, recoverMember } from "./recover/recover.js";

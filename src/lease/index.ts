@@ -1,12 +1,9 @@
 // The lease module: tracks leases, their expiry and their attached keys. Start reading at lessor.ts.
 
 export type { LeaseCheckpoint } from "./checkpoints.js";
-export { FOREVER, type Lease, LeaseKeys } from "./lease.js";
+export { type Lease, LeaseKeys } from "./lease.js";
 export {
-  type LeaseBackend,
   Lessor,
-  type LessorOptions,
-  type RenewFailure,
   ttlSecondsMin,
 } from "./lessor.js";
 export { CHECKPOINTS_PER_BATCH_MAX, PAUSE_MS_MIN, REVOKES_IN_FLIGHT_MAX, TTL_SECONDS_MAX } from "./limits.js";

@@ -6,7 +6,8 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { cases, MemoryBuckets } from "#testing";
-import { type LeaseBackend, type LeaseCheckpoint, Lessor } from "./index.js";
+import { type LeaseCheckpoint, Lessor } from "./index.js";
+import type { LeaseBackend } from "./lessor.js";
 import { REVOKES_IN_FLIGHT_MAX } from "./limits.js";
 
 const MEMBERS = 3;

@@ -17,7 +17,7 @@ export type { RaftDriver } from "./driver.js";
 export type { ReplicaHealth } from "./health.js";
 export { RECOVERY_TERMS, REQUEST_TIMEOUT_MS, TICK_MS, WAL_HUNG_MS } from "./limits.js";
 export type { Origin } from "./origin.js";
-export type { Links, ReplicaEnvironment, ReplicaObserver, StateMachine } from "./ports.js";
+export type { Links, ReplicaEnvironment } from "./ports.js";
 export { Quota } from "./quota.js";
 export { ReadCallbacks, ReadWaiter } from "./reads.js";
 export { Replica } from "./replica.js";

@@ -2,7 +2,7 @@
 // files, server.ts connects its parts, api/ has the gRPC services, http/ the HTTP endpoints, and tasks/ the
 // background tasks.
 
-export type { SharingCall, StreamCall, UnaryCall } from "./api/call.js";
+export type { SharingCall, UnaryCall } from "./api/call.js";
 export { METHODS, type MethodRow, pathOf, registerMethods } from "./api/methods.js";
 export { Services } from "./api/services.js";
 export { type AuditOutput, AuditQueue, auditMetrics } from "./audit/queue.js";
@@ -35,13 +35,13 @@ export {
 export { OtherHistoryError } from "./history/texts.js";
 export { type Exchange, type Route, respond, respondWithError } from "./http/exchange.js";
 export { HealthChecks } from "./http/health.js";
-export { HttpApi, type HttpOptions, routeOf } from "./http/routes.js";
+export { HttpApi, routeOf } from "./http/routes.js";
 export { RECOMMENDED_QUOTA_BYTES_MAX, RECOMMENDED_REQUEST_BYTES_MAX } from "./limits.js";
 export { LostDataError } from "./lost-data.js";
 export { type MetricRows, Metrics } from "./metrics/registry.js";
 export { registerMetrics } from "./metrics/table.js";
 export { confirmed, proposeOwn } from "./own-requests.js";
-export type { OtherMembers, PeerLinks, Questions } from "./peers.js";
+export type { PeerLinks, Questions } from "./peers.js";
 export { openServer, type Server, type ServerEnvironment } from "./server.js";
 export { sha1 } from "./sha1.js";
 export { RemovedError } from "./tasks/removal.js";
