@@ -47,12 +47,10 @@ async function follow(
   to?: RestorePoint,
 ): Promise<string[]> {
   const keys = new Map(expected(recording, from).map((key) => [key.split("=")[0], key]));
-  for await (const { revision, key, before, after, user, timeMs } of reader.changes(
-    RANGE,
-    { revision: from },
-    to,
-  )) {
-    expect(before && describeKey(before)).toBe(keys.get(utf8Text(key)));
+  for await (const { revision, key, after, user, timeMs } of reader.changes(RANGE, { revision: from }, to)) {
+    // No earlier change of the key was skipped.
+    const before = expected(recording, revision - 1).find((one) => one.startsWith(`${utf8Text(key)}=`));
+    expect(keys.get(utf8Text(key))).toBe(before);
     if (after === undefined) keys.delete(utf8Text(key));
     else keys.set(utf8Text(key), describeKey(after));
     if (recording.segments.length === 0) continue;

@@ -42,6 +42,8 @@ const SETTINGS = {
   featureGates: { LeaseCheckpointPersist: true },
 };
 
+type StoredChange = Pick<KeyChange, "revision" | "key" | "after">;
+
 /** The operations that can create a revision. */
 const CAUSES: ReadonlyMap<number, KeyChange["cause"]> = new Map([
   [Operation.Put.field, "put"],
@@ -140,28 +142,22 @@ export class Replayer {
    * Yields the stored changes from a revision on, which must be above the compaction revision.
    * @param wants selects keys
    */
-  *changesFrom(
-    revision: number,
-    wants: (key: Uint8Array) => boolean,
-  ): Generator<Pick<KeyChange, "revision" | "key" | "after" | "before">> {
+  *changesFrom(revision: number, wants: (key: Uint8Array) => boolean): Generator<StoredChange> {
     const next = { main: revision, sub: 0 };
     for (let bytes = PAGE_BYTES; bytes >= PAGE_BYTES; ) {
-      const page: { main: number; isDelete: boolean; record: KeyValue }[] = [];
+      const page: StoredChange[] = [];
       bytes = 0;
       this.backend.scanRevisions(next.main, next.sub, (main, sub, isDelete, value) => {
         [next.main, next.sub] = [main, sub + 1];
         const { key } = decodeKeyValue(value);
         // The record that --bump-revision appends has no key.
         if (key.length === 0 || !wants(key)) return true;
-        page.push({ main, isDelete, record: decodeKeyValue(copyBytes(value)) });
+        const record = decodeKeyValue(copyBytes(value));
+        page.push({ revision: main, key: record.key, after: isDelete ? undefined : record });
         bytes += value.length;
         return bytes < PAGE_BYTES;
       });
-      for (const { main, isDelete, record } of page) {
-        const previous = record.version === 1 ? undefined : this.state.store.previousKv(record.key, main);
-        const before = previous && decodeKeyValue(copyBytes(previous));
-        yield { revision: main, key: record.key, after: isDelete ? undefined : record, before };
-      }
+      yield* page;
     }
   }
 

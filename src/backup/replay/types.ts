@@ -41,8 +41,6 @@ export interface KeyChange {
   readonly key: Uint8Array;
   /** Undefined if the key was deleted. */
   readonly after: KeyValue | undefined;
-  /** Undefined if the key did not exist. */
-  readonly before: KeyValue | undefined;
 }
 
 /** Where the changes begin that lead to a point without a gap. */
