@@ -1,7 +1,7 @@
 // Tests the client over real connections of the rpc module.
 
 import { createServer, type Socket } from "node:net";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { RpcListener, RpcServer, type ServerCall } from "#rpc";
 import { Client } from "./client.js";
 
@@ -12,6 +12,7 @@ test("a call that waits for a free stream when the connection is lost uses the n
   const listener = new RpcListener({ rpc: server });
   await listener.listen({ host: "127.0.0.1", port: 0 });
   const client = new Client({ endpoints: [`127.0.0.1:${listener.port}`] });
+  const accepted = vi.spyOn(server.group, "add");
   const reads = [client.kv.get("a"), client.kv.get("b")];
   await expect.poll(() => open.length).toBe(1);
   for (const connection of server.group.members) connection.destroy("lost");
@@ -20,7 +21,7 @@ test("a call that waits for a free stream when the connection is lost uses the n
     open[count - 1].reply(new Uint8Array(0));
   }
   await Promise.all(reads);
-  expect(server.group.counters.connectionsOpened).toBe(2);
+  expect(accepted).toHaveBeenCalledTimes(2);
   client.close();
   server.close();
   await listener.close();

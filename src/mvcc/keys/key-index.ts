@@ -98,9 +98,8 @@ export class KeyIndex {
   /**
    * Records a put. Sets `newest`.
    * @param found `find(key)`
-   * @returns the key's ref
    */
-  put(key: Uint8Array, found: number, main: number, sub: number, lease: LeaseId): number {
+  put(key: Uint8Array, found: number, main: number, sub: number, lease: LeaseId): void {
     const { entries, newest } = this;
     if (found === 0) return this.add(key, main, sub, lease);
     this.retire(found, main, sub);
@@ -113,7 +112,6 @@ export class KeyIndex {
     entries.write(found, newest);
     if (wasDead) this.adjustLiveCount(found, 1, main);
     if (lease !== NO_LEASE || entries.leaseSlot(found) !== 0) this.setLease(found, lease);
-    return found;
   }
 
   /** Records the deletion of a live key. */
@@ -252,7 +250,7 @@ export class KeyIndex {
     return [this.entries.memory, this.table, this.order, this.leases];
   }
 
-  private add(key: Uint8Array, main: number, sub: number, lease: LeaseId): number {
+  private add(key: Uint8Array, main: number, sub: number, lease: LeaseId): void {
     const ref = this.entries.create(key);
     const { newest } = this;
     newest.main = newest.created = main;
@@ -265,7 +263,6 @@ export class KeyIndex {
     this.keys++;
     this.liveKeys++;
     if (lease !== NO_LEASE) this.setLease(ref, lease);
-    return ref;
   }
 
   private flushArrivals(arrivals: KeyArrivals): void {

@@ -3,14 +3,11 @@
 
 import { StatusCode } from "#proto";
 import { ErrorCode, errorName } from "../http2/protocol.js";
-import type { Metadata } from "./metadata.js";
 
 export class CallStatus {
   constructor(
     readonly code: StatusCode,
     readonly message: string,
-    /** The trailers, if the server sent any. */
-    readonly trailers?: Metadata,
     /** True if no handler has run, so that the call is safe to retry. */
     readonly unprocessed = false,
   ) {}
@@ -35,7 +32,7 @@ export class RpcStatusError extends Error {
 
 /** Creates the error for a server that could not be reached, and therefore has not processed the call. */
 export function unavailable(text: string, cause?: Error): RpcStatusError {
-  return new RpcStatusError(new CallStatus(StatusCode.Unavailable, text, undefined, true), cause);
+  return new RpcStatusError(new CallStatus(StatusCode.Unavailable, text, true), cause);
 }
 
 /** Maps the error code of an RST_STREAM to a status (gRPC over HTTP/2, "Errors"). */
@@ -43,7 +40,7 @@ export function statusOfReset(errorCode: number): CallStatus {
   const text = `stream terminated by RST_STREAM with error code: ${errorName(errorCode)}`;
   switch (errorCode) {
     case ErrorCode.RefusedStream:
-      return new CallStatus(StatusCode.Unavailable, text, undefined, true);
+      return new CallStatus(StatusCode.Unavailable, text, true);
     case ErrorCode.Cancel:
       return new CallStatus(StatusCode.Canceled, text);
     case ErrorCode.EnhanceYourCalm:

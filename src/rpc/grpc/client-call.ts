@@ -37,15 +37,15 @@ export class ClientCall extends GrpcStream {
    * @returns false if the call is over, or if the caller should wait for `onDrain`. Further messages are
    *   still queued in the latter case.
    */
-  send(message: Uint8Array, start = 0, end = message.length): boolean {
+  send(message: Uint8Array): boolean {
     if (this.ended || this.localClosed || this.closed) return false;
-    if (end - start > this.connection.maxSendBytes) {
-      const sizes = `${end - start} vs. ${this.connection.maxSendBytes}`;
+    if (message.length > this.connection.maxSendBytes) {
+      const sizes = `${message.length} vs. ${this.connection.maxSendBytes}`;
       this.abort(StatusCode.ResourceExhausted, `trying to send message larger than max (${sizes})`);
       return false;
     }
-    this.connection.group.counters.messageBytesSent += end - start;
-    this.writeMessage(message, start, end);
+    this.connection.group.counters.messageBytesSent += message.length;
+    this.writeMessage(message, 0, message.length);
     return !this.closed && this.hasRoom();
   }
 
@@ -121,7 +121,7 @@ export class ClientCall extends GrpcStream {
   /** Called when a GOAWAY excludes this stream, which means that the server has not processed it. */
   onUnprocessed(reason: string): void {
     this.connection.resetStream(this, ErrorCode.Cancel);
-    this.conclude(new CallStatus(StatusCode.Unavailable, reason, undefined, true));
+    this.conclude(new CallStatus(StatusCode.Unavailable, reason, true));
   }
 
   override onDeadline(): void {

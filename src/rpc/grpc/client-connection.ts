@@ -156,7 +156,7 @@ export class ClientConnection extends Http2Connection {
         resolve();
       };
       const giveUp = (code: StatusCode, text: string): void => {
-        reject(new RpcStatusError(new CallStatus(code, text, undefined, true)));
+        reject(new RpcStatusError(new CallStatus(code, text, true)));
         wake();
       };
       const cancel = (): void => giveUp(StatusCode.Canceled, "context canceled");

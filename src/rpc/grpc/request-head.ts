@@ -18,7 +18,6 @@ const FIELD_REFERENCE_BYTES = 16;
 export class RequestHead<Route = unknown> {
   readonly metadata: Metadata;
   method = "";
-  scheme = "";
   path = "";
   authority = "";
   contentType = "";
@@ -83,7 +82,6 @@ export class RequestHead<Route = unknown> {
         this.method = value;
         return this.notePseudo(1);
       case FieldKind.Scheme:
-        this.scheme = value;
         return this.notePseudo(2);
       case FieldKind.Path:
         this.path = value;

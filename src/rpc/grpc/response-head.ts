@@ -6,10 +6,8 @@ import { FieldKind, type HeaderField } from "../http2/header-field.js";
 import type { HeaderBlock } from "../http2/hpack-decoder.js";
 import { CallStatus } from "./call-status.js";
 import { CODES_OF_HTTP, decodeStatusMessage } from "./grpc-status.js";
-import { Metadata } from "./metadata.js";
 
 export class ResponseHead {
-  readonly metadata: Metadata;
   /** The value of :status, or 0 in trailers. */
   httpStatus = 0;
   contentType = "";
@@ -21,7 +19,6 @@ export class ResponseHead {
   malformed: string | undefined = undefined;
 
   constructor(block: HeaderBlock) {
-    this.metadata = new Metadata(block.fields);
     let fieldsBegun = false;
     for (const field of block.fields) {
       const pseudo = field.name.startsWith(":");
@@ -37,12 +34,9 @@ export class ResponseHead {
     if (this.grpcStatus >= 0) {
       const message = decodeStatusMessage(this.grpcMessage);
       const isUnprocessed = message === ErrRequestMemory.message;
-      return new CallStatus(this.grpcStatus as StatusCode, message, this.metadata, isUnprocessed);
+      return new CallStatus(this.grpcStatus as StatusCode, message, isUnprocessed);
     }
-    return (
-      this.httpFailure() ??
-      new CallStatus(StatusCode.Internal, "no grpc-status in the trailers", this.metadata)
-    );
+    return this.httpFailure() ?? new CallStatus(StatusCode.Internal, "no grpc-status in the trailers");
   }
 
   /** Returns an error status if the response does not come from a gRPC server. */
@@ -54,7 +48,6 @@ export class ResponseHead {
     return new CallStatus(
       code,
       `${text}; transport: received unexpected content-type ${JSON.stringify(this.contentType)}`,
-      this.metadata,
     );
   }
 

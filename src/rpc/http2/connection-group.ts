@@ -17,7 +17,6 @@ import type { Sender } from "./sender.js";
 
 /** Counters for /metrics and for tests. */
 export class TransportCounters {
-  connectionsOpened = 0;
   /** The size of gRPC messages, without their five-byte prefix. */
   messageBytesReceived = 0;
   messageBytesSent = 0;
@@ -36,7 +35,6 @@ export interface GroupedConnection {
   readonly remoteSocket: Socket;
   readonly unread: boolean;
   readonly heldBytes: number;
-  readonly openStreams: number;
   flush(): void;
   sweep(second: number): void;
   cut(reason: CutReason, detail: string): void;
@@ -77,7 +75,6 @@ export class ConnectionGroup {
 
   add(connection: GroupedConnection): void {
     this.members.add(connection);
-    this.counters.connectionsOpened++;
     if (this.timer === undefined) this.timer = this.clock.setTimer(BUDGETS.sweepMs, this.sweep);
   }
 

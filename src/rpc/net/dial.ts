@@ -4,7 +4,7 @@
 import { connect as connectPlain, type Socket } from "node:net";
 import { basename } from "node:path";
 import type { TLSSocket } from "node:tls";
-import { bracketed, type Clock, type Logger, listenForAbort, NODE_CLOCK, SILENT } from "#base";
+import { bracketed, type Clock, listenForAbort, NODE_CLOCK, SILENT } from "#base";
 import { DEFAULTS } from "../budgets.js";
 import { ADDRESSES } from "../dns/addresses.js";
 import { unavailable } from "../grpc/call-status.js";
@@ -27,7 +27,6 @@ export interface ConnectOptions extends Partial<Omit<ClientConnectionOptions, "s
   /** Aborts the attempt to connect. It has no effect once the connection is established. */
   readonly signal?: AbortSignal | undefined;
   readonly clock?: Clock | undefined;
-  readonly logger?: Logger | undefined;
 }
 
 /** Resolves once the server has sent its HTTP/2 SETTINGS. Rejects with RpcStatusError (Unavailable). */
@@ -67,7 +66,7 @@ export function dial(options: ConnectOptions): Promise<ClientConnection> {
 }
 
 function startHttp2(socket: Socket, options: ConnectOptions, clock: Clock): ClientConnection {
-  return new ClientConnection(socket, new ConnectionGroup(clock, options.logger ?? SILENT), {
+  return new ClientConnection(socket, new ConnectionGroup(clock, SILENT), {
     authority: authorityOf(options.address),
     scheme: options.tls === undefined ? "http" : "https",
     maxReceiveBytes: options.maxReceiveBytes ?? DEFAULTS.maxReceiveBytes,

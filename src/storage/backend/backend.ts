@@ -128,7 +128,7 @@ export class CorruptBackendError extends Panic {
   /** What is wrong, without the remedy. */
   readonly detail: string;
 
-  constructor(path: string, detail: string, fields: Readonly<Record<string, unknown>> = {}, cause?: unknown) {
+  constructor(path: string, detail: string, fields: Readonly<Record<string, unknown>> = {}) {
     const where = Object.entries(fields).map(([name, value]) => `${name} ${String(value)}`);
     const what = where.length === 0 ? detail : `${detail} (${where.join(", ")})`;
     super(
@@ -136,7 +136,6 @@ export class CorruptBackendError extends Panic {
         "data directory away and add it again as a new member; on a single-member cluster restore the latest snapshot " +
         "(etcdutl snapshot restore)",
       { path, detail, ...fields },
-      cause,
     );
     this.name = "CorruptBackendError";
     this.detail = what;
