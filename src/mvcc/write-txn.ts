@@ -19,8 +19,8 @@ import {
   type PutRequest,
   type RpcError,
 } from "#proto";
-import { RefList } from "./keys/arrivals.js";
 import { KeyCursor } from "./keys/cursor.js";
+import { RefList } from "./keys/ref-list.js";
 import { sortRefs } from "./keys/sort.js";
 import type { WriteLimits } from "./limits.js";
 import type { EventSink, Leases } from "./ports.js";

@@ -75,14 +75,14 @@ export class KeyEntries {
     out.rawRange(this.memory.slabOf(ref).u8, start, start + length);
   }
 
-  equals(ref: number, key: Uint8Array): boolean {
+  equals(ref: number, source: Uint8Array, from: number, to: number): boolean {
     const slab = this.memory.slabOf(ref);
     const at = offsetOf(ref);
-    const length = key.length;
+    const length = to - from;
     if (slab.u32[at * 2 + 3] >>> FLAG_BITS !== length) return false;
     const bytes = slab.u8;
     const start = at * 8 + HEADER_BYTES;
-    for (let i = 0; i < length; i++) if (bytes[start + i] !== key[i]) return false;
+    for (let i = 0; i < length; i++) if (bytes[start + i] !== source[from + i]) return false;
     return true;
   }
 

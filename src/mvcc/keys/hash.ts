@@ -20,8 +20,6 @@ const SEGMENT_SLOTS_MAX = 1 << 14;
 /** Together with the 14 bits of the slot this uses all 32 bits of the hash. */
 const DEPTH_MAX = 18;
 const PROBES_MAX = 128;
-/** Most keys are found within this many probes. */
-const TOUCHED_PROBES = 4;
 
 /** The lookup missed, but the key may still exist. The caller must search the ordered keys. */
 export const UNSETTLED = -1;
@@ -81,16 +79,14 @@ export class KeyTable {
   private directory: Segment[];
   /** log2 of the directory's length. It is at least 1, because in JavaScript a shift by 32 does nothing. */
   private depth = 1;
-  /** The result of `touch`'s reads, stored so that the compiler cannot optimize them away. */
-  touched = 0;
 
   constructor(private readonly entries: KeyEntries) {
     const first = emptySegment(FIRST_SLOTS, 0);
     this.directory = [first, first];
   }
 
-  /** Returns the key's ref, 0 if the key does not exist, or UNSETTLED. `hash` must be `hashBytes(key)`. */
-  find(key: Uint8Array, hash: number): number {
+  /** Returns the ref of the key `bytes[start, end)` with this hash, 0 if it does not exist, or UNSETTLED. */
+  find(bytes: Uint8Array, hash: number, start = 0, end = bytes.length): number {
     const segment = this.directory[hash >>> (32 - this.depth)];
     const slots = segment.slots;
     const mask = segment.mask;
@@ -98,55 +94,10 @@ export class KeyTable {
     for (let probe = 0; probe < PROBES_MAX; probe++) {
       const ref = slots[slot * 2 + 1];
       if (ref === 0) break;
-      if (slots[slot * 2] === hash && this.entries.equals(ref, key)) return ref;
+      if (slots[slot * 2] === hash && this.entries.equals(ref, bytes, start, end)) return ref;
       slot = (slot + 1) & mask;
     }
     return segment.overflowed ? UNSETTLED : 0;
-  }
-
-  /** Like `find`, but takes the key from a block that is not in the table. `hash` is the hash of that key. */
-  findSame(ref: number, hash: number): number {
-    const { entries } = this;
-    const { slots, mask, overflowed } = this.directory[hash >>> (32 - this.depth)];
-    const length = entries.keyLength(ref);
-    let slot = hash & mask;
-    for (let probe = 0; probe < PROBES_MAX; probe++) {
-      const other = slots[slot * 2 + 1];
-      if (other === 0) break;
-      const isSame = slots[slot * 2] === hash && entries.keyLength(other) === length;
-      if (isSame && entries.sharedBytes(ref, other, length) === length) return other;
-      slot = (slot + 1) & mask;
-    }
-    return overflowed ? UNSETTLED : 0;
-  }
-
-  /**
-   * Prefetches into the CPU cache the memory that lookups of these hashes will read. Within each loop no read
-   * depends on another, so the CPU can overlap many cache misses.
-   * @param refs scratch space, which is overwritten
-   */
-  touch(hashes: Uint32Array, count: number, refs: Uint32Array): void {
-    const { directory, entries } = this;
-    const shift = 32 - this.depth;
-    for (let i = 0; i < count; i++) {
-      const { slots, mask } = directory[hashes[i] >>> shift];
-      refs[i] = slots[(hashes[i] & mask) * 2 + 1];
-    }
-    let known = 0;
-    for (let i = 0; i < count; i++) {
-      const { slots, mask } = directory[hashes[i] >>> shift];
-      for (let probe = 0; probe < TOUCHED_PROBES; probe++) {
-        const at = ((hashes[i] + probe) & mask) * 2;
-        if (slots[at] !== hashes[i] || slots[at + 1] === 0) continue;
-        refs[known++] = slots[at + 1];
-        break;
-      }
-    }
-    let sum = 0;
-    for (let i = 0; i < known; i++) sum ^= entries.keyLength(refs[i]);
-    for (let i = 0; i < known; i++)
-      sum ^= entries.byteAt(refs[i], entries.keyLength(refs[i]) - 1) ^ entries.older(refs[i]);
-    this.touched = sum;
   }
 
   /** Adds a key that is not in the table. */

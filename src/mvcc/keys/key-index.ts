@@ -17,13 +17,13 @@
 
 import { panic, runSteps, type Steps } from "#base";
 import { type LeaseId, NO_LEASE } from "#proto";
-import { KeyArrivals } from "./arrivals.js";
 import { KeyEntries } from "./entry.js";
 import { hashBytes, KeyTable, UNSETTLED } from "./hash.js";
 import { KeyHistory, KeyRevision } from "./history.js";
 import { LeaseSlots } from "./lease-slots.js";
 import { OrderedKeys } from "./order.js";
 import type { Pieces } from "./pieces.js";
+import { RefList } from "./ref-list.js";
 
 /** What the hash table and the ordered keys take per key, with their unused slots. */
 const LOOKUP_BYTES_PER_KEY = 24;
@@ -42,10 +42,8 @@ export class KeyIndex {
   private readonly table = new KeyTable(this.entries);
   private readonly history = new KeyHistory(this.entries.memory);
   private readonly leases = new LeaseSlots();
-  /** Scratch space for the record being loaded at startup. */
-  private readonly record = new KeyRevision();
-  /** Defined only between `beginRestore` and `endRestore`. */
-  private arrivals: KeyArrivals | undefined = undefined;
+  /** The keys of a bulk load that are not in the ordered keys yet. */
+  private unsorted: RefList | undefined = undefined;
 
   /**
    * Returns the key's ref, or 0 if it is not in the index. The ref is valid until the next compaction step,
@@ -132,7 +130,7 @@ export class KeyIndex {
    * Starts a bulk load of an empty index. Until `endRestore` sorts the keys, only `restore` may be called.
    */
   beginRestore(): void {
-    this.arrivals = new KeyArrivals();
+    this.unsorted = new RefList();
   }
 
   /**
@@ -151,26 +149,38 @@ export class KeyIndex {
     version: number,
     lease: LeaseId,
   ): void {
-    const { arrivals, entries } = this;
-    if (arrivals === undefined) panic("a record for an index that is not being restored", { main, sub });
-    const ref = entries.create(bytes, start, end);
-    const { record } = this;
-    record.main = main;
-    record.sub = sub;
-    record.tombstone = tombstone;
-    record.created = tombstone ? 0 : created;
-    record.version = tombstone ? 0 : version;
-    entries.write(ref, record);
-    if (lease !== NO_LEASE) entries.setLeaseSlot(ref, this.leases.acquire(lease));
-    if (arrivals.push(ref, hashBytes(bytes, start, end))) this.flushArrivals(arrivals);
+    const { entries, newest } = this;
+    const hash = hashBytes(bytes, start, end);
+    let found = this.table.find(bytes, hash, start, end);
+    if (found === UNSETTLED) {
+      // Only the ordered keys can settle this lookup, so build them now and insert the remaining keys one by
+      // one.
+      runSteps(this.endRestore());
+      found = this.find(bytes.subarray(start, end), hash);
+    }
+    const wasLive = this.isLive(found);
+    if (found !== 0) this.retire(found, main, sub);
+    const ref = found === 0 ? entries.create(bytes, start, end) : found;
+    newest.main = main;
+    newest.sub = sub;
+    newest.tombstone = tombstone;
+    newest.created = tombstone ? 0 : created;
+    newest.version = tombstone ? 0 : version;
+    entries.write(ref, newest);
+    if (lease !== NO_LEASE || !this.leases.isEmpty) this.setLease(ref, lease);
+    if (found === 0) {
+      this.table.insert(hash, ref);
+      if (this.unsorted !== undefined) this.unsorted.push(ref);
+      else this.order.insert(entries.keyView(ref), ref, false, main);
+      this.keys++;
+    }
+    if (wasLive === tombstone) this.adjustLiveCount(ref, tombstone ? -1 : 1, main);
   }
 
   *endRestore(): Steps {
-    const { arrivals } = this;
-    if (arrivals === undefined) return;
-    this.flushArrivals(arrivals);
-    yield* this.orderArrivals(arrivals);
-    this.arrivals = undefined;
+    if (this.unsorted === undefined) return;
+    yield* this.order.build(this.unsorted.view());
+    this.unsorted = undefined;
   }
 
   /** Yields views of the index's memory, for a later `load`. They are valid until the index changes. */
@@ -265,54 +275,6 @@ export class KeyIndex {
     if (lease !== NO_LEASE) this.setLease(ref, lease);
   }
 
-  private flushArrivals(arrivals: KeyArrivals): void {
-    const { refs, hashes, count } = arrivals;
-    this.table.touch(hashes, count, arrivals.scratch);
-    for (let i = 0; i < count; i++) this.addArrival(arrivals, refs[i], hashes[i]);
-    arrivals.count = 0;
-  }
-
-  /**
-   * Adds the record in block `ref`. If its key is new, the block becomes the key's entry. Otherwise the
-   * record is merged into the existing entry.
-   */
-  private addArrival(arrivals: KeyArrivals, ref: number, hash: number): void {
-    const { entries, table } = this;
-    let found = table.findSame(ref, hash);
-    if (found === UNSETTLED) {
-      // Only the ordered keys can settle this lookup, so build them now and insert the remaining keys one by
-      // one.
-      runSteps(this.orderArrivals(arrivals));
-      found = this.find(entries.keyView(ref), hash);
-    }
-    if (found !== 0) return this.merge(ref, found);
-    const live = this.isLive(ref);
-    table.insert(hash, ref);
-    if (arrivals.keys !== undefined) arrivals.keys.push(ref);
-    else this.order.insert(entries.keyView(ref), ref, live, entries.main(ref));
-    this.keys++;
-    if (live) this.liveKeys++;
-  }
-
-  /** Makes the record in block `ref` the newest revision of the key `found`, and frees the block. */
-  private merge(ref: number, found: number): void {
-    const { entries, leases, newest, record } = this;
-    entries.read(ref, record);
-    this.retire(found, record.main, record.sub);
-    entries.write(found, record);
-    if (newest.tombstone !== record.tombstone)
-      this.adjustLiveCount(found, record.tombstone ? -1 : 1, record.main);
-    leases.release(entries.leaseSlot(found));
-    entries.setLeaseSlot(found, entries.leaseSlot(ref));
-    entries.destroy(ref);
-  }
-
-  private *orderArrivals(arrivals: KeyArrivals): Steps {
-    if (arrivals.keys === undefined) return;
-    yield* this.order.build(arrivals.keys.view());
-    arrivals.keys = undefined;
-  }
-
   /**
    * Moves the key's newest revision into its history, to make way for (main, sub). A copy remains in
    * `newest`.
@@ -328,7 +290,7 @@ export class KeyIndex {
   private adjustLiveCount(ref: number, change: number, main: number): void {
     this.liveKeys += change;
     // During a bulk load, the per-leaf counts are computed when the keys are sorted.
-    if (this.arrivals?.keys !== undefined) return;
+    if (this.unsorted !== undefined) return;
     if (!this.order.locateRef(ref)) panic("a key is missing from the ordered keys", { main });
     this.order.adjustLiveCount(this.order.leafAt, change, main);
   }
