@@ -94,11 +94,6 @@ export class LeafDirectory {
     this.count--;
   }
 
-  /** Grows the directory so that it can hold `leaves` leaves. */
-  reserve(leaves: number): void {
-    if (leaves > this.leaves.length) this.grow(leaves);
-  }
-
   *save(): Generator<ArrayBufferView> {
     yield Float64Array.of(this.count, this.shared);
     yield this.leaves;

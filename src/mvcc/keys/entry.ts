@@ -124,14 +124,14 @@ export class KeyEntries {
     return this.fourBytes(ref, from) * 0x10000 + (this.fourBytes(ref, from + 4) >>> 16);
   }
 
-  /** Returns the length of the common prefix of two keys, up to `max`. */
-  sharedBytes(a: number, b: number, max: number): number {
+  /** Returns the length of the common prefix of two keys, up to `max`. It is known to be at least `from`. */
+  sharedBytes(a: number, b: number, max: number, from = 0): number {
     const slabA = this.memory.slabOf(a);
     const slabB = this.memory.slabOf(b);
     const wordA = (offsetOf(a) + HEADER_UNITS) * 2;
     const wordB = (offsetOf(b) + HEADER_UNITS) * 2;
     const end = Math.min(slabA.u32[wordA - 1] >>> FLAG_BITS, slabB.u32[wordB - 1] >>> FLAG_BITS, max);
-    let i = 0;
+    let i = from & ~3;
     for (const last = end - 4; i <= last; i += 4) {
       if (slabA.u32[wordA + (i >>> 2)] !== slabB.u32[wordB + (i >>> 2)]) break;
     }
@@ -141,12 +141,13 @@ export class KeyEntries {
 
   /**
    * Returns a negative or positive number if the key of block `a` sorts before or after that of block `b`.
+   * @param from the number of leading bytes that are known to be equal
    */
-  compareKeys(a: number, b: number): number {
-    const lengthA = this.keyLength(a);
-    const lengthB = this.keyLength(b);
-    const at = this.sharedBytes(a, b, lengthA);
-    return at < lengthA && at < lengthB ? this.byteAt(a, at) - this.byteAt(b, at) : lengthA - lengthB;
+  compareKeys(a: number, b: number, from: number): number {
+    const order = this.byteAt(a, from) - this.byteAt(b, from);
+    if (order !== 0) return order;
+    const at = this.sharedBytes(a, b, this.keyLength(a), from);
+    return this.byteAt(a, at) - this.byteAt(b, at);
   }
 
   main(ref: number): number {
@@ -245,8 +246,11 @@ export class KeyEntries {
     return details;
   }
 
+  /** Returns a byte of the key, or -1 past its end. */
   byteAt(ref: number, at: number): number {
-    return this.memory.slabOf(ref).u8[offsetOf(ref) * 8 + HEADER_BYTES + at];
+    const { u8, u32 } = this.memory.slabOf(ref);
+    const block = offsetOf(ref);
+    return at < u32[block * 2 + 3] >>> FLAG_BITS ? u8[block * 8 + HEADER_BYTES + at] : -1;
   }
 }
 

@@ -158,7 +158,6 @@ export class OrderedKeys {
   /** Bulk loads an empty tree. The keys' newest revisions must already be written. Sorts `refs` in place. */
   *build(refs: Uint32Array): Steps {
     yield* sortRefs(this.entries, refs);
-    this.directory.reserve(Math.ceil(refs.length / BUILD_KEYS));
     for (let from = 0; from < refs.length; from += BUILD_KEYS) {
       this.buildLeaf(refs.subarray(from, Math.min(refs.length, from + BUILD_KEYS)));
       yield;

@@ -49,7 +49,7 @@ describe("sorting keys", () => {
     for (let n = 0; n < 5000; n++) {
       const kind = ["pods", "events", "secrets"][random.below(3)];
       texts.push(
-        `/registry/${kind}/a-long-namespace-${random.below(4)}/${"x".repeat(50)}${random.below(2000)}`,
+        `/registry/${kind}/a-long-namespace-${random.below(4)}/${"x".repeat(150)}${random.below(2000)}`,
       );
     }
     check(distinct(texts));
