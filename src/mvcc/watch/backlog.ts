@@ -13,7 +13,10 @@ export interface Totals {
   sizeWithPrev: number;
 }
 
-/** The response to a segment for each variant. Null means that the variant's filters reject every event. */
+/**
+ * The response to a segment for each variant, followed by those that skip its first event, its first two, and so on.
+ * Null means that no event is left.
+ */
 export type Variants = (Response | null | undefined)[];
 
 export class Backlog<Watcher> {
@@ -46,7 +49,8 @@ export class Backlog<Watcher> {
   }
 
   allSegments(responseBytesMax: number): (readonly SharedEvent[])[] {
-    return [...this.segments, ...segmentsOf(this.waiting, responseBytesMax)];
+    // Queued responses keep their segments, which must not grow with `waiting`.
+    return [...this.segments, ...segmentsOf(this.waiting.slice(), responseBytesMax)];
   }
 
   /** Moves on to the next segment. Returns false if there is none. */

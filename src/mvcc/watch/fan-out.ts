@@ -5,12 +5,13 @@
 // single message. Consecutive groups with the same events share their responses too.
 //
 // A large response is split, but only on revision boundaries. Watchers with different filters or prev_kv
-// settings get different variants of a response. A watcher whose start revision falls among the gathered
-// events gets a response of its own.
+// settings get different variants of a response. So do watchers that need only its later events, because
+// of their start revision or a progress request.
 //
 // A flush queues only so many responses. A group that needs more gets a backlog (backlog.ts), which does not
 // delay the other groups.
 
+import { partitionPoint } from "#base";
 import { Backlog, type Totals, type Variants } from "./backlog.js";
 import type { CatchUp } from "./catch-up.js";
 import { areSame, type EventBatch, type SharedEvent, segmentsOf } from "./events.js";
@@ -250,12 +251,12 @@ export class FanOut {
     const first = events[0].revision;
     for (let i = 0; i < watchers.length; i++) {
       const watcher = watchers[i];
-      let response: Response | null | undefined;
-      if (watcher.cursor <= first) {
-        response = variants[watcher.variant];
-        if (response === undefined)
-          response = variants[watcher.variant] = responseTo(watcher, events, totals);
-      } else response = responseTo(watcher, fromRevision(events, watcher.cursor));
+      const skipped = watcher.cursor <= first ? 0 : countBefore(events, watcher.cursor);
+      const slot = skipped * VARIANTS + watcher.variant;
+      if (variants[slot] === undefined)
+        variants[slot] =
+          skipped === 0 ? responseTo(watcher, events, totals) : responseTo(watcher, events.slice(skipped));
+      const response = variants[slot];
       if (response === null) continue;
       if (!watcher.stream.hasRoom) {
         overflowed.push(watcher);
@@ -296,9 +297,6 @@ function responseTo(watcher: Watcher, events: readonly SharedEvent[], totals?: T
   return eventResponse(wanted[wanted.length - 1].revision, wanted, prevKv);
 }
 
-function fromRevision(events: readonly SharedEvent[], revision: number): readonly SharedEvent[] {
-  if (events[events.length - 1].revision < revision) return [];
-  let start = 0;
-  while (start < events.length && events[start].revision < revision) start++;
-  return events.slice(start);
+function countBefore(events: readonly SharedEvent[], revision: number): number {
+  return partitionPoint(events, (event) => event.revision < revision);
 }

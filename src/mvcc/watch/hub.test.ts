@@ -118,14 +118,13 @@ test.each([true, false])(
 );
 
 test("unread streams hold a fixed amount together, and lose no event", () => {
-  const { store, hub, watch, put, read } = setUp(10_000);
-  // Watchers that start among the events of one flush share no responses.
-  const streams = Array.from({ length: 50 }, () =>
-    Object.assign(watch(hub.revision + 2), { blockedSinceMs: 0 }),
+  const { hub, watch, put, read } = setUp(10_000);
+  // The first event of each watcher fills its queue, so they share no responses.
+  const streams = Array.from({ length: 50 }, (_, i) =>
+    Object.assign(watch(hub.revision + 1 + i), { blockedSinceMs: 0 }),
   );
   const held = (): number => streams.reduce((sum, { queuedBytes }) => sum + queuedBytes, 0);
-  hub.onEvents(store.apply([{ key: "k", value: "" }])!);
-  const revisions = put(20, 10_000);
+  const revisions = put(55, 10_000);
   hub.tick(0);
   expect(held()).toBeGreaterThan(50 * 10_000);
   hub.tick(UNREAD_MS);
@@ -133,7 +132,7 @@ test("unread streams hold a fixed amount together, and lose no event", () => {
   hub.releaseUnread();
   revisions.push(...put(5, 1000));
   expect([held(), hub.pendingEvents]).toEqual([0, 0]);
-  for (const stream of streams) expect(revisionsOf(read(stream))).toEqual(revisions);
+  for (const [i, stream] of streams.entries()) expect(revisionsOf(read(stream))).toEqual(revisions.slice(i));
 });
 
 test("a shared response is divided between the streams that still hold it", () => {

@@ -415,3 +415,34 @@ describe("watch", () => {
     fc.assert(promises, RUNS);
   });
 });
+
+// Other histories rarely keep a backlog over several writes and progress requests.
+test("the guarantees hold while progress requests overtake a backlog", () => {
+  const busy = fc.oneof(
+    { weight: 2, arbitrary: fc.record({ kind: fc.constant("write" as const), changes }) },
+    { weight: 2, arbitrary: fc.record({ kind: fc.constant("progress" as const), stream }) },
+    { weight: 3, arbitrary: operation },
+  );
+  const everything = {
+    kind: "watch",
+    key: "",
+    end: "\0",
+    start: 100,
+    noPut: false,
+    noDelete: false,
+  } as const;
+  const holds = fc.property(fc.array(busy, { minLength: 20, maxLength: 60 }), (operations) => {
+    const run = new Run(100, 4);
+    for (let i = 0; i < 9; i++)
+      run.perform({
+        ...everything,
+        stream: i % 3,
+        prevKv: i > 5,
+        progressNotify: i === 0,
+        fragment: i === 1,
+      });
+    for (const each of operations) run.perform(each);
+    run.finish();
+  });
+  fc.assert(holds, { ...RUNS, numRuns: cases(200) });
+});
