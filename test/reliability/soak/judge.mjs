@@ -22,8 +22,8 @@ export const TOLERANCES = {
   heap: 1 * MB,
   /** V8 keeps compiling rare paths for a long time. */
   code: 2 * MB,
-  /** Buffers, which include a record cache that fills up to 32 MiB. */
-  external: 36 * MB,
+  /** Buffers, which include caches that fill during the first half hour. */
+  external: 12 * MB,
   /** All threads and native allocations. */
   anonymous: 64 * MB,
   /** Connections come and go. One that leaks with each restart adds 22 in a run of 90 minutes. */
@@ -43,6 +43,7 @@ const RISING = ["compactRevision", "auditLines", "backupTime", "archiveTime"];
 /** In a shorter run, the second half is still part of the warm-up. */
 const JUDGED_SECONDS_MIN = 480;
 const WINDOW_SAMPLES_MIN = 5;
+const SUCCESSES_PER_FAILURE = 10;
 
 /** @param {Line[]} lines @returns {Finding[]} The run has passed if all of them are `ok`. */
 export function judge(lines) {
@@ -93,7 +94,9 @@ function progressOf(from, to) {
     );
     // A load that is too rare to be expected in this span only has to succeed if it was attempted.
     const expected = Math.floor((to.done[load] * (1 - from.seconds / to.seconds)) / 4);
-    return done >= Math.max(expected, failed) ? [] : `${load}: only ${done} succeeded, and ${failed} failed`;
+    return done >= Math.max(expected, SUCCESSES_PER_FAILURE * failed)
+      ? []
+      : `${load}: only ${done} succeeded, and ${failed} failed`;
   });
   const tasks = RISING.filter((name) => {
     const [before, after] = [from, to].map(({ members }) =>

@@ -83,6 +83,8 @@ async function revokeLease(client) {
 /** @param {Client} client */
 async function abandonLease(client) {
   const { key, promisedUntilMs } = await putWithLease(client, 3);
+  // The first read comes just before the promised end.
+  await sleep(Math.max(0, promisedUntilMs - 100 - performance.now()));
   while ((await client.kv.get(key)).count > 0) {
     assert(performance.now() < promisedUntilMs + EXPIRY_MS_MAX, `the lease of ${key} does not expire`);
     await sleep(1300);

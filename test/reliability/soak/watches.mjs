@@ -87,6 +87,7 @@ export async function watchBriefly(client, key, count, beforeCancel) {
   try {
     const streams = watchers.map((watcher) => watcher[Symbol.asyncIterator]());
     for (const stream of streams) assert((await stream.next()).value?.created, "a watch was not created");
+    client.watch.requestProgress();
     const { header } = await client.kv.put(key, unique);
     for (const stream of streams.filter(isNotified))
       assert.equal(
