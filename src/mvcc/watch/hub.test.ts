@@ -68,8 +68,12 @@ test("a key with very many watchers is served in steps, which delay no other wat
   expect(revisionsOf(read(other))).toEqual(revisions);
   hub.deliverStep(false);
   expect(hub.pendingEvents).toBe(FAN_OUT_STEP_RESPONSES);
-  // The backlog may never end, so a progress request does not wait for it.
-  expect([other.requestProgress(), last.requestProgress()]).toEqual([true, true]);
+  // The backlog may never end, so each step serves the progress requests of one stream.
+  for (const stream of [last, last, other]) stream.requestProgress();
+  hub.deliverStep(true);
+  expect([last.queued, other.queued]).toEqual([3, 0]);
+  hub.deliverStep(true);
+  expect([last.queued, other.queued, hub.hasBacklog]).toEqual([3, 1, true]);
   while (hub.hasBacklog) hub.deliverStep(false);
   // The events that have waited share a response, and the progress notification follows them.
   expect(read(last).map(({ events }) => events.length)).toEqual([1, 2, 0]);

@@ -79,8 +79,8 @@ export class WatchHub implements EventSink {
 
   /** True between the steps of `onEventsInSteps`, while the groups have only a part of the next revision. */
   isGathering = false;
-  /** The streams whose progress requests wait for the end of that. */
-  readonly progressRequests = new Set<{ requestProgress(): boolean }>();
+  /** The streams whose progress requests wait for the end of that, or for a step of the backlogs. */
+  readonly progressRequests = new Set<{ reportProgress(): boolean }>();
   /** The watchers that have become synced meanwhile. They have missed a part, and must read it from history. */
   private readonly latecomers = new Set<Watcher>();
 
@@ -198,9 +198,18 @@ export class WatchHub implements EventSink {
     this.isGathering = false;
     if (latecomers.size + progressRequests.size > 0) {
       for (const late of latecomers) if (late.synced && late.cursor <= this.revision) catchUp.add(late);
-      for (const stream of progressRequests) stream.requestProgress();
       latecomers.clear();
-      progressRequests.clear();
+      this.serveProgressRequests();
+    }
+  }
+
+  /** While there are backlogs, it serves only one stream, because that can take a whole step. */
+  private serveProgressRequests(): void {
+    for (const stream of this.progressRequests) {
+      this.progressRequests.delete(stream);
+      this.flush();
+      stream.reportProgress();
+      if (this.fanOut.backlogs.size > 0) return;
     }
   }
 
@@ -220,7 +229,7 @@ export class WatchHub implements EventSink {
 
   /** Whether `deliverStep` has work to do. */
   get hasBacklog(): boolean {
-    return this.fanOut.backlogs.size > 0;
+    return this.fanOut.backlogs.size + this.progressRequests.size > 0;
   }
 
   /**
@@ -230,6 +239,7 @@ export class WatchHub implements EventSink {
   deliverStep(isBusy: boolean): void {
     this.flush();
     this.fanOut.step(isBusy ? BUSY_STEP_PART : 1);
+    if (!this.isGathering) this.serveProgressRequests();
   }
 
   /**

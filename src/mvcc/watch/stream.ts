@@ -99,14 +99,17 @@ export class WatchStream extends BaseStream {
   /**
    * Queues a progress notification for the whole stream, and returns true, if every watcher is synced and
    * none starts at a future revision. Otherwise it does nothing, as in etcd, and the client has to ask again.
-   * A request that meets a large revision is repeated after it.
+   * During a large revision or a backlog, the requests of a stream are merged, and wait for their turn.
    */
   requestProgress(): boolean {
     this.hub.flush();
-    if (this.hub.isGathering) {
-      this.hub.progressRequests.add(this);
-      return false;
-    }
+    if (!this.hub.isGathering && !this.hub.hasBacklog) return this.reportProgress();
+    this.hub.progressRequests.add(this);
+    return false;
+  }
+
+  /** A backlog may never end, so the stream's watchers get its events ahead of the others. Flush first. */
+  reportProgress(): boolean {
     const revision = this.hub.revision;
     this.hub.fanOut.serveFirst(this.watchers.values());
     if (this.watchers.size === 0 || this.lagging.size > 0) return false;
