@@ -86,6 +86,8 @@ test.each([
     expect(store.estimate(request).rejection).toBeUndefined();
     expect(store.applyTxn(request, out).error?.name).toBe(error);
     expect(Math.floor(out.length / 1e6)).toBe(error === undefined ? 10 : 0);
+    const read = Object.assign(new TxnRequest(), { success: Array(10).fill(GET) });
+    expect(runSteps(store.readTxn(read, new WireWriter(16))).error?.name).toBe("MessageTooLarge");
   },
 );
 

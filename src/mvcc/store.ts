@@ -313,7 +313,7 @@ export class Store implements History {
     const pin = { pinnedRevision: state.compactedRevision };
     const runner = this.idleRunner ?? this.createRunner();
     this.idleRunner = undefined;
-    runner.write.begin(out);
+    runner.write.begin(out, true);
     const steps = runner.run(req, out);
     try {
       for (let step = steps.next(); ; step = steps.next()) {

@@ -46,7 +46,7 @@ export class WriteTxn {
   /** Where the response begins in the output buffer, and the size that it may reach. */
   private responseStart = 0;
   private responseBytesMax = 0;
-  private hasGrown = false;
+  private mayGrow = false;
   private events: SharedEvent[] = [];
   /** How many more bytes of events the sink accepts for this revision. */
   private eventBytesLeft = 0;
@@ -64,7 +64,7 @@ export class WriteTxn {
   }
 
   /** Starts the next revision. `out` receives the response, if a client is waiting for one. */
-  begin(out: WireWriter | undefined): void {
+  begin(out: WireWriter | undefined, isReadOnly = false): void {
     this.main = this.state.currentRevision + 1;
     this.changes = 0;
     if (this.events.length > 0) this.events = [];
@@ -72,7 +72,8 @@ export class WriteTxn {
     this.eventBytesLeft = this.sink?.revisionBytesMax ?? Number.POSITIVE_INFINITY;
     this.responseStart = out?.length ?? 0;
     this.responseBytesMax = Math.min(this.limits.builtBytes, this.limits.copyBytes + this.limits.valueBytes);
-    this.hasGrown = false;
+    // Reads run beside the one write, and would claim the same free memory.
+    this.mayGrow = !isReadOnly;
   }
 
   /**
@@ -81,7 +82,7 @@ export class WriteTxn {
    */
   room(out: WireWriter): number {
     const bytes = out.length - this.responseStart;
-    if (bytes > this.responseBytesMax && !this.hasGrown) this.grow(out);
+    if (bytes > this.responseBytesMax && this.mayGrow) this.grow(out);
     return this.responseBytesMax - bytes;
   }
 
@@ -91,7 +92,7 @@ export class WriteTxn {
    */
   private grow(out: WireWriter): void {
     const { builtBytes, valueBytes } = this.limits;
-    this.hasGrown = true;
+    this.mayGrow = false;
     const bytesMax = Math.min(builtBytes, this.state.copyRoom(builtBytes, FREE_MEMORY_MARGIN));
     if (bytesMax < out.length) return;
     this.responseBytesMax = bytesMax;
