@@ -95,7 +95,7 @@ export const MVCC_BUGS: readonly PlantedBug[] = [
   {
     name: "futureRevisionWatchGetsOlderEvents",
     breaks: "a watcher of a future revision gets events from before it",
-    patches: [{ file: FAN_OUT, find: "if (watcher.cursor <= first)", replace: "if (true)" }],
+    patches: [{ file: FAN_OUT, find: "watcher.cursor <= first ?", replace: "true ?" }],
   },
   {
     name: "watchBackInTimeAfterSnapshot",
