@@ -6,4 +6,4 @@ export type { History } from "./history.js";
 export { WatchHub } from "./hub.js";
 export { CATCH_UP_RECORDS, SCRATCH_BYTES_MAX } from "./limits.js";
 export { WatchStream } from "./stream.js";
-export { SMALLEST_KEY, type Watcher, type WatchSpec } from "./watcher.js";
+export type { Watcher, WatchSpec } from "./watcher.js";

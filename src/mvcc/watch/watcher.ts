@@ -7,7 +7,7 @@
 // real position is the hub's revision or in its group's backlog. The field then serves only as a lower bound,
 // so that a watcher with a future start revision receives no earlier events.
 
-import { compareBytes, copyBytes, EMPTY_BYTES, panic, printable } from "#base";
+import { compareBytes, copyBytes, EMPTY_BYTES, FIRST_KEY, panic, printable } from "#base";
 import type { Backlog } from "./backlog.js";
 import type { SharedEvent } from "./events.js";
 import { Receiver, ResponseQueue, type WatchId } from "./queue.js";
@@ -51,12 +51,9 @@ export class KeyInterval {
   }
 }
 
-/** The smallest possible key, which replaces an empty key in a watch request. */
-export const SMALLEST_KEY = new Uint8Array([0]);
-
 /** Converts a request's key and range_end to an interval, copying the buffers. */
 export function intervalOf(key: Uint8Array, rangeEnd: Uint8Array): KeyInterval {
-  const begin = key.length === 0 ? SMALLEST_KEY : copyBytes(key);
+  const begin = key.length === 0 ? FIRST_KEY : copyBytes(key);
   if (rangeEnd.length === 0) return new KeyInterval(begin, undefined, true);
   if (rangeEnd.length === 1 && rangeEnd[0] === 0) return new KeyInterval(begin, undefined, false);
   return new KeyInterval(begin, copyBytes(rangeEnd), false);

@@ -7,16 +7,9 @@
 // sessions whose watchers catch up from history.
 
 import { ANONYMOUS, type Identity } from "#auth";
-import { type Clock, exponentialBounds, Histogram, WireWriter } from "#base";
+import { type Clock, exponentialBounds, FIRST_KEY, Histogram, WireWriter } from "#base";
 import { type Account, FairQueue, Lane, QUANTUM, Share, type Task } from "#fairness";
-import {
-  CATCH_UP_RECORDS,
-  SCRATCH_BYTES_MAX,
-  SMALLEST_KEY,
-  type WatchHub,
-  type WatchSpec,
-  WatchStream,
-} from "#mvcc";
+import { CATCH_UP_RECORDS, SCRATCH_BYTES_MAX, type WatchHub, type WatchSpec, WatchStream } from "#mvcc";
 import {
   ErrInvalidAuthToken,
   ErrStopped,
@@ -269,7 +262,7 @@ class WatchSession implements CallObserver, Task {
   }
 
   private create(spec: WatchSpec): void {
-    const key = spec.key.length === 0 ? SMALLEST_KEY : spec.key;
+    const key = spec.key.length === 0 ? FIRST_KEY : spec.key;
     const rejection =
       spec.startRevision < 0
         ? undefined
