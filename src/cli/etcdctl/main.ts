@@ -3,6 +3,7 @@
 
 import { readSync } from "node:fs";
 import { isatty } from "node:tty";
+import { ifReadable } from "#base";
 import { rawArguments, rawEnvironment, runToExit } from "../command/process.js";
 import { LineReader } from "./line-reader.js";
 import { runEtcdctl } from "./run.js";
@@ -25,11 +26,8 @@ async function* input(): AsyncGenerator<Uint8Array> {
 
 function readByte(): Uint8Array | undefined {
   const byte = Buffer.alloc(1);
-  try {
-    return byte.subarray(0, readSync(0, byte));
-  } catch {
-    return undefined; // Another process may have made it non-blocking.
-  }
+  // The read fails if another process has made the input non-blocking.
+  return ifReadable(() => byte.subarray(0, readSync(0, byte)));
 }
 
 // The exit is explicit, because an open standard input would keep the process alive.

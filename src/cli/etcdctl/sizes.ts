@@ -2,7 +2,7 @@
 // like file paths, and added one at a time to a tree of prefixes. Only prefixes down to the requested depth
 // are stored, so memory grows with the number of prefixes and not with the number of keys.
 
-import { rawText } from "#base";
+import { getOrCreate, latin1Text, rawText } from "#base";
 import type { KeyValue } from "#client";
 
 export interface Sizes {
@@ -52,14 +52,9 @@ export class KeySizes {
       // A leading separator belongs to the segment, so `/app/` is one segment.
       const end = kv.key.indexOf(this.separator, start + 1);
       if (end < 0) return;
-      const part = Buffer.from(kv.key.subarray(start, end + 1)).toString("latin1");
-      let child = node.children.get(part);
-      if (child === undefined) {
-        child = nodeOf(kv.key.slice(0, end + 1));
-        node.children.set(part, child);
-      }
-      count(child, kv);
-      node = child;
+      const part = latin1Text(kv.key.subarray(start, end + 1));
+      node = getOrCreate(node.children, part, () => nodeOf(kv.key.slice(0, end + 1)));
+      count(node, kv);
       start = end + 1;
     }
   }

@@ -19,6 +19,7 @@ import { headerFields } from "../../print/fields.js";
 import { messageJson } from "../../print/go-json.js";
 import { field } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
+import { exitOnFailure } from "../failure.js";
 import { probeRead } from "../probe-read.js";
 
 const METHOD = rpcpb.Maintenance.method;
@@ -77,22 +78,17 @@ interface Target {
 export async function chosenTargets(context: Context): Promise<readonly Target[]> {
   const given = await context.endpoints();
   if (!context.flags.bool("cluster")) return given.map((endpoint) => ({ endpoint }));
-  try {
-    const client = await context.client();
-    const { members } = await client.cluster.list(context.timeout);
-    const isShared = (url: string): boolean =>
-      members.filter((one) => one.clientUrls.includes(url)).length > 1;
-    if (members.some(({ clientUrls }) => clientUrls.length > 0 && clientUrls.every(isShared)))
-      context.streams.err(SHARED_URL);
-    return members.flatMap((member) => {
-      const viaVoter = member.isLearner ? client : undefined;
-      return member.clientUrls.map((endpoint) => ({ endpoint, isStandby: isStandby(member), viaVoter }));
-    });
-  } catch (error) {
-    if (!(error instanceof EtcdError)) throw error;
-    const text = `failed to fetch endpoints from etcd cluster member list: ${error.text}`;
-    throw new ExitError(ExitCode.Error, text);
-  }
+  const client = await context.client();
+  const failure = (text: string): string =>
+    `failed to fetch endpoints from etcd cluster member list: ${text}`;
+  const { members } = await exitOnFailure(ExitCode.Error, client.cluster.list(context.timeout), failure);
+  const isShared = (url: string): boolean => members.filter((one) => one.clientUrls.includes(url)).length > 1;
+  if (members.some(({ clientUrls }) => clientUrls.length > 0 && clientUrls.every(isShared)))
+    context.streams.err(SHARED_URL);
+  return members.flatMap((member) => {
+    const viaVoter = member.isLearner ? client : undefined;
+    return member.clientUrls.map((endpoint) => ({ endpoint, isStandby: isStandby(member), viaVoter }));
+  });
 }
 
 async function health(context: Context): Promise<undefined> {

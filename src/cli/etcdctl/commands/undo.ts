@@ -2,11 +2,12 @@
 // (undo/plan.ts), asks for confirmation, and writes the plan in guarded transactions (undo/writer.ts).
 
 import { badArgs, ExitCode, ExitError } from "#base";
-import { type Client, EtcdError } from "#client";
+import type { Client } from "#client";
 import { type Prepared, prepare, type Request, UndoWriter } from "#undo";
 import { flag } from "../../flags/index.js";
 import { pointFlags, pointOf, TIMES_HELP } from "../../flags/points.js";
 import type { Context, CtlCommand } from "../context.js";
+import { exitOnFailure } from "../failure.js";
 import { pastOf, quietClient, SELECTION_FLAGS, SOURCE_FLAGS, selectionOf } from "../past.js";
 import { planJson, planText, resultJson, resultText } from "../undo-report.js";
 
@@ -71,11 +72,9 @@ async function write(context: Context, client: Client, prepared: Prepared, isJso
   if (!flags.bool("yes")) await confirm(context);
   const writer = new UndoWriter(client, context.timeout, prepared.revision);
   const interrupted = host.interrupted();
+  const incomplete = (text: string): string => `${text}: the undo is incomplete; ${RUN_AGAIN}`;
   try {
-    await writer.write(writes, interrupted);
-  } catch (error) {
-    if (!(error instanceof EtcdError)) throw error;
-    throw new ExitError(ExitCode.Error, `${error.text}: the undo is incomplete; ${RUN_AGAIN}`, error);
+    await exitOnFailure(ExitCode.Error, writer.write(writes, interrupted), incomplete);
   } finally {
     const words = selectingWords(context);
     streams.out(
