@@ -4,7 +4,7 @@
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { ExitCode, ExitError, utf8Text } from "#base";
-import { type Client, EtcdError } from "#client";
+import { type Client, EtcdError, type Member } from "#client";
 import { withoutScheme } from "#diagnosis";
 import type { ClientLimit, Rates } from "#fairness";
 import { clientspb, StatusCode } from "#proto";
@@ -48,17 +48,11 @@ export type MemberResponse =
 
 export const UNSUPPORTED = "it is a Go etcd or an older etcd-ts, which neither reports nor throttles clients";
 
-interface Listed {
-  readonly id: bigint;
-  readonly name: string;
-  readonly endpoint: string | undefined;
-}
-
 export class MemberReports {
   private constructor(
     private readonly context: Context,
     private readonly client: Client,
-    private readonly members: readonly Listed[],
+    private readonly members: readonly Member[],
   ) {}
 
   /**
@@ -69,14 +63,13 @@ export class MemberReports {
     const given = await context.endpoints();
     const listing = { serializable: true, ...context.timeout };
     const { members } = await (await context.client()).cluster.list(listing);
-    const listed = members.map(({ id, name, clientUrls }) => ({ id, name, endpoint: clientUrls.at(0) }));
     const known = given.map(withoutScheme);
-    const others = listed
-      .flatMap(({ endpoint }) => endpoint ?? [])
+    const others = members
+      .flatMap(({ clientUrls }) => clientUrls.slice(0, 1))
       .filter((one) => !known.includes(withoutScheme(one)));
     // A member that fails gets a line in the output instead of a log line per attempt.
     const client = await context.client([...given, ...new Set(others)], { onAttemptFailed: undefined });
-    return new MemberReports(context, client, listed);
+    return new MemberReports(context, client, members);
   }
 
   /** One report per member, by name. @throws ExitError if no member reports */
@@ -111,11 +104,11 @@ export class MemberReports {
     await Promise.all(client.endpoints.map(fetchOne));
     if (responses.size === 0)
       throw new ExitError(ExitCode.Error, [...failures].map(([at, why]) => `${at}: ${why}`).join("; "));
-    const reports = members.map(({ id, name, endpoint = "" }): MemberResponse => {
+    const reports = members.map(({ id, name, clientUrls }): MemberResponse => {
       const member = name || id.toString(16);
       const response = responses.get(id);
       if (response !== undefined) return { member, response };
-      const failure = failures.get(withoutScheme(endpoint)) ?? "it has no client URL of its own";
+      const failure = failures.get(withoutScheme(clientUrls[0] ?? "")) ?? "it has no client URL of its own";
       return { member, failure };
     });
     // The gRPC proxy lists only itself, but passes the call on to a member.
