@@ -121,9 +121,7 @@ export class Context {
   async client(endpoints?: readonly string[], overrides: Partial<ClientConfig> = {}): Promise<Client> {
     const connection = { ...(await this.connection()), ...overrides };
     const { openClient } = await import("./open-client.js");
-    const client = await openClient({ ...connection, endpoints: endpoints ?? connection.endpoints });
-    this.closeAtEnd(client);
-    return client;
+    return this.closeAtEnd(await openClient({ ...connection, endpoints: endpoints ?? connection.endpoints }));
   }
 
   /**
@@ -132,9 +130,7 @@ export class Context {
    */
   async caller(): Promise<Caller> {
     const connection = await this.connection();
-    const caller = await opened(() => createCaller(connection), connection);
-    this.closeAtEnd(caller);
-    return caller;
+    return this.closeAtEnd(await opened(() => createCaller(connection), connection));
   }
 
   /** Makes a call with --command-timeout as its deadline. */
@@ -150,8 +146,9 @@ export class Context {
     return { timeoutMs: this.flags.ms("command-timeout") };
   }
 
-  closeAtEnd(resource: { close(): void }): void {
+  closeAtEnd<T extends { close(): void }>(resource: T): T {
     this.resources.push(resource);
+    return resource;
   }
 
   close(): void {

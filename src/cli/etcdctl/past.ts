@@ -73,8 +73,7 @@ export async function openBackupsOf(context: Context, running?: RunningCluster):
     const warn = (message: string): void => context.streams.err(`Warning: ${message}\n`);
     return openBackups(flags.text("from"), { ...selection, identities, warn });
   });
-  context.closeAtEnd(reader);
-  return reader;
+  return context.closeAtEnd(reader);
 }
 
 /**
