@@ -97,9 +97,11 @@ function parseCompare(line: string): Compare {
   const paren = line.indexOf("(");
   if (paren < 0) throw badInput(`malformed comparison: ${line}`);
   const target = line.slice(0, paren);
-  const { key, operator, value, complete } = scanComparison(line.slice(paren + 1));
-  if (!complete) {
-    const got = `${target}(${quoteText(key)}) ${operator} ${quoteText(value)}`;
+  const [, quotedKey, operator = "", quotedValue] = COMPARISON.exec(line.slice(paren + 1)) ?? [];
+  const [key, value] = [quotedKey, quotedValue].map((quoted) => (quoted ? unquote(quoted) : undefined));
+  if (key === undefined || value === undefined) {
+    // The message shows the parts before the first error.
+    const got = key === undefined ? `${target}("")  ""` : `${target}(${quoteText(key)}) ${operator} ""`;
     throw badInput(`malformed comparison: ${line}; got ${got}`);
   }
   if (!isOperator(operator)) throw badInput(`malformed comparison: ${line} (unknown operator ${operator})`);
@@ -107,17 +109,8 @@ function parseCompare(line: string): Compare {
   return parsed(value, compared, () => badInput(`invalid txn compare request: ${line}`));
 }
 
+/** Matches `"key") op "value"` up to the first error. */
 const COMPARISON = /^\s*("(?:\\.|[^"\\])*"|`[^`]*`)(?:\)\s*(\S+)(?:\s*("(?:\\.|[^"\\])*"|`[^`]*`))?)?/;
-
-/** Parses `"key") op "value"` up to the first error. */
-function scanComparison(text: string): { key: string; operator: string; value: string; complete: boolean } {
-  const [, quotedKey = "", operator = "", quotedValue = ""] = COMPARISON.exec(text) ?? [];
-  const [key, value] = [quotedKey, quotedValue].map((quoted) =>
-    quoted === "" ? undefined : unquote(quoted),
-  );
-  if (key === undefined) return { key: "", operator: "", value: "", complete: false };
-  return { key, operator, value: value ?? "", complete: value !== undefined };
-}
 
 function isOperator(text: string): text is CompareOperator {
   return text === "=" || text === "!=" || text === ">" || text === "<";
