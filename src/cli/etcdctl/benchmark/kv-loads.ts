@@ -14,22 +14,22 @@ export const put: Load = async (bench) => {
   const keys = bench.positive("key-space-size");
   const value = randomBytes(flags.number("val-size"));
   const numberOf = (i: number): number => (flags.bool("sequential-keys") ? i % keys : randomInt(keys));
-  const compactions = compactEvery(clients[0], flags);
+  const stopCompacting = compactEvery(clients[0], flags);
   try {
     await flood(bench, flags.number("total"), flags.number("rate"), (client, i) => {
       const key = keyOf(flags.number("key-size"), numberOf(i));
       return samples.measure(() => client.kv.put(key, value));
     });
   } finally {
-    await compactions.stop();
+    await stopCompacting();
   }
   return [samples];
 };
 
-/** Compacts periodically during the benchmark, if --compact-interval is set. */
-function compactEvery(client: Client, flags: FlagValues): { stop(): Promise<void> } {
+/** Compacts periodically during the benchmark, if --compact-interval is set. Returns the stop function. */
+function compactEvery(client: Client, flags: FlagValues): () => Promise<void> {
   const intervalMs = flags.ms("compact-interval");
-  if (intervalMs === 0) return { stop: async () => {} };
+  if (intervalMs === 0) return async () => {};
   let running = Promise.resolve();
   let last = 0;
   const compact = async (): Promise<void> => {
@@ -41,13 +41,11 @@ function compactEvery(client: Client, flags: FlagValues): { stop(): Promise<void
   };
   const timer = setInterval(() => {
     running = running.then(compact);
-    running.catch(() => {}); // `stop` reports a failure. It must not become an unhandled rejection.
+    running.catch(() => {}); // Stopping reports a failure. It must not become an unhandled rejection.
   }, intervalMs);
-  return {
-    stop: () => {
-      clearInterval(timer);
-      return running;
-    },
+  return () => {
+    clearInterval(timer);
+    return running;
   };
 }
 

@@ -44,12 +44,8 @@ export const AUTH: CtlCommand = {
   ],
 };
 
-function rejectArgs(context: Context, name: string): void {
-  context.exactly(0, `auth ${name} command does not accept any arguments`);
-}
-
 async function enable(context: Context): Promise<undefined> {
-  rejectArgs(context, "enable");
+  context.exactly(0, "auth enable command does not accept any arguments");
   const { flags } = context;
   const password = flags.has(PASSWORD_FILE) ? await readPassword(flags.text(PASSWORD_FILE)) : undefined;
   // With a password, some calls are expected to fail, and their warnings would look like a failure.
@@ -123,13 +119,13 @@ async function enableWithRole(context: Context, client: Client): Promise<void> {
 }
 
 async function disable(context: Context): Promise<undefined> {
-  rejectArgs(context, "disable");
+  context.exactly(0, "auth disable command does not accept any arguments");
   await context.call(await context.client(), METHOD.authDisable, {});
   context.streams.out("Authentication Disabled\n");
 }
 
 async function status(context: Context): Promise<Output> {
-  rejectArgs(context, "status");
+  context.exactly(0, "auth status command does not accept any arguments");
   const message = await context.call(await context.client(), METHOD.authStatus, {});
   const text = `Authentication Status: ${message.enabled}\nAuthRevision: ${message.authRevision}\n`;
   return { kind: "custom", schema: METHOD.authStatus.output, message, text };

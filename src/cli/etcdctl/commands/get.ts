@@ -93,7 +93,10 @@ export function getRequest({ args, flags }: Invocation): RangeRequest {
   if (args.length > 1 && (prefix || fromKey)) {
     throw badArgs("too many arguments, only accept one argument when `--prefix` or `--from-key` is set");
   }
-  const sort = sortOf({ args, flags });
+  const order = SORT_ORDERS[flags.text("order").toUpperCase()];
+  if (order === undefined) throw badFeature(`bad sort order ${flags.text("order")}`);
+  const by = SORT_TARGETS[flags.text("sort-by").toUpperCase()];
+  if (by === undefined) throw badFeature(`bad sort target ${flags.text("sort-by")}`);
   checkBounds(flags.number("min-create-rev"), flags.number("max-create-rev"), "Create");
   checkBounds(flags.number("min-mod-rev"), flags.number("max-mod-rev"), "Mod");
   return rangeRequest(rawBytes(args[0]), {
@@ -102,7 +105,7 @@ export function getRequest({ args, flags }: Invocation): RangeRequest {
     rangeEnd: args.length > 1 ? rawBytes(args[1]) : undefined,
     limit: flags.number("limit"),
     revision: Math.max(0, flags.number("rev")),
-    ...sort,
+    sort: { by, order },
     serializable,
     keysOnly: flags.bool("keys-only"),
     countOnly: flags.bool("count-only"),
@@ -111,14 +114,6 @@ export function getRequest({ args, flags }: Invocation): RangeRequest {
     minModRevision: Math.max(0, flags.number("min-mod-rev")),
     maxModRevision: Math.max(0, flags.number("max-mod-rev")),
   });
-}
-
-function sortOf({ flags }: Invocation): Pick<GetOptions, "sort"> {
-  const order = SORT_ORDERS[flags.text("order").toUpperCase()];
-  if (order === undefined) throw badFeature(`bad sort order ${flags.text("order")}`);
-  const by = SORT_TARGETS[flags.text("sort-by").toUpperCase()];
-  if (by === undefined) throw badFeature(`bad sort target ${flags.text("sort-by")}`);
-  return { sort: { by, order } };
 }
 
 function checkBounds(min: number, max: number, what: string): void {

@@ -3,15 +3,7 @@
 
 import type { BackupReader, Beginning, RestorePoint } from "#backup";
 import { badArgs, ExitCode, ExitError, formatTime, orExit, quoteBytes, quoteText } from "#base";
-import {
-  type Change,
-  type Checked,
-  type Gap,
-  type Past,
-  type Point,
-  readingBackups,
-  type Selection,
-} from "#undo";
+import { type Change, type Checked, type Gap, type Past, type Point, readingBackups } from "#undo";
 import { pointFlags, pointOf, TIMES_HELP } from "../../flags/points.js";
 import type { Context, CtlCommand } from "../context.js";
 import { fieldOf } from "../entries.js";
@@ -56,13 +48,10 @@ async function history(context: Context): Promise<undefined> {
     streams.err(
       `Warning: the cluster does not continue this history, so only the backups' changes are listed.\n`,
     );
-    changes = await backedUpChanges(
-      await openBackupsOf(context),
-      selection,
-      since,
-      until ?? "newest",
-      context,
-    );
+    const reader = await openBackupsOf(context);
+    const end = until ?? "newest";
+    if (since === undefined) await reportOmitted(reader, end, context);
+    changes = readingBackups(reader.changes(selection, since, end));
   }
   if (!isJson) streams.out(rowOf(["TIME", "REVISION", "USER", "CHANGE", "KEY"]));
   for await (const one of changes) {
@@ -94,18 +83,6 @@ async function changesOf(
 /** Whether the changes after a revision are in the part of the backups that has their last one. */
 async function reachesBack({ reader, end }: Checked, revision: number): Promise<boolean> {
   return revision >= end || (await orExit(ExitCode.IO, () => reader.reaches(revision, { revision: end })));
-}
-
-/** Returns the changes of a history that the cluster has left, or never had. */
-async function backedUpChanges(
-  reader: BackupReader,
-  selection: Selection,
-  since: Point | undefined,
-  until: RestorePoint,
-  context: Context,
-): Promise<AsyncIterable<Change>> {
-  if (since === undefined) await reportOmitted(reader, until, context);
-  return readingBackups(reader.changes(selection, since, until));
 }
 
 /** The list covers one unbroken part of the backups. This says what else there is, and how to see it. */

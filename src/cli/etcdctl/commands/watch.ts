@@ -86,15 +86,10 @@ async function watch(context: Context): Promise<undefined> {
   }
   const fromEnv = key === "" ? [] : rangeEnd === "" ? [key] : [key, rangeEnd];
   if (context.flags.bool("interactive")) return watchInteractively(context, fromEnv);
-  const call = parseWatchArgs(rawArguments(context.host.argv), context.args, context.flags, fromEnv);
+  const { argv } = context.host;
+  const call = parseWatchArgs(argv.slice(argv.indexOf("watch") + 1), context.args, context.flags, fromEnv);
   await printWatch(context, await context.client(), call);
   throw new ExitError(ExitCode.Interrupted, "watch is canceled by the server");
-}
-
-/** Returns the arguments after the word `watch`. */
-function rawArguments(argv: readonly string[]): readonly string[] {
-  const at = argv.indexOf("watch");
-  return at < 0 ? argv : argv.slice(at + 1);
 }
 
 /** Runs until an error occurs. As in etcd, the end of standard input is an error too. */
