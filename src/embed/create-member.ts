@@ -5,7 +5,7 @@
 
 import { resolve } from "node:path";
 import { DiskError, errorText, Failure, NODE_CLOCK, Panic, SeededRandom } from "#base";
-import { dialOptionsOf, type ServerCertificates } from "#certificates";
+import { dialOptionsOf } from "#certificates";
 import { dataDirOf, type EtcdConfig, type MemoryPlan } from "#config";
 import { discoverCluster } from "#discovery";
 import type { ZapShapedLogger } from "#observability";
@@ -37,7 +37,6 @@ const MEMORY_SEGMENT_BYTES = 1024 * 1024;
 export interface MemberParts {
   readonly server: Server;
   readonly peers: Peers;
-  readonly certificates: ServerCertificates;
   /** Reports the fatal error that stops the member, if one occurs. */
   readonly failure: Failure;
 }
@@ -45,7 +44,7 @@ export interface MemberParts {
 export async function createMember(
   config: EtcdConfig,
   options: EmbedOptions,
-  { certificates, listeners }: { readonly certificates: ServerCertificates; readonly listeners: Listeners },
+  listeners: Listeners,
   logger: ZapShapedLogger,
   autoJoin: AutoJoin | undefined,
   auditQueue: AuditQueue | undefined,
@@ -56,7 +55,10 @@ export async function createMember(
   const disk = options.memory === true ? (options.memoryDisk ?? new MemoryDisk()) : new NodeDisk();
   const failure = new Failure();
   const tokens = createTokens(config, NODE_CLOCK, logger);
-  const client = new PeerHttpClient(() => dialOptionsOf(certificates.peers), localAddressOf(config));
+  const client = new PeerHttpClient(
+    () => dialOptionsOf(listeners.certificates.peers),
+    localAddressOf(config),
+  );
   const ask = new Ask(client, logger);
   const environment = {
     config: options.memory === true ? config : withAbsolutePaths(config),
@@ -106,7 +108,7 @@ export async function createMember(
     logFatal(error, logger);
     options.onFatal?.(error);
   });
-  return { server, peers, certificates, failure };
+  return { server, peers, failure };
 }
 
 /** Makes the paths absolute, because the embedding application may change its working directory. */

@@ -40,7 +40,6 @@ const DRAIN_MS = 2000;
 export class Etcd {
   private readonly server: Server;
   private readonly peers: Peers;
-  private readonly certificates: ServerCertificates;
   private readonly rpc: RpcServer;
   private readonly recipes: Recipes;
   private readonly spans: SpanExporter | undefined;
@@ -61,7 +60,6 @@ export class Etcd {
   ) {
     this.server = parts.server;
     this.peers = parts.peers;
-    this.certificates = parts.certificates;
     this.rpc = createRpcServer(config, this.server, logger);
     this.server.services.holdings.ledger.connectionsMax = connectionsMax();
     this.recipes = new Recipes(this.rpc, () => this.server.replica.isLearner);
@@ -141,15 +139,7 @@ export class Etcd {
       options.onBound?.(listeners.port("peers", 0), listeners.port("clients", 0));
       if (settings.advertiseClientUrls === undefined) config.advertiseClientUrls = listeners.urls("clients");
       if (config.autoJoin) autoJoin = new AutoJoin(listeners, options.signal, outdated);
-      parts = await createMember(
-        config,
-        options,
-        { certificates, listeners },
-        logger,
-        autoJoin,
-        auditLog?.queue,
-        plan,
-      );
+      parts = await createMember(config, options, listeners, logger, autoJoin, auditLog?.queue, plan);
       if (bound.peerError !== undefined && parts.server.state.members.list().length > 1)
         throw bound.peerError;
       const etcd = new Etcd(config, logger, parts, listeners, auditLog);
@@ -251,7 +241,8 @@ export class Etcd {
   }
 
   private async startServing(autoJoin: AutoJoin | undefined, plan: MemoryPlan | undefined): Promise<void> {
-    const { config, logger, server, peers, certificates, listeners, rpc, backups } = this;
+    const { config, logger, server, peers, listeners, rpc, backups } = this;
+    const { certificates } = listeners;
     const { http, pollers } = createHttp(config, server, peers, rpc, certificates, backups, logger, plan);
     if (this.spans !== undefined) traceCalls(rpc, config.tracing.samplesPerMillion, this.spans);
     const peerServer = peers.serve(server.peerHost);
@@ -298,7 +289,7 @@ export class Etcd {
       this.memoryGuard?.stop();
       await this.auditLog?.close();
       await this.spans?.close();
-      closeCertificates(this.certificates);
+      closeCertificates(listeners.certificates);
     }
     logger.info("closed etcd server", { name: config.name, "data-dir": dataDirOf(config) });
     this.closeLog();

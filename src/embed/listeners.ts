@@ -41,7 +41,7 @@ export class Listeners {
 
   private constructor(
     private readonly rows: readonly Row[],
-    private readonly certificates: ServerCertificates,
+    readonly certificates: ServerCertificates,
     private readonly logger: Logger,
   ) {}
 
