@@ -1,12 +1,15 @@
 // Opens a member's audit log, and writes its last lines if the process exits without stopping the member.
+//
+// It also counts the member's starts, in `member/audit-run`. Each audit line has the number of its run, so that
+// the lines of a whole run cannot go missing unnoticed. The count cannot come from the log itself, which may be
+// a stream, or may have been rotated or cut short.
 
 import { resolve } from "node:path";
-import type { Logger } from "#base";
-import { NODE_CLOCK } from "#base";
+import { type Disk, errorText, type Logger, NODE_CLOCK, utf8 } from "#base";
 import { dataDirOf, type EtcdConfig, walDirOf } from "#config";
 import { openAuditOutput, parseRotation } from "#observability";
 import { AuditQueue } from "#server";
-import { DataReserve } from "#storage";
+import { DataReserve, readText, replaceFile } from "#storage";
 
 export interface OpenAuditLog {
   readonly queue: AuditQueue;
@@ -60,4 +63,33 @@ export function doubtAbout(prefix: string): string | undefined {
   if (/[\s;,]|^["'[{]|["'\]}]$/.test(prefix))
     return "this is taken as one prefix; write a list as /a/,/b/ without quotes or brackets";
   return undefined;
+}
+
+/**
+ * Sets the run number of the queue, before its first line. A failure, such as a full disk, is only a warning.
+ * @param directory the member directory, which the caller has locked
+ */
+export async function countAuditRun(
+  queue: AuditQueue,
+  disk: Disk,
+  directory: string,
+  logger: Logger,
+): Promise<void> {
+  const path = `${directory}/audit-run`;
+  try {
+    // A member that has set its outdated data aside starts again with the same queue, and in the same run.
+    if (queue.lastSeq === 0) queue.setRun((await lastRun(disk, path, logger)) + 1);
+    await replaceFile(disk, path, utf8(`${queue.run}\n`));
+  } catch (error) {
+    logger.warn("audit log: cannot count this run, so its number may be used twice", {
+      error: errorText(error),
+    });
+  }
+}
+
+async function lastRun(disk: Disk, path: string, logger: Logger): Promise<number> {
+  const text = (await readText(disk, path)) ?? "0\n";
+  if (/^\d{1,15}\n$/.test(text)) return Number(text);
+  logger.warn("audit log: the count of runs is corrupt, and begins again at 1", { path });
+  return 0;
 }

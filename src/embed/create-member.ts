@@ -3,10 +3,11 @@
 // file supplies what `boot` needs, and builds the server and its peer connections from the result. Nothing is
 // served yet; etcd.ts does that.
 
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { DiskError, errorText, Failure, NODE_CLOCK, Panic, SeededRandom } from "#base";
+import { DiskError, errorText, Failure, type Logger, NODE_CLOCK, Panic, SeededRandom } from "#base";
 import { dialOptionsOf } from "#certificates";
-import { dataDirOf, type EtcdConfig, type MemoryPlan } from "#config";
+import { ConfigError, dataDirOf, type EtcdConfig, type MemoryPlan } from "#config";
 import { discoverCluster } from "#discovery";
 import type { ZapShapedLogger } from "#observability";
 import { Ask, PeerHttpClient, Peers } from "#peer";
@@ -21,14 +22,13 @@ import {
   type StorageBackend,
   useNativeCrc32c,
 } from "#storage";
-import { countAuditRun } from "./audit-run.js";
+import { countAuditRun } from "./audit-log.js";
 import { createPasswords, createTokens } from "./authentication.js";
 import { type AutoJoin, type AutoJoinOptions, logOutdated } from "./auto-join.js";
 import { localAddressOf } from "./config.js";
 import type { EmbedOptions } from "./embed-options.js";
 import { serveWhileForcing } from "./forcing.js";
 import type { Listeners } from "./listeners.js";
-import { checkMemoryOption } from "./memory-data.js";
 
 /** The size of an in-memory WAL segment. It is small because segments are preallocated. */
 const MEMORY_SEGMENT_BYTES = 1024 * 1024;
@@ -55,10 +55,8 @@ export async function createMember(
   const disk = options.memory === true ? (options.memoryDisk ?? new MemoryDisk()) : new NodeDisk();
   const failure = new Failure();
   const tokens = createTokens(config, NODE_CLOCK, logger);
-  const client = new PeerHttpClient(
-    () => dialOptionsOf(listeners.certificates.peers),
-    localAddressOf(config),
-  );
+  const { certificates } = listeners;
+  const client = new PeerHttpClient(() => dialOptionsOf(certificates.peers), localAddressOf(config));
   const ask = new Ask(client, logger);
   const environment = {
     config: options.memory === true ? config : withAbsolutePaths(config),
@@ -134,4 +132,18 @@ function fieldsOf(error: unknown): Readonly<Record<string, unknown>> {
     ? "free up space on this disk and restart the member; all acknowledged writes are safe in the WAL"
     : "check the system log for disk errors before restarting the member";
   return { path: error.path, remedy };
+}
+
+/** @throws ConfigError if the configured data directory holds data, which an in-memory server would ignore */
+function checkMemoryOption(config: EtcdConfig, logger: Logger): void {
+  if (config.dataDir === "") return;
+  if (existsSync(`${dataDirOf(config)}/member`)) {
+    throw new ConfigError(
+      `dataDir ${config.dataDir} holds data, and a server with { memory: true } would start empty: leave out ` +
+        "{ memory: true } to open it, or dataDir to start empty",
+    );
+  }
+  logger.warn("keeping everything in memory; nothing is written to the data directory", {
+    "data-dir": config.dataDir,
+  });
 }
