@@ -6,9 +6,6 @@ import type { ZapShapedLogger } from "#observability";
 import type { MemoryDisk } from "#storage";
 import type { MemoryLimit } from "./memory-guard.js";
 
-/** The names of all options of `T`. The compiler rejects an object that lacks one. */
-export type Names<T> = { readonly [Name in keyof Required<T>]: true };
-
 /** @param what the name of the function that received `options`, for the error message */
 export function checkNames(options: object, known: object, what: string): void {
   for (const name of Object.keys(options)) {
@@ -57,7 +54,7 @@ export interface StartOptions extends EmbedOptions {
   readonly onBound?: (peerPort: number, clientPort: number) => void;
 }
 
-export const EMBED_OPTIONS: Names<EmbedOptions> = {
+export const EMBED_OPTIONS: Readonly<Record<keyof EmbedOptions, true>> = {
   memory: true,
   memoryDisk: true,
   logger: true,

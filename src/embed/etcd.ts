@@ -31,7 +31,7 @@ import { connectionsMax, Listeners } from "./listeners.js";
 import { MemoryGuard, type MemoryLimit } from "./memory-guard.js";
 import { OpenClients } from "./open-clients.js";
 import { Recipes } from "./recipes.js";
-import { logMonitoring, logServing, logStart } from "./start-log.js";
+import { logServing, logStart } from "./start-log.js";
 
 /** How long calls in progress may take to finish when the server stops. */
 const DRAIN_MS = 2000;
@@ -252,7 +252,7 @@ export class Etcd {
     // Metrics are served before the server is ready, so that probes and alerts can distinguish a member that
     // is waiting for its cluster from one that is down.
     listeners.serve("metrics", undefined, http.createServer(true));
-    logMonitoring(config, logger);
+    for (const address of config.listenMetricsUrls) logger.info("serving metrics", { address });
     await server.ready();
     if (autoJoin !== undefined) await autoJoin.finish(server);
     else backups?.checkBootstrap();

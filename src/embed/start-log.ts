@@ -55,10 +55,6 @@ export function logServing(config: EtcdConfig, logger: Logger): void {
   for (const url of listenClientHttpUrls) logTraffic(logger, url, "http");
 }
 
-export function logMonitoring({ listenMetricsUrls }: EtcdConfig, logger: Logger): void {
-  for (const url of listenMetricsUrls) logger.info("serving metrics", { address: url });
-}
-
 function logTraffic(logger: Logger, url: string, traffic: string): void {
   const address = url.replace(/^\w+:\/\//, "");
   if (isSecure(parseMemberUrl(url))) logger.info("serving client traffic securely", { traffic, address });
