@@ -11,6 +11,7 @@ import { utf8 } from "#base";
 import {
   compareVersions,
   encodeV2Store,
+  isBefore35,
   Membership,
   parseVersion,
   type Version,
@@ -31,7 +32,6 @@ import { type DatabaseChanges, type DatabaseFile, NodeDisk, Snapshotter, Wal, Wa
 import { FileBackend } from "./file-backend.js";
 import { OfflineError } from "./offline-error.js";
 
-const V3_5: Version = { major: 3, minor: 5, patch: 0 };
 /** etcd 3.4 crashes on these operations, or mistakes a hashed password for an empty one. */
 const SINCE_3_5 = [
   Operation.AuthStatus,
@@ -60,9 +60,8 @@ export async function lowerClusterVersion(
   const version = parseVersion(membership.version);
   if (version === undefined) return [];
   const isHigher = compareVersions(version, target) > 0;
-  const isBefore35 = compareVersions(target, V3_5) < 0;
   const memberCount = membership.list().length;
-  if (isBefore35 && isHigher && memberCount > 1)
+  if (isBefore35(target) && isHigher && memberCount > 1)
     onProblem(
       `the cluster has ${memberCount} members, and etcd before 3.5 exits if it runs beside newer members. Remedy: stop all of them, run this with --force ` +
         "on each, and then start the older etcd",
@@ -75,7 +74,7 @@ export async function lowerClusterVersion(
   const { wal, contents } = await Wal.open(new NodeDisk(), directories.wal, at);
   try {
     const { hardState, entries } = contents;
-    if (isBefore35) rejectNewRequests(entries, index);
+    if (isBefore35(target)) rejectNewRequests(entries, index);
     completeConfState(
       database,
       newest?.confState ?? new ConfState(),

@@ -7,7 +7,7 @@
 
 import { existsSync } from "node:fs";
 import { type Logger, utf8, utf8Text } from "#base";
-import { compareVersions, parseVersion, type Version, versionText } from "#cluster";
+import { compareVersions, isBefore35, parseVersion, type Version, versionText } from "#cluster";
 import { decodeEntry, EntryType, Operation, ParsedRequest, parseRequest } from "#proto";
 import {
   type DatabaseFile,
@@ -89,7 +89,7 @@ function storageVersionOf(file: DatabaseFile, target: Version): Version {
   const stored = value && parseVersion(utf8Text(value));
   if (stored !== undefined) return stored;
   const hasTerm = metaNumber(file, "term") > 0;
-  if (!hasTerm && compareVersions(target, V3_5) < 0) return V3_4;
+  if (!hasTerm && isBefore35(target)) return V3_4;
   if (!hasTerm) throw new OfflineError("missing term information");
   return V3_5;
 }
