@@ -7,8 +7,7 @@
 // cannot keep a stolen certificate trusted.
 
 import { readFileSync, statSync } from "node:fs";
-import type { Logger } from "#base";
-import { errorCode, errorText, neededPem, type PemKind, tidyPem } from "#base";
+import { errorCode, errorText, type Logger, neededPem, type PemKind, tidyPem } from "#base";
 import {
   ConfigError,
   defaultConfig,

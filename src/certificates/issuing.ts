@@ -137,10 +137,7 @@ function certify({ subject, notAfter, extensions }: Content, publicKey: x509.Pub
 }
 
 async function withNewKey(certificateFor: (keys: webcrypto.CryptoKeyPair) => Promise<x509.X509Certificate>) {
-  const keys = (await webcrypto.subtle.generateKey(ALGORITHM, true, [
-    "sign",
-    "verify",
-  ])) as webcrypto.CryptoKeyPair;
+  const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
   const cert = pemOf(await certificateFor(keys));
   const key = await webcrypto.subtle.exportKey("pkcs8", keys.privateKey);
   return { cert, key: `${x509.PemConverter.encode(key, "PRIVATE KEY")}\n` };
