@@ -10,6 +10,7 @@ import { type Booted, type BootOptions, boot } from "../boot/boot.js";
 import { type FirstCluster, newCluster } from "../boot/first-start.js";
 import { closeAll } from "../boot/open-files.js";
 import { isJustRecovered } from "../boot/recovered-database.js";
+import { encode } from "../json.js";
 import { LostDataError } from "../lost-data.js";
 import { sha1 } from "../sha1.js";
 import { RemovedError } from "../tasks/removal.js";
@@ -18,14 +19,7 @@ import { JoinFile, type JoinRecord } from "./join-file.js";
 import type { Joined } from "./joined.js";
 import { type Owner, ownerOf, ownershipOf } from "./owner.js";
 import { type AskReport, listOf, pollListed, type Response } from "./poll.js";
-import {
-  type EmptyReport,
-  type Founder,
-  hasPublished,
-  type Listed,
-  type OutdatedReport,
-  reportJson,
-} from "./report.js";
+import { type EmptyReport, type Founder, hasPublished, type Listed, type OutdatedReport } from "./report.js";
 import { waitText } from "./wait-texts.js";
 
 const POLL_MS = 250;
@@ -149,7 +143,7 @@ export class Joiner {
 
   /** Returns the report that the peer port serves while the member waits. */
   report(): string {
-    return reportJson(this.ownReport());
+    return encode(this.ownReport());
   }
 
   /**

@@ -12,6 +12,7 @@ import { outcomeOf } from "../audit/outcome.js";
 import { describePeerUrls } from "../audit/rules.js";
 import type { Booted } from "../boot/boot.js";
 import { parseRecord } from "../history/record.js";
+import { encode } from "../json.js";
 import type { Reconfigure } from "../reconfigure.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { awaitPromotion } from "./await-promotion.js";
@@ -20,14 +21,7 @@ import { Guard } from "./guard.js";
 import type { Joined } from "./joined.js";
 import { isKin, type Lineage } from "./lineage.js";
 import { type AskReport, isReport, listOf, poll, type Response } from "./poll.js";
-import {
-  type Address,
-  type Listed,
-  type Report,
-  type RunningReport,
-  reportJson,
-  sharesUrl,
-} from "./report.js";
+import { type Address, type Listed, type Report, type RunningReport, sharesUrl } from "./report.js";
 
 const ROUND_MS = 1000;
 const START_CHECK_MS = 50;
@@ -94,7 +88,7 @@ export class Reconciler {
   }
 
   report(): string {
-    return reportJson(this.ownReport());
+    return encode(this.ownReport());
   }
 
   /** To be called with the URLs that the sender of a Raft request has announced, even if it was rejected. */

@@ -4,7 +4,7 @@
 
 import { type Member, quorumOf } from "#cluster";
 import type { MemberId } from "#proto";
-import { arrayOf, decode, encode, flag, id, objectOf, oneOf, orElse, type Reader, text } from "../json.js";
+import { arrayOf, decode, flag, id, objectOf, oneOf, orElse, type Reader, text } from "../json.js";
 import { claim, type Lineage } from "./lineage.js";
 
 /** One entry of --initial-cluster. */
@@ -94,10 +94,6 @@ const READERS: readonly Reader<Report>[] = [
     hasMoved: orElse(flag, false),
   }),
 ];
-
-export function reportJson(report: Report): string {
-  return encode(report);
-}
 
 /** Returns undefined if the string is not a valid report. Unknown fields are ignored. */
 export function parseReport(json: string): Report | undefined {

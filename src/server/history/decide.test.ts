@@ -4,8 +4,9 @@
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { ANCESTORS_MAX, type History } from "#cluster";
+import { encode } from "../json.js";
 import { conflictOf, decideAtStart, decideHistory, isOtherDatabase, isOtherLog } from "./decide.js";
-import { EMPTY_BASE, type HistoryRecord, parseRecord, recordJson, UPGRADED } from "./record.js";
+import { EMPTY_BASE, type HistoryRecord, parseRecord, UPGRADED } from "./record.js";
 
 type Response = { record: HistoryRecord; term: number } | undefined;
 
@@ -115,7 +116,7 @@ describe("at startup", () => {
     let record = stored;
     for (let i = 0; i < 3 * ANCESTORS_MAX; i++) record = start({ stored: record, isForced: true }).record;
     expect(record.history?.ancestors).toHaveLength(ANCESTORS_MAX);
-    expect(parseRecord(recordJson(record))).toEqual(record);
+    expect(parseRecord(encode(record))).toEqual(record);
   });
 
   test.each([

@@ -4,7 +4,8 @@
 
 import { type Disk, DiskError, type Logger, utf8 } from "#base";
 import { type DataDirPaths, HISTORY_FILE, parentOf, readText, replaceFile } from "#storage";
-import { type HistoryRecord, parseRecord, recordJson } from "./record.js";
+import { encode } from "../json.js";
+import { type HistoryRecord, parseRecord } from "./record.js";
 
 type Stored = HistoryRecord | "missing" | "unreadable";
 
@@ -60,8 +61,8 @@ export class HistoryFile {
 
   async write(record: HistoryRecord): Promise<void> {
     this.withdrawn = undefined;
-    await replaceFile(this.disk, this.path, bytesOf(record));
-    await replaceFile(this.disk, this.copyPath, bytesOf(record));
+    const json = `${encode(record)}\n`;
+    for (const path of [this.path, this.copyPath]) await replaceFile(this.disk, path, utf8(json));
   }
 
   /** Returns the copy beside the WAL, or undefined if there is none that can be read. */
@@ -85,8 +86,4 @@ export class HistoryFile {
       this.logger.warn("failed to save a copy of the history ID; the next start retries", { error });
     });
   }
-}
-
-function bytesOf(record: HistoryRecord): Uint8Array {
-  return utf8(`${recordJson(record)}\n`);
 }

@@ -11,6 +11,7 @@ import { BOOTSTRAP_TERM } from "#raft";
 import type { Replica } from "#replica";
 import type { State } from "#state";
 import type { Booted } from "../boot/boot.js";
+import { encode } from "../json.js";
 import type { Questions } from "../peers.js";
 import type { BackgroundTask } from "../tasks/background-task.js";
 import { conflictOf, decideAtStart, decideHistory, freshOf, hasReplaced } from "./decide.js";
@@ -19,7 +20,6 @@ import {
   type HistoryRecord,
   historyOfDatabase,
   parseRecord,
-  recordJson,
   UPGRADED,
   writeHistoryToDatabase,
 } from "./record.js";
@@ -90,9 +90,7 @@ export class MemberHistory implements BackgroundTask {
       joined: this.booted.joined?.clusterRecord,
     };
     const { record, isNew } = decideAtStart(facts, freshOf(this.environment));
-    const isSaved = [file, copy].every(
-      (one) => typeof one === "object" && recordJson(one) === recordJson(record),
-    );
+    const isSaved = [file, copy].every((one) => typeof one === "object" && encode(one) === encode(record));
     try {
       if (isNew) await historyFile.write(record);
       else if (!isSaved) await historyFile.repair(record);
@@ -251,7 +249,7 @@ export class MemberHistory implements BackgroundTask {
 
   private take(record: HistoryRecord): void {
     this.record = record;
-    this.claim = recordJson(record);
+    this.claim = encode(record);
     this.unwritten = undefined;
     this.copyToDatabase();
     if (record.history === null) return;

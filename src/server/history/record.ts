@@ -53,10 +53,6 @@ const record = objectOf<HistoryRecord>({
   directories: arrayOf(objectOf({ memberId: id, directory: text })),
 });
 
-export function recordJson(value: HistoryRecord): string {
-  return encode(value);
-}
-
 /** Returns undefined if the JSON is not a record. */
 export function parseRecord(json: string): HistoryRecord | undefined {
   return decode(json, record);
