@@ -1,14 +1,15 @@
 // Carries out decide-stop.ts for a member with data, and keeps a sole voter from serving clients before it has
 // looked for the cluster that may have replaced it.
 
+import { Panic } from "#base";
+import { hexId } from "#cluster";
 import type { Environment } from "#config";
 import type { Replica } from "#replica";
 import type { Removal } from "../tasks/removal.js";
 import { decideStop } from "./decide-stop.js";
 import type { Joined } from "./joined.js";
 import { mayBePartitioned, type Response } from "./poll.js";
-import { type Address, entryOf, type RunningReport } from "./report.js";
-import { RivalError } from "./rival-error.js";
+import { type Address, entryOf, listText, type RunningReport } from "./report.js";
 
 /** How long a sole voter waits for silent members. They may be machines that have not been switched on yet. */
 const SILENCE_MS = 60_000;
@@ -99,5 +100,26 @@ export class Guard {
       });
     this.hasWarned = true;
     return true;
+  }
+}
+
+/**
+ * Stops a member because another one has its place. Either side may have the better data, so the message names
+ * both remedies, and neither of them deletes anything.
+ */
+export class RivalError extends Panic {
+  override readonly name = "RivalError";
+
+  constructor(kind: "superseded" | "duplicate", { name, id, clusterId, members }: RunningReport) {
+    const reason =
+      kind === "duplicate"
+        ? `this member's data is a copy of that of ${name}, which is running under the same member ID ${hexId(id)}`
+        : `this member is the only voter that it knows, but ${name} is running in a cluster that this member should be part of`;
+    const theirs = listText(members.map((member) => ({ ...member, name: member.name || "NAME" })));
+    super(
+      `${reason} (cluster ${hexId(clusterId)}: ${theirs}). It stops and keeps its files, which may have writes that the others lack. ` +
+        "Remedy: to join that cluster, move this member's data directory away, and start it with an --initial-cluster that lists " +
+        "those members too. If this member has the right data, stop those members and move their data directories away instead",
+    );
   }
 }

@@ -8,8 +8,8 @@ import { ETCD_VERSION } from "#proto";
 import { listText } from "../auto-join/report.js";
 import { replacementOf } from "../lost-data.js";
 import type { FirstCluster } from "./first-start.js";
+import { resolveUrl } from "./initial-cluster.js";
 import type { BootQuestions } from "./open-files.js";
-import { resolveUrl } from "./resolve-url.js";
 
 /** @throws ConfigError */
 export async function findCluster(config: EtcdConfig, ask: BootQuestions): Promise<FirstCluster> {

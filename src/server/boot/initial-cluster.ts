@@ -1,10 +1,10 @@
 // Checks that --initial-cluster lists a new member under the peer URLs that it advertises. One of the two may
 // use a host name where the other uses an IP address, so URLs that differ are resolved and compared again.
 
+import { lookup } from "node:dns/promises";
 import { setTimeout as pause } from "node:timers/promises";
-import type { Logger } from "#base";
-import { checkOwnUrls, type InitialCluster, type OwnUrls, ownUrls } from "#config";
-import { resolveUrl } from "./resolve-url.js";
+import { bracketed, type Logger } from "#base";
+import { checkOwnUrls, type InitialCluster, type OwnUrls, ownUrls, parseMemberUrl } from "#config";
 
 /** A new host's DNS record may appear a little after its processes have started. */
 const RESOLVE_MS_MAX = 30_000;
@@ -42,4 +42,15 @@ async function resolveWithRetries(url: string, resolve: typeof resolveUrl, logge
       await pause(RETRY_MS);
     }
   }
+}
+
+/**
+ * Replaces the URL's host name by its address, and rejects if the lookup fails. The URL of a Unix socket is
+ * returned unchanged.
+ */
+export async function resolveUrl(url: string): Promise<string> {
+  const { scheme, host, port, path } = parseMemberUrl(url);
+  if (path !== "") return url;
+  const { address } = await lookup(host, { order: "ipv4first" });
+  return `${scheme}://${bracketed(address)}:${port}`;
 }

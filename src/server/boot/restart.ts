@@ -3,14 +3,16 @@
 // describe a new cluster are ignored.
 
 import { WireReader } from "#base";
+import { Membership } from "#cluster";
+import { ConfigError, dataDirOf } from "#config";
 import { Snapshot } from "#proto";
 import { installDatabaseSnapshot, readApplied, readConfState } from "#replica";
 import { validSnapshots, Wal, WalSnapshot } from "#storage";
+import { findV2Keys, mayServeV2, v2KeysProblem } from "../v2-keys.js";
 import { completeDatabase } from "./complete-database.js";
 import { checkDataMatchesLog, checkHistoryOfLog, checkRestoredLog } from "./data-matches-log.js";
 import type { LocalMember, MemberFiles, MemberLog } from "./open-files.js";
 import { installRecovered } from "./recovered-database.js";
-import { checkNoV2Keys } from "./v2-data.js";
 
 export async function openLog(parts: MemberFiles): Promise<MemberLog> {
   const { disk, dataDir, files, snapshotter, walOptions } = parts;
@@ -85,4 +87,16 @@ async function finishSnapshotInstall(
   if (readApplied(backend).index >= index) await snapshotter.removeOrphanDatabases(index + 1);
   else if ((await disk.stat(snapshotter.databasePath(index))) !== undefined)
     await installDatabaseSnapshot(snapshotter, backend, index);
+}
+
+/**
+ * The data of etcd 3.4 or 3.5 may contain keys of the v2 API. This server cannot serve them and would lose them.
+ * @throws ConfigError if there are such keys, unless the operator has agreed with --discard-v2-keys
+ */
+function checkNoV2Keys({ backend, clock, config, logger }: MemberFiles, log: MemberLog): void {
+  if (!mayServeV2(Membership.load(backend).version)) return;
+  const keys = findV2Keys(log.snapshot?.data, log.contents.entries, clock.wallTime());
+  if (keys.length === 0) return;
+  if (config.discardV2Keys !== true) throw new ConfigError(v2KeysProblem(dataDirOf(config), keys));
+  logger.warn("discarding the keys of the v2 API", { count: keys.length });
 }
