@@ -99,7 +99,7 @@ export function reportCallers(peerServer: HttpServer, { reconciler }: Server, co
     // A client whose certificate is not allowed gets no response.
     response.once("finish", () => {
       const urls = announced.split(",").filter((url) => schemes.includes(splitUrl(url)?.scheme));
-      if (urls.length > 0) reconciler?.onCaller(urls.sort());
+      if (urls.length > 0) reconciler?.guard.onCaller(urls.sort());
     });
   });
 }

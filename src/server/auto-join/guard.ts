@@ -34,7 +34,7 @@ export class Guard {
     this.startedAt = environment.clock.now();
   }
 
-  /** Notes the sender of a Raft request. It may be a member of a cluster that this one does not list. */
+  /** Notes the sender of a Raft request, even a rejected one. It may be a member of an unlisted cluster. */
   onCaller(peerUrls: readonly string[]): void {
     if (this.replica.isOnlyVoter && this.callers.size < CALLERS_MAX)
       this.callers.set(peerUrls.join(), { peerUrls });

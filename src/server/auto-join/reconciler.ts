@@ -56,8 +56,8 @@ type Step =
   | { readonly do: "transfer leadership"; readonly member: Member };
 
 export class Reconciler {
+  readonly guard: Guard;
   private readonly list: readonly Listed[];
-  private readonly guard: Guard;
   /** What the voters listed in the last round. The leader itself may still have an older list. */
   private listedByVoters: readonly Address[] = [];
   /** When the leader last heard from each member. */
@@ -89,11 +89,6 @@ export class Reconciler {
 
   report(): string {
     return encode(this.ownReport());
-  }
-
-  /** To be called with the URLs that the sender of a Raft request has announced, even if it was rejected. */
-  onCaller(peerUrls: readonly string[]): void {
-    this.guard.onCaller(peerUrls);
   }
 
   /**

@@ -132,16 +132,12 @@ function replicaMetrics(replica: Replica): MetricRows {
       ["etcd_server_proposals_committed_early_total", "Entries that this follower committed before the leader reported their commit.", () => replica.node.shortcuts.commits],
       ["etcd_server_heartbeat_send_failures_total", "Ticks of a leader that came too late.", () => replica.driver.lateTicks],
     ],
-    histograms: [["etcd_server_apply_duration_seconds", "Time taken to apply, by operation.", () => applyDurations(replica)]],
+    histograms: [["etcd_server_apply_duration_seconds", "Time taken to apply, by operation.", () => statistics.applies.all().flatMap(applyDurations)]],
   };
 }
 
-/** Returns the apply durations by operation and outcome, leaving out empty histograms. */
-function applyDurations(replica: Replica): HistogramSample[] {
-  return replica.statistics.applies.all().flatMap(([field, outcomes]) => samplesOf(field, outcomes));
-}
-
-function samplesOf(field: number, { succeeded, failed }: ApplyOutcomes): HistogramSample[] {
+/** Returns the apply durations of an operation by outcome, leaving out empty histograms. */
+function applyDurations([field, { succeeded, failed }]: readonly [number, ApplyOutcomes]): HistogramSample[] {
   const op = OPERATION_NAMES.get(field) ?? "unknown";
   return [
     { labels: { version: "v3", op, success: "true" }, histogram: succeeded },

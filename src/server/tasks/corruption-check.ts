@@ -102,9 +102,10 @@ export class CorruptionCheck implements BackgroundTask {
     const responses: Responses = new Map();
     const askSilent = () => Promise.all(others.map((member) => this.askMember(member, revision, responses)));
     const asked = askSilent();
-    const own = await this.hashOf(revision);
+    const hashed = await this.hashKv(revision);
     await asked;
-    if (own === undefined) return;
+    if (!hashed.ok) return;
+    const own = hashed.value;
     const latest = clock.now() + STARTUP_WAIT_MS;
     for (;;) {
       const hashes = await this.comparableHashes(own, responses);
@@ -167,8 +168,8 @@ export class CorruptionCheck implements BackgroundTask {
   private async checkCurrent(): Promise<void> {
     const error = await confirmed(this.replica);
     if (error !== undefined) throw new Error(error.message);
-    const own = await this.hashOf(this.state.store.currentRevision);
-    if (own !== undefined) await this.compare(own);
+    const own = await this.hashKv(this.state.store.currentRevision);
+    if (own.ok) await this.compare(own.value);
   }
 
   /** Asks every other member for its hash, and raises the alarm for those that differ. */
@@ -237,11 +238,6 @@ export class CorruptionCheck implements BackgroundTask {
       else if (response.compactRevision === own.compactRevision) hashes.set(id, response.hash);
     }
     return hashes;
-  }
-
-  private async hashOf(revision: number): Promise<RevisionHash | undefined> {
-    const hash = await this.hashKv(revision);
-    return hash.ok ? hash.value : undefined;
   }
 
   private voters(): MemberId[] {

@@ -143,7 +143,7 @@ export class Transport implements PeerLinks {
       return undefined;
     }
     const { peerHost, booted, reconciler } = machine.server;
-    reconciler?.onCaller([this.url]);
+    reconciler?.guard.onCaller([this.url]);
     if (peerHost.rejectsHistory?.(server.history.claim, streamTo) === true) {
       if (memberId !== booted.localId) peerHost.onSender({ id: memberId, peerUrls: [this.url] });
     } else if (booted.clusterId === server.booted.clusterId) return machine.transport;
