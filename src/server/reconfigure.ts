@@ -2,7 +2,7 @@
 // a change, the member that received the request verifies that the cluster will still have a quorum
 // afterwards (--strict-reconfig-check). Every member validates the change again when it applies it.
 
-import { sleep, WorkQueue } from "#base";
+import { EMPTY_BYTES, sleep, WorkQueue } from "#base";
 import {
   addError,
   type Connectivity,
@@ -139,7 +139,7 @@ export class Reconfigure {
     // A part of the check needs a leader.
     if (!hasLeader) rejection ??= (await confirmed(this.replica, false)) ?? (await strict());
     if (rejection !== undefined) return { ok: false, error: rejection };
-    return this.change(ConfChangeType.RemoveNode, id, NO_CONTEXT, strict);
+    return this.change(ConfChangeType.RemoveNode, id, EMPTY_BYTES, strict);
   }
 
   private async tryUpdate(id: MemberId, peerUrls: readonly string[]): Applied {
@@ -331,8 +331,6 @@ export class Reconfigure {
     return peerStatus?.isDiskFull ? "full" : undefined;
   }
 }
-
-const NO_CONTEXT = new Uint8Array(0);
 
 /** Parses peer URLs, and returns undefined if they are invalid. */
 function readUrls(urls: readonly string[]): string[] | undefined {

@@ -3,7 +3,7 @@
 // without its data. decide.ts makes the decisions.
 
 import { assert, type Backoff, backoffMs, crc32c, DiskError, utf8 } from "#base";
-import { type History, hexId, type Member, type Membership } from "#cluster";
+import { type History, hexId, type Member, type Membership, votersOf } from "#cluster";
 import type { Environment } from "#config";
 import type { PeerStatus } from "#peer";
 import type { MemberId } from "#proto";
@@ -207,9 +207,8 @@ export class MemberHistory implements BackgroundTask {
 
   /** Without a leader, and with a majority of the voters in another history, this member cannot serve again. */
   private stopIfOutvoted(foreign: readonly { member: Member; record: HistoryRecord }[]): void {
-    const isVoter = ({ isLearner }: Member): boolean => !isLearner;
-    const count = foreign.filter(({ member }) => isVoter(member)).length;
-    if (count <= this.members.list().filter(isVoter).length / 2) return;
+    const count = votersOf(foreign.map(({ member }) => member)).length;
+    if (count <= votersOf(this.members.list()).length / 2) return;
     this.environment.failure.report(new OtherHistoryError(this.record, foreign));
   }
 

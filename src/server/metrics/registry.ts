@@ -5,8 +5,7 @@
 // A metrics library would take twenty times as long. Here two thousand lines take half a millisecond, so even
 // fifty scrapers do not delay requests.
 
-import type { Histogram } from "#base";
-import { NODE_CLOCK } from "#base";
+import { getOrCreate, type Histogram, NODE_CLOCK } from "#base";
 
 export type LabelValues = Readonly<Record<string, string>>;
 
@@ -140,13 +139,10 @@ function printHistogram(name: string, labels: LabelValues, histogram: Histogram)
 const LABEL_TEXTS = new WeakMap<LabelValues, string>();
 
 function printLabels(labels: LabelValues): string {
-  let text = LABEL_TEXTS.get(labels);
-  if (text === undefined) {
+  return getOrCreate(LABEL_TEXTS, labels, () => {
     const pairs = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1));
-    text = pairs.map(([name, value]) => `${name}="${escapeLabel(value)}"`).join(",");
-    LABEL_TEXTS.set(labels, text);
-  }
-  return text;
+    return pairs.map(([name, value]) => `${name}="${escapeLabel(value)}"`).join(",");
+  });
 }
 
 /** The format has three escapes. Every other character, even a tab from a client's header, stays as it is. */
