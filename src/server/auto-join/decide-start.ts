@@ -182,9 +182,11 @@ function decideBootstrap(
 
 /** Explains why the member cannot enter yet, although another member has data or may have some. */
 function waitForCluster({ own, responses }: StartFacts, running: readonly RunningReport[]): Wait {
-  const describe = (test: (response: Response) => boolean): string[] =>
-    [...responses].filter(([, one]) => test(one)).map(([name, one]) => `${name}: ${stateText(one)}`);
-  const unsupported = describe(({ state }) => state === "unsupported");
+  const describe = (only?: Response["state"]): string[] =>
+    [...responses]
+      .filter(([, one]) => only === undefined || one.state === only)
+      .map(([name, one]) => `${name}: ${stateText(one)}`);
+  const unsupported = describe("unsupported");
   if (unsupported.length > 0) return wait("no auto-join", unsupported);
   const led = running.find(({ hasLeader }) => hasLeader);
   if (led !== undefined) {
@@ -199,15 +201,8 @@ function waitForCluster({ own, responses }: StartFacts, running: readonly Runnin
     return { ...wait("not listed", names), needsOnlyRestarts: [...responses.values()].every(isReport) };
   }
   const hasData = (response: Response): boolean => response.state !== "unreachable" && !isUnclaimed(response);
-  if ([own, ...responses.values()].some(hasData))
-    return wait(
-      "no quorum",
-      describe(() => true),
-    );
-  return wait(
-    "unreachable",
-    describe(({ state }) => state === "unreachable"),
-  );
+  if ([own, ...responses.values()].some(hasData)) return wait("no quorum", describe());
+  return wait("unreachable", describe("unreachable"));
 }
 
 function stateText(response: Response): string {

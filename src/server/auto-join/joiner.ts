@@ -347,22 +347,12 @@ export class Joiner {
   private ownReport(): EmptyReport | OutdatedReport {
     const { list, outdated, claim, backups } = this;
     const { config } = this.environment;
-    const { name } = config;
     const { reservedId, founders, hasSeenCluster } = this.record;
-    if (outdated !== undefined) return { state: "outdated", name, list, founders, ...outdated, claim };
+    const sender = { name: config.name, list, founders };
+    if (outdated !== undefined) return { state: "outdated", ...sender, ...outdated, claim };
     const newClusterId = newCluster(config).clusterId;
     const isJoinOnly = config.initialClusterState === "existing";
-    return {
-      state: "empty",
-      name,
-      list,
-      founders,
-      reservedId,
-      newClusterId,
-      backups,
-      hasSeenCluster,
-      isJoinOnly,
-    };
+    return { state: "empty", ...sender, reservedId, newClusterId, backups, hasSeenCluster, isJoinOnly };
   }
 
   /** Others must never see a record that a crash could undo, so it takes effect only when it is durable. */
