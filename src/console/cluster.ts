@@ -2,27 +2,8 @@
 // result also tells the rest of the page whether the server is reachable, and whether the cluster has a
 // leader.
 
-import { type EndpointResponse, figureOf } from "#diagnosis";
+import { type Figures, figureOf, SAMPLES_MAX, type Sampled } from "#diagnosis";
 import { events } from "./api.js";
-
-/**
- * Counters and sizes at the time `at`, in Unix milliseconds. A value is null if the member does not export
- * it.
- */
-export interface Sample {
-  readonly at: number;
-  readonly puts: number | null;
-  readonly deletes: number | null;
-  readonly reads: number | null;
-  readonly syncs: number | null;
-  readonly syncSeconds: number | null;
-  readonly size: number | null;
-}
-
-/** A member that has stopped responding keeps the metrics of its last response. */
-export interface Sampled extends EndpointResponse {
-  readonly samples: readonly Sample[];
-}
 
 const POLL_MS = 5000;
 const RECONNECT_MS = 1500;
@@ -73,15 +54,12 @@ class Cluster extends EventTarget {
   }
 }
 
-/** The server keeps the same number of samples. */
-const SAMPLES_MAX = 1080;
-
 export const cluster = new Cluster();
 
 /** A counter's rate per second in the interval before each sample; null after a restart or a gap. */
 export function rates(
-  samples: readonly Sample[],
-  count: (sample: Sample) => number | null,
+  samples: readonly Figures[],
+  count: (sample: Figures) => number | null,
 ): (number | null)[] {
   return samples.map((sample, i) => {
     const before = samples[i - 1];
@@ -95,12 +73,12 @@ export function rates(
 /** No rate is computed across a longer gap between samples. */
 const GAP_MS = 35_000;
 
-export const readsOf = ({ reads }: Sample): number | null => reads;
-export const writesOf = ({ puts, deletes }: Sample): number | null =>
+export const readsOf = ({ reads }: Figures): number | null => reads;
+export const writesOf = ({ puts, deletes }: Figures): number | null =>
   puts === null ? null : puts + (deletes ?? 0);
 
 /** The average WAL fsync latency in the interval before each sample, in milliseconds. */
-export function syncTimes(samples: readonly Sample[]): (number | null)[] {
+export function syncTimes(samples: readonly Figures[]): (number | null)[] {
   const syncs = rates(samples, (sample) => sample.syncs);
   const seconds = rates(samples, (sample) => sample.syncSeconds);
   return syncs.map((count, i) => (count ? ((seconds[i] ?? 0) / count) * 1000 : null));

@@ -1,10 +1,10 @@
 // The Members view, which is the web console's start page. It shows the cluster's health, the faults that
 // were detected, a table of the members, and plots of the last few hours.
 
-import { figureOf, gapTexts, type Health, type Listed, noResponse } from "#diagnosis";
+import { figureOf, gapTexts, type Health, type Listed, noResponse, type Sampled } from "#diagnosis";
 import { duration, size } from "#text";
 import { ApiError, call } from "./api.js";
-import { cluster, rates, readsOf, type Sampled, syncTimes, writesOf } from "./cluster.js";
+import { cluster, rates, readsOf, syncTimes, writesOf } from "./cluster.js";
 import { fill, h, timeText, zoneText } from "./dom.js";
 import { type Diagnosis, diagnoseNow, FindingsList, headingOf } from "./findings.js";
 import { memberTable, millis, type Row, short } from "./member-table.js";

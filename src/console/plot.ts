@@ -2,7 +2,7 @@
 // container and the browser's light or dark theme.
 
 import uPlot from "uplot";
-import type { Sampled } from "./cluster.js";
+import type { Sampled } from "#diagnosis";
 import { h, zoneText } from "./dom.js";
 
 /** The number of line colours. Further lines reuse them. */

@@ -7,4 +7,5 @@ export * from "./facts.js";
 export * from "./findings.js";
 export * from "./members.js";
 export * from "./patience.js";
+export * from "./samples.js";
 export * from "./verdict.js";

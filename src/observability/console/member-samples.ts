@@ -7,10 +7,14 @@ import type { Page } from "#client";
 import {
   clockAhead,
   type EndpointResponse,
+  type Figures,
   figureOf,
   metricsIn,
   noResponse,
   readFailureOf,
+  SAMPLES_MAX,
+  type Sampled,
+  STORED,
 } from "#diagnosis";
 
 /** The interval between two stored samples. */
@@ -24,8 +28,6 @@ const FRESH_MS = 1000;
 const WAIT_MS = 1000;
 /** The default deadline of each request to a member. */
 export const DEADLINE_MS = 5000;
-/** Three hours of samples. */
-const SAMPLES_MAX = 1080;
 
 /** A member that can be polled. */
 export interface MetricsSource {
@@ -36,19 +38,6 @@ export interface MetricsSource {
   read(): Promise<unknown>;
 }
 
-/** The metrics whose history is stored, by the field names that the page uses. */
-const STORED = {
-  puts: "etcd_mvcc_put_total",
-  deletes: "etcd_mvcc_delete_total",
-  reads: "etcd_mvcc_range_total",
-  syncs: "etcd_disk_wal_fsync_duration_seconds_count",
-  syncSeconds: "etcd_disk_wal_fsync_duration_seconds_sum",
-  size: "etcd_mvcc_db_total_size_in_bytes",
-} as const;
-
-/** The values at the time `at`, in Unix milliseconds. A value is null if the member does not export it. */
-type Sample = { readonly [Name in keyof typeof STORED]: number | null } & { readonly at: number };
-
 interface MemberRecord {
   /**
    * The result of the last scrape. After a failure it keeps the earlier metrics, which identify the member.
@@ -58,11 +47,7 @@ interface MemberRecord {
   readFailure?: string | undefined;
   /** The read in flight. */
   reading?: Promise<void> | undefined;
-  readonly samples: Sample[];
-}
-
-export interface SampledMember extends EndpointResponse {
-  readonly samples: readonly Sample[];
+  readonly samples: Figures[];
 }
 
 export class MemberSamples {
@@ -88,7 +73,7 @@ export class MemberSamples {
    * Polls the members, unless that has just happened, and returns the samples newer than `after` (Unix
    * milliseconds).
    */
-  async since(after: number): Promise<{ members: SampledMember[] }> {
+  async since(after: number): Promise<{ members: Sampled[] }> {
     const round = this.refresh();
     await this.first;
     await withDeadline(round, this.clock, WAIT_MS);

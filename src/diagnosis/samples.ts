@@ -1,0 +1,24 @@
+// The recent past of a member, as the web console's server sends it to the page.
+
+import type { EndpointResponse } from "./members.js";
+
+/** The server and the page each keep three hours of samples. */
+export const SAMPLES_MAX = 1080;
+
+/** The metrics whose history is stored, by the field names that the page uses. */
+export const STORED = {
+  puts: "etcd_mvcc_put_total",
+  deletes: "etcd_mvcc_delete_total",
+  reads: "etcd_mvcc_range_total",
+  syncs: "etcd_disk_wal_fsync_duration_seconds_count",
+  syncSeconds: "etcd_disk_wal_fsync_duration_seconds_sum",
+  size: "etcd_mvcc_db_total_size_in_bytes",
+} as const;
+
+/** The values at the time `at`, in Unix milliseconds. A value is null if the member does not export it. */
+export type Figures = { readonly [Name in keyof typeof STORED]: number | null } & { readonly at: number };
+
+/** A member that has stopped responding keeps the metrics of its last response. */
+export interface Sampled extends EndpointResponse {
+  readonly samples: readonly Figures[];
+}
