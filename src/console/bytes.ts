@@ -17,10 +17,7 @@ export const EVERYTHING: Range = { start: "\0", end: LAST };
 const STRICT = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 export function bytesOf(text: string): Bytes {
-  return latin1(new TextEncoder().encode(text));
-}
-
-function latin1(bytes: Uint8Array): Bytes {
+  const bytes = new TextEncoder().encode(text);
   let out = "";
   for (let i = 0; i < bytes.length; i += 8192) out += String.fromCharCode(...bytes.subarray(i, i + 8192));
   return out;

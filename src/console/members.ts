@@ -84,28 +84,23 @@ function rowsOf({ facts }: Diagnosis): Row[] {
 }
 
 function headlineOf(diagnosis: Diagnosis): HTMLElement {
-  const section = (
-    style: string,
-    title: string,
-    summary: string,
-    notes: readonly string[] = [],
-  ): HTMLElement =>
-    h(
-      "section",
-      { class: `headline ${style}` },
-      h("h1", {}, title),
-      h("p", {}, summary),
-      cluster.isConnected !== false && restorableOf(diagnosis),
-      ...notes.map((note) => h("p", { class: "note" }, note)),
-    );
-  if (cluster.isConnected === false)
-    return section("poor", "Unknown", "The console's server does not respond, so this page is out of date.");
+  if (cluster.isConnected === false) {
+    const text = "The console's server does not respond, so this page is out of date.";
+    return h("section", { class: "headline poor" }, h("h1", {}, "Unknown"), h("p", {}, text));
+  }
   const [style, title] = HEADLINES[cluster.hasLeader === false ? "critical" : diagnosis.health];
   const notes = [
     ...diagnosis.pending.map((finding) => `${headingOf(finding)} This may be transient.`),
     ...gapTexts(diagnosis.gaps).map((text) => `Not examined: ${text}.`),
   ];
-  return section(style, title, summaryOf(diagnosis), notes);
+  return h(
+    "section",
+    { class: `headline ${style}` },
+    h("h1", {}, title),
+    h("p", {}, summaryOf(diagnosis)),
+    restorableOf(diagnosis),
+    ...notes.map((note) => h("p", { class: "note" }, note)),
+  );
 }
 
 /**

@@ -38,15 +38,7 @@ export async function watchView(root: HTMLElement, signal: AbortSignal): Promise
     state.textContent =
       wanted.length === 0 ? "You are not allowed to read any keys with this prefix." : "Connecting…";
     if (wanted.length === 0) return;
-    const add = (rows: readonly HTMLElement[]): void => {
-      state.textContent = "";
-      body.prepend(...rows);
-      while (body.childElementCount > ROWS_MAX) body.lastElementChild!.remove();
-    };
-    const onStart = (): void => {
-      state.textContent = "Waiting for changes…";
-    };
-    watchRanges(wanted, replaced, onStart, add).catch((error: unknown) => {
+    watchRanges(wanted, body, state, replaced).catch((error: unknown) => {
       if (!replaced.aborted) state.textContent = messageOf(error);
     });
   };
@@ -54,12 +46,17 @@ export async function watchView(root: HTMLElement, signal: AbortSignal): Promise
 
 async function watchRanges(
   ranges: readonly Range[],
+  body: HTMLElement,
+  state: HTMLElement,
   signal: AbortSignal,
-  onStart: () => void,
-  add: (rows: readonly HTMLElement[]) => void,
 ): Promise<void> {
   const { header } = await range(ranges[0], { limit: 1, keys_only: true }, signal);
-  onStart();
+  state.textContent = "Waiting for changes…";
+  const add = (rows: readonly HTMLElement[]): void => {
+    state.textContent = "";
+    body.prepend(...rows);
+    while (body.childElementCount > ROWS_MAX) body.lastElementChild!.remove();
+  };
   const onEvents = (events: readonly WatchEvent[]): void => add(events.slice(-ROWS_MAX).reverse().map(rowOf));
   const onGap = (revision: number): void => {
     const text = `Changes before revision ${revision} have been compacted.`;
