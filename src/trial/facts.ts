@@ -74,12 +74,15 @@ export function authFacts(theirs: { readonly enabled: boolean; readonly revision
   ];
 }
 
+function aboutAccount(kind: "user" | "role", name: string): Pick<Fact, "name" | "concerns"> {
+  return { name: `${kind} ${quoteText(name)}`, concerns: namesAccount(kind, name) };
+}
+
 export function accountListFacts(kind: "user" | "role", theirs: readonly string[], state: State): Fact[] {
   return disputed(theirs, state.auth[`${kind}s`].names()).map(([name, isTheirs]) => ({
-    name: `${kind} ${quoteText(name)}`,
+    ...aboutAccount(kind, name),
     theirs: presence(isTheirs),
     ours: ({ auth }) => presence(auth[`${kind}s`].get(name) !== undefined),
-    concerns: namesAccount(kind, name),
   }));
 }
 
@@ -87,12 +90,7 @@ export function userFact(name: string, theirs: readonly string[] | undefined): F
   const text = (roles: typeof theirs): string =>
     roles === undefined ? ABSENT : `in the roles ${listOf(roles.map(quoteText))}`;
   const ours = ({ auth }: State): string => text(auth.users.get(name)?.roles);
-  return {
-    name: `user ${quoteText(name)}`,
-    theirs: text(theirs),
-    ours,
-    concerns: namesAccount("user", name),
-  };
+  return { ...aboutAccount("user", name), theirs: text(theirs), ours };
 }
 
 export function roleFact(name: string, theirs: readonly Permission[] | undefined): Fact {
@@ -104,12 +102,7 @@ export function roleFact(name: string, theirs: readonly Permission[] | undefined
       ? presence(permissions !== undefined)
       : `allowed to ${listOf(permissions.map(one))}`;
   const ours = ({ auth }: State): string => text(auth.roles.get(name)?.permissions);
-  return {
-    name: `role ${quoteText(name)}`,
-    theirs: text(theirs),
-    ours,
-    concerns: namesAccount("role", name),
-  };
+  return { ...aboutAccount("role", name), theirs: text(theirs), ours };
 }
 
 export function memberFacts(theirs: readonly Member[], state: State): Fact[] {

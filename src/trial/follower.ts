@@ -2,7 +2,7 @@
 // them, and has each resulting revision compared with the member's watch. It lives until the trial ends or
 // the WAL no longer has the next entry.
 
-import { DiskError, errorText, quoteBytes, sleep } from "#base";
+import { DiskError, errorText, latin1Bytes, quoteBytes, sleep } from "#base";
 import type { Entry } from "#proto";
 import { CommittedReader, CorruptBackendError, WalError } from "#storage";
 import { type Change, ChangeMatcher, describeVersions, type Mismatch } from "./changes.js";
@@ -239,7 +239,8 @@ export class Follower {
    * the member's change is blamed, if it is not later than the one that created our revision.
    */
   private async explain({ ours, theirs, revision, index, afterIndex }: Mismatch): Promise<Difference> {
-    const asking = theirs && (await this.find(afterIndex, asksFor(theirs, this.leaseOf(theirs, revision))));
+    const lease = theirs && this.copy.leaseBefore(latin1Bytes(theirs.key), revision);
+    const asking = theirs && (await this.find(afterIndex, asksFor(theirs, lease)));
     const cause = asking?.findLast((entry) => index === undefined || entry.index <= index);
     const entry = cause ?? (await this.find(afterIndex, (other) => other.index === index))[0];
     const isTheirs = theirs !== undefined && (cause !== undefined || ours === undefined);
@@ -259,15 +260,10 @@ export class Follower {
       foundAtIndex: this.copy.index,
     };
   }
-
-  /** The lease that a key had before a revision. */
-  private leaseOf({ key }: Change, revision: number): bigint | undefined {
-    return this.copy.leaseBefore(Buffer.from(key, "latin1"), revision);
-  }
 }
 
 export function quoteKey({ key }: Change): string {
-  return quoteBytes(Buffer.from(key, "latin1"));
+  return quoteBytes(latin1Bytes(key));
 }
 
 /** A write in flight or a purge can make a read fail. The WAL's own remedy is not meant for a reader. */

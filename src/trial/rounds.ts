@@ -3,8 +3,7 @@
 
 import { OPEN_END, sleep } from "#base";
 import type { RevisionHash } from "#mvcc";
-import type { Change } from "./changes.js";
-import { changeOf, describeVersions, firstUnequal } from "./changes.js";
+import { type Change, changeOf, describeVersions, firstUnequal } from "./changes.js";
 import { asksFor, type EntryTest, ofKind } from "./entries.js";
 import {
   accountListFacts,
