@@ -52,8 +52,8 @@ function linuxMetrics(): MetricRows {
       ["process_virtual_memory_max_bytes", "Maximum amount of virtual memory in bytes.", () => virtualMax],
     ],
     counters: [
-      ["process_network_receive_bytes_total", "Number of bytes received by the process over the network.", () => readNetwork().received],
-      ["process_network_transmit_bytes_total", "Number of bytes sent by the process over the network.", () => readNetwork().sent],
+      ["process_network_receive_bytes_total", "Number of bytes received by the process over the network.", () => networkBytes("InOctets")],
+      ["process_network_transmit_bytes_total", "Number of bytes sent by the process over the network.", () => networkBytes("OutOctets")],
     ],
   };
 }
@@ -70,10 +70,9 @@ function limitOf(name: string): number {
 }
 
 /** Linux counts these bytes per network namespace, not per process. */
-function readNetwork(): { received: number; sent: number } {
+function networkBytes(name: "InOctets" | "OutOctets"): number {
   const [names = "", values = ""] = readFileSync("/proc/self/net/netstat", "utf8")
     .split("\n")
     .filter((line) => line.startsWith("IpExt:"));
-  const counter = (name: string): number => Number(values.split(" ")[names.split(" ").indexOf(name)] ?? 0);
-  return { received: counter("InOctets"), sent: counter("OutOctets") };
+  return Number(values.split(" ")[names.split(" ").indexOf(name)] ?? 0);
 }

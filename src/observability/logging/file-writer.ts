@@ -11,7 +11,7 @@ import { RotatedFiles, type Rotation } from "./rotated-files.js";
 
 const { O_APPEND, O_CREAT, O_EXCL, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
 const APPEND_EXISTING = O_WRONLY | O_APPEND | O_NONBLOCK;
-const NEWLINE = 0x0a;
+export const NEWLINE = 0x0a;
 const OTHERS = 0o007;
 /** The errors of NFS and FUSE for an open file that another machine has deleted. */
 const GONE = ["ESTALE", "ENOENT"];
@@ -280,7 +280,7 @@ export function wholeLines(lines: Uint8Array, bytes: number): number {
   return bytes === 0 ? 0 : lines.lastIndexOf(NEWLINE, bytes - 1) + 1;
 }
 
-function isSameFile(a: Stats, b: Stats): boolean {
+export function isSameFile(a: Stats, b: Stats): boolean {
   return a.dev === b.dev && a.ino === b.ino;
 }
 

@@ -5,9 +5,8 @@ import { fstatSync, type Stats, writeSync } from "node:fs";
 import { errorCode, WorkQueue } from "#base";
 import type { AsyncLogSink } from "./background-sink.js";
 import { call, RETRY_MS, runAsync } from "./file-steps.js";
-import { type Written, wholeLines } from "./file-writer.js";
+import { isSameFile, NEWLINE, type Written, wholeLines } from "./file-writer.js";
 
-const NEWLINE = 0x0a;
 /** On Windows, fstat of a standard stream can fail, and gives pipes and consoles no identity. */
 const CAN_IDENTIFY = process.platform !== "win32";
 
@@ -32,10 +31,7 @@ function destinationOf(fd: 1 | 2): Destination {
 /** Returns the standard stream that writes to this file, if there is one. */
 export function streamTo(file: Stats): 1 | 2 | undefined {
   if (!CAN_IDENTIFY) return undefined;
-  return ([2, 1] as const).find((fd) => {
-    const { dev, ino } = fstatSync(fd);
-    return dev === file.dev && ino === file.ino;
-  });
+  return ([2, 1] as const).find((fd) => isSameFile(fstatSync(fd), file));
 }
 
 /**
