@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { getOrCreate } from "#base";
 import type { DatabaseSnapshot } from "#proto";
-import { type BackupStore, openStore } from "./store/index.js";
+import { type BackupStore, withStore } from "./store/index.js";
 
 /** The error message of a backup that is aborted by a shutdown. */
 export const STOPPING = "the member is stopping";
@@ -81,13 +81,8 @@ export function madeAtOf(name: string): number {
 }
 
 /** Lists the backups in a directory or at s3://BUCKET/PREFIX, newest first. */
-export async function backupsIn(place: string): Promise<Backup[]> {
-  const store = openStore(place);
-  try {
-    return await listBackupsIn(store);
-  } finally {
-    store.close();
-  }
+export function backupsIn(place: string): Promise<Backup[]> {
+  return withStore(place, listBackupsIn);
 }
 
 /**

@@ -7,7 +7,7 @@ import { errorCode, systemReason } from "#base";
 import { checkSnapshotHash, OfflineError } from "#offline";
 import { allOrNothing, CorruptImageError, NodeDisk, syncName, temporaryName } from "#storage";
 import { AGE_MAGIC } from "./store/decoding.js";
-import { BackupFileError, type Identities, openStore, readDecoded, splitEncoding } from "./store/index.js";
+import { BackupFileError, type Identities, readDecoded, splitEncoding, withStore } from "./store/index.js";
 
 const S3_OBJECT_URL = /^(s3:\/\/[^/]+(?:\/.*)?)\/([^/]+)$/;
 
@@ -102,8 +102,7 @@ async function blaming<T>(source: string, copy: string, use: (path: string) => T
 
 async function copyTo(path: string, source: string, identities: Identities): Promise<void> {
   const [place, name] = splitSource(source);
-  const store = openStore(place);
-  try {
+  await withStore(place, async (store) => {
     // Another user may have left a symlink under this name, which must not be followed.
     await rm(path, { force: true });
     const file = await open(path, "wx", 0o600);
@@ -113,9 +112,7 @@ async function copyTo(path: string, source: string, identities: Identities): Pro
     } finally {
       await file.close();
     }
-  } finally {
-    store.close();
-  }
+  });
 }
 
 /** Splits the path or URL of a file into its location and its name. */

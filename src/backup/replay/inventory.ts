@@ -15,7 +15,7 @@ import {
 } from "../archive/index.js";
 import { type Backup, backupOf, isCopy, lookalikeOf, stemOf } from "../backup-files.js";
 import { type Labels, lineageOfArchive, loadLabels, NO_LABELS } from "../labels.js";
-import { type BackupStore, isDenied, openStore, splitEncoding } from "../store/index.js";
+import { type BackupStore, isDenied, splitEncoding, withStore } from "../store/index.js";
 
 export interface Inventory {
   readonly location: string;
@@ -81,13 +81,8 @@ export async function loadInventory(store: BackupStore): Promise<Inventory> {
 }
 
 /** @param location a directory, or s3://BUCKET/PREFIX */
-export async function inventoryOf(location: string): Promise<Inventory> {
-  const store = openStore(location);
-  try {
-    return await loadInventory(store);
-  } finally {
-    store.close();
-  }
+export function inventoryOf(location: string): Promise<Inventory> {
+  return withStore(location, loadInventory);
 }
 
 /** Returns the names of the backups, bases and segments. */

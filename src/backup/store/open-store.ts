@@ -17,6 +17,12 @@ export function openStore(location: string): BackupStore {
   return location.startsWith("s3://") ? new BucketStore(location) : new DirectoryStore(location);
 }
 
+/** Opens a location for the duration of `use`. */
+export async function withStore<T>(location: string, use: (store: BackupStore) => Promise<T>): Promise<T> {
+  const store = openStore(location);
+  return use(store).finally(() => store.close());
+}
+
 /** Whether an S3 server has not responded, is overloaded or has failed, so that a retry may succeed. */
 export function isTransient(error: unknown): boolean {
   if (error instanceof TimeoutError || NO_RESPONSE.includes(errorCode(error) ?? "")) return true;
