@@ -9,7 +9,7 @@ import { lineageOfArchive } from "../labels.js";
 import { baseFor, select } from "./choose.js";
 import { type Inventory, periodsOf } from "./inventory.js";
 import { hasBackup, hasBase, linesOf, loneBackups, mayHaveForked, shareHistory } from "./lines.js";
-import { type Route, rebased, replay } from "./route.js";
+import { findRoute, type Route, rebased, replay } from "./route.js";
 import { BackupSource, type SourceOptions, type WorkingCopy } from "./source.js";
 import type { Beginning, KeyChange, ResolvedPoint, RestorePoint } from "./types.js";
 
@@ -198,7 +198,7 @@ export class BackupReader {
     if (history === undefined || base === undefined || revision === undefined) return route;
     const span = history.spans.find(({ from, to }) => from.revision <= revision && revision <= to.revision);
     if (span === undefined || span.to.index >= base.index) return route;
-    return this.source.routeIn({ history, span }, { revision }, { revision });
+    return findRoute(this.source.segments, { history, span }, { revision });
   }
 
   private intact(route: Route): Promise<Route> {

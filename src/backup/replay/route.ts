@@ -7,6 +7,7 @@ import { OfflineError } from "#offline";
 import type { Entry } from "#proto";
 import type { Mark } from "#server";
 import { ArchiveError, type Base, chainFrom, type History, type SegmentFile } from "../archive/index.js";
+import { baseFor, type InHistory } from "./choose.js";
 import type { Replayer } from "./replayer.js";
 import { isFileFault, type SegmentReader } from "./segment-reader.js";
 import { findStateAtTime, RESOLUTION_MS } from "./state-at-time.js";
@@ -16,8 +17,8 @@ export interface Route {
   /** The name of the full backup. */
   readonly backup: string;
   /** Both are undefined if the full backup is used alone. */
-  readonly history: History | undefined;
-  readonly base: Base | undefined;
+  readonly history?: History;
+  readonly base?: Base;
   readonly segments: readonly SegmentFile[];
   /** The entries up to this index are replayed in any case. */
   readonly index: number;
@@ -39,14 +40,10 @@ export interface Route {
   readonly completeMs?: number | undefined;
 }
 
-/** Reads the marks after a base to find a point. @param endMs the time at which the base's span ends */
-export async function findRoute(
-  reader: SegmentReader,
-  history: History,
-  base: Base,
-  point: RestorePoint,
-  endMs: number,
-): Promise<Route> {
+/** Reads the marks after the nearest base to find a point. */
+export async function findRoute(reader: SegmentReader, part: InHistory, point: RestorePoint): Promise<Route> {
+  const { history, span } = part;
+  const base = baseFor(part, point);
   if (point !== "newest" && "timeMs" in point) return routeToTime(reader, history, base, point.timeMs);
   const start = { backup: base.name, history, base };
   const chain = chainFrom(history, base.index);
@@ -55,6 +52,7 @@ export async function findRoute(
     const mark = last === undefined ? base : (await reader.marksOf(last)).at(-1);
     const index = last?.last ?? base.index;
     const end = mark?.index === index ? mark : undefined;
+    const endMs = span.to.timeMs;
     // Without a quorum, and within a backlog, a segment keeps the time of the one before it.
     const isConfirmed = end !== undefined && end.timeMs <= endMs + RESOLUTION_MS;
     const times = isConfirmed ? { timeMs: endMs } : { timeMs: end?.timeMs, completeMs: endMs };

@@ -146,7 +146,7 @@ export class BackupSource {
     if (revision !== undefined && "history" in choice)
       await assertNoCopyHas(this, inventory, choice.history, revision);
     try {
-      if ("history" in choice) return await this.routeIn(choice, point, point);
+      if ("history" in choice) return await findRoute(this.segments, choice, point);
       const { name, madeAt } = choice.backup;
       return aloneAt(name, (await this.fullBackup(name)).revision, madeAt);
     } catch (error) {
@@ -191,11 +191,6 @@ export class BackupSource {
   warn(message: string): void {
     if (!this.warned.has(message)) this.options.warn?.(message);
     this.warned.add(message);
-  }
-
-  /** Returns the route to `point` that starts no later than `start`, if the span allows that. */
-  routeIn(choice: InHistory, start: RestorePoint, point: RestorePoint): Promise<Route> {
-    return findRoute(this.segments, choice.history, baseFor(choice, start), point, choice.span.to.timeMs);
   }
 
   /** Returns the path or URL of a full backup. */
@@ -323,10 +318,10 @@ export class BackupSource {
   private async unconfirmedEnd(choice: InHistory | undefined): Promise<KnownPoint[]> {
     if (choice === undefined) return [];
     try {
-      const end = await this.routeIn(choice, "newest", "newest");
+      const end = await findRoute(this.segments, choice, "newest");
       if (end.completeMs === undefined) return [];
       const point = { timeMs: end.completeMs };
-      const confirmed = { ...point, revision: (await this.routeIn(choice, point, point)).revision };
+      const confirmed = { ...point, revision: (await findRoute(this.segments, choice, point)).revision };
       return [confirmed, end].flatMap(({ revision, timeMs }) =>
         revision === undefined || timeMs === undefined
           ? []
@@ -349,10 +344,10 @@ export class BackupSource {
     const history = inventory.histories.length === 1 ? inventory.histories[0] : undefined;
     const span = history?.spans.at(-1);
     if (history !== undefined && span !== undefined && revision > span.to.revision) {
-      const end = await this.routeIn({ history, span }, "newest", "newest");
+      const end = await findRoute(this.segments, { history, span }, "newest");
       if (end.revision === undefined) {
         assertOneLine(inventory, point, (line) => line.history === history);
-        return this.routeIn({ history, span }, point, point);
+        return findRoute(this.segments, { history, span }, point);
       }
     }
     const lone = loneBackups(inventory);
@@ -401,14 +396,5 @@ export class BackupSource {
 
 /** Returns the route to a revision that a full backup holds itself. */
 function aloneAt(backup: string, revision: number, timeMs: number | undefined): Route {
-  return {
-    backup,
-    history: undefined,
-    base: undefined,
-    segments: [],
-    index: 0,
-    revision,
-    isOpenEnded: false,
-    timeMs,
-  };
+  return { backup, segments: [], index: 0, revision, isOpenEnded: false, timeMs };
 }
