@@ -13,13 +13,14 @@ import {
   filesOf,
   type Inventory,
   loadInventory,
+  missingFiles,
   type Period,
   periodsOf,
   restricted,
 } from "./replay/inventory.js";
+import { routeAfter } from "./replay/route.js";
 import { temporaryDirectory } from "./replay/scratch.js";
 import { BackupSource, type SourceOptions } from "./replay/source.js";
-import { missingFiles, routeAfter } from "./replay/verify-archive.js";
 import { restoreSnapshot } from "./restore.js";
 import { BackupFileError, type Identities } from "./store/index.js";
 

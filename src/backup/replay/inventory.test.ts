@@ -6,8 +6,7 @@ import { basePath, segmentPath } from "../archive/names.js";
 import { backupName } from "../backup-files.js";
 import { historyLabelPath, LABELS_DIRECTORY } from "../labels.js";
 import { httpError } from "../store/testkit.js";
-import { type Inventory, loadInventory, periodsOf } from "./inventory.js";
-import { missingFiles } from "./verify-archive.js";
+import { type Inventory, loadInventory, missingFiles, periodsOf } from "./inventory.js";
 
 function inventoryAfter(error: Error): Promise<Inventory> {
   const store = new MemoryStore();

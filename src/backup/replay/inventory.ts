@@ -9,6 +9,7 @@ import {
   endOf,
   type History,
   type Interval,
+  isEmptySegment,
   listLocation,
   type Point,
   parseBase,
@@ -129,6 +130,32 @@ export function periodsOf({ histories, labels }: Pick<Inventory, "histories" | "
 function unreached({ spans, gaps }: History): Interval[] {
   const known = new Set(gaps.map(({ from }) => from.index));
   return between(spans).filter(({ from, to }) => from.revision < to.revision && !known.has(from.index));
+}
+
+/** Returns one message for each file or run of files that a listing lacks. */
+export function missingFiles(inventory: Inventory): string[] {
+  return inventory.histories.flatMap((history) => {
+    if (history.spans.length === 0)
+      return isSuperseded(history, inventory) ? [] : missingBase(inventory, history);
+    // Retention deletes the oldest full backup first, and then the file that refers to it.
+    const lost = inventory.lostBases.filter(
+      ({ path, index }) => path.includes(`/${history.id}/`) && index > history.spans[0].from.index,
+    );
+    return [
+      ...lost.map(({ name, path }) => `the full backup ${name}, to which ${path} refers, is missing`),
+      ...history.gaps.map(({ from }) => missingAfter(history, from.index)),
+    ];
+  });
+}
+
+/** Two members can each begin a directory at the same time. They then both continue one of the two. */
+function isSuperseded({ id, clusterId, segments }: History, { histories, lostBases }: Inventory): boolean {
+  const tip = segments.at(-1);
+  if (tip === undefined || !segments.every(isEmptySegment)) return false;
+  if (lostBases.some(({ path }) => path.includes(`/${id}/`))) return false;
+  return histories.some(
+    (other) => other.clusterId === clusterId && other.spans.some(({ to }) => to.timeMs > tip.timeMs),
+  );
 }
 
 /** Says which files a gap of a history lacks. @param index the last entry before the gap */

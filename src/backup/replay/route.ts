@@ -118,6 +118,18 @@ async function routeToTime(
   }
 }
 
+/** Returns the route from a base to the next one, or else to the end of its span. */
+export function routeAfter(history: History, base: Base): Route {
+  const chain = chainFrom(history, base.index);
+  const end = chain.at(-1)?.last ?? base.index;
+  const next = history.bases.find(({ index }) => base.index < index && index <= end);
+  const index = next?.index ?? end;
+  // The segment after the next base is included, to check that it continues the one before it.
+  const segments = chain.filter(({ first }) => first <= index + 1);
+  const start = { backup: base.name, history, base };
+  return { ...start, segments, index, revision: next?.revision, isOpenEnded: false, timeMs: undefined };
+}
+
 /** Returns a route with the same end that starts at an earlier base, unless the segments do not join them. */
 export function rebased(route: Route, base: Base): Route | undefined {
   const end = Math.max(route.segments.at(-1)?.last ?? 0, route.index);
