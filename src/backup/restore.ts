@@ -136,7 +136,7 @@ async function restoreMarked(
   const request = { ...options, newClusterId: hexId(cluster.id), memberCount: cluster.members.length };
   if (point !== "newest" || history || clusterId || (await isLocation(snapshotPath))) {
     return withDatabaseAt({ ...request, scratchParent: mark }, logger, (path, history, bumpRevision) =>
-      restoreFile({ path, history }, { ...options, bumpRevision }, cluster, logger),
+      restoreFile({ path, history }, { ...options, bumpRevision }, logger),
     );
   }
   // The data directory may be a volume whose parent is small or read-only.
@@ -153,7 +153,7 @@ async function restoreMarked(
       const revision = await withDatabase(database, options, logger, revisionOf);
       bumpRevision = await checkBump({ ...bumping, revision });
     }
-    return restoreFile({ path: database, history: undefined }, { ...options, bumpRevision }, cluster, logger);
+    return restoreFile({ path: database, history: undefined }, { ...options, bumpRevision }, logger);
   };
   await withSnapshotFile(snapshotPath, copy, restore, options.identities);
   return undefined;
@@ -166,13 +166,8 @@ interface Database {
   readonly history: History | undefined;
 }
 
-async function restoreFile(
-  database: Database,
-  options: RestoreOptions,
-  given: NewCluster,
-  logger: Logger,
-): Promise<void> {
-  const cluster = await chosenCluster(database, options, given, logger);
+async function restoreFile(database: Database, options: RestoreOptions, logger: Logger): Promise<void> {
+  const cluster = await chosenCluster(database.path, options, logger);
   const { snapshotPath, dataDir } = options;
   const final = `${dataDir}/member`;
   const building = temporaryName(final);
@@ -249,12 +244,8 @@ function newCluster(options: RestoreOptions): NewCluster {
   return { id: clusterIdOf(ids, sha1), members: members.value, local };
 }
 
-async function chosenCluster(
-  { path }: Database,
-  options: RestoreOptions,
-  given: NewCluster,
-  logger: Logger,
-): Promise<NewCluster> {
+async function chosenCluster(path: string, options: RestoreOptions, logger: Logger): Promise<NewCluster> {
+  const given = newCluster(options);
   if (options.chooseMembers === undefined) return given;
   const inBackup = await withDatabase(path, options, logger, membersOf);
   const initialCluster = await options.chooseMembers(inBackup, given.id);
