@@ -3,6 +3,7 @@
 import { formatTime, isInFuture, type Logger } from "#base";
 import { HISTORY_CAUSES, type History } from "#cluster";
 import { lineageOfArchive, lineageOfBackup } from "../labels.js";
+import { fileIn } from "../store/index.js";
 import { type BumpRequest, checkBump } from "./check-bump.js";
 import { choose } from "./choose.js";
 import type { Inventory } from "./inventory.js";
@@ -152,12 +153,7 @@ function pinnedArguments(
  */
 export function newestArguments(inventory: Inventory): string[] {
   const choice = choose(inventory, "newest", Date.now())!;
-  if ("backup" in choice) return [`${inventory.location.replace(/\/+$/, "")}/${choice.backup.name}`];
-  return [
-    inventory.location,
-    "--history",
-    choice.history.id,
-    "--at-revision",
-    String(choice.span.to.revision),
-  ];
+  if ("backup" in choice) return [fileIn(inventory, choice.backup.name)];
+  const { history, span } = choice;
+  return [inventory.location, "--history", history.id, "--at-revision", String(span.to.revision)];
 }

@@ -1,7 +1,6 @@
 // After a file has turned out to be corrupt or missing, this finds the last point before it that can still be
 // restored. It reads the files, because their names cannot show that they are intact.
 
-import { formatTime } from "#base";
 import { ArchiveError, type Base, chainFrom, type History, type Point } from "../archive/index.js";
 import { type Inventory, pointText } from "./inventory.js";
 import { areUnrelated, hasBackup, type Line, linesOf } from "./lines.js";
@@ -44,7 +43,7 @@ export async function lastPointText(
     if (opened === undefined) continue;
     const start = "The last point before it that can be restored is";
     if (history === undefined || base === undefined)
-      return `${start} revision ${opened.revision} at ${formatTime(madeAt)}: name the file ${source.pathOf(name)}`;
+      return `${start} ${pointText({ revision: opened.revision, timeMs: madeAt })}: name the file ${source.pathOf(name)}`;
     const end = await intactEnd(source, history, base, failure);
     return `${start} ${pointText(end)}: ask for that revision, with --history ${history.id}`;
   }
