@@ -20,7 +20,7 @@ const held = new Map<string, Held>();
  * Locks the database, and creates an empty file if it is missing. Returns undefined if another process is
  * writing to it.
  */
-export function lockDatabase(file: string): DiskLock | undefined {
+export async function lockDatabase(file: string): Promise<DiskLock | undefined> {
   if (process.platform === "win32") return { release: async () => {} };
   const known = fs.statSync(file, { bigint: true, throwIfNoEntry: false });
   const lock = (known && held.get(fileIdOf(known))) ?? acquire(file);

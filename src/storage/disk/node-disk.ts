@@ -16,7 +16,9 @@ import {
   type DiskLock,
   errorCode,
   type FileStat,
+  ifReadable,
   type OpenMode,
+  unlessCode,
 } from "#base";
 import { allocate } from "./allocate.js";
 import { lockDatabase } from "./database-lock.js";
@@ -34,8 +36,6 @@ const PROBE_NAME = "tmp-probe.tmp";
 
 const access = promisify(fs.access);
 const open = promisify(fs.open);
-const fsync = promisify(fs.fsync);
-const close = promisify(fs.close);
 const mkdir = promisify(fs.mkdir);
 const readdir = promisify(fs.readdir);
 const statfs = promisify(fs.statfs);
@@ -59,16 +59,13 @@ export class NodeDisk implements Disk {
   async openDirect(path: string): Promise<AsyncFile> {
     const { O_DIRECT, O_DSYNC, O_WRONLY } = fs.constants;
     await this.checkPins("open", path);
-    const fd = await settle("open", path, open(path, "r+"));
-    if (O_DIRECT === undefined || !(await honorsDsync(path))) return new NodeFile(path, fd);
+    const file = new NodeFile(path, await settle("open", path, open(path, "r+")));
+    if (O_DIRECT === undefined || !(await honorsDsync(path))) return file;
     try {
-      return new DirectFile(
-        new NodeFile(path, fd),
-        new NodeFile(path, await open(path, O_WRONLY | O_DIRECT | O_DSYNC)),
-      );
+      return new DirectFile(file, new NodeFile(path, await open(path, O_WRONLY | O_DIRECT | O_DSYNC)));
     } catch (error) {
-      if (errorCode(error) === "EINVAL") return new NodeFile(path, fd);
-      await settle("close", path, close(fd));
+      if (errorCode(error) === "EINVAL") return file;
+      await file.close();
       throw diskError(error, "open", path);
     }
   }
@@ -112,19 +109,15 @@ export class NodeDisk implements Disk {
   }
 
   async stat(path: string): Promise<FileStat | undefined> {
-    try {
-      const found = await stat(path);
-      return {
-        size: found.size,
-        mode: found.mode & 0o777,
-        isDirectory: found.isDirectory(),
-        modifiedMs: found.mtimeMs,
-        links: found.nlink,
-      };
-    } catch (error) {
-      if (errorCode(error) === "ENOENT") return undefined;
-      throw diskError(error, "stat", path);
-    }
+    const found = await settle("stat", path, unlessCode(["ENOENT"], stat(path)));
+    if (found === undefined) return undefined;
+    return {
+      size: found.size,
+      mode: found.mode & 0o777,
+      isDirectory: found.isDirectory(),
+      modifiedMs: found.mtimeMs,
+      links: found.nlink,
+    };
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -145,12 +138,8 @@ export class NodeDisk implements Disk {
   /** Windows cannot open a directory, and does not need this. Everywhere else, a failure is an error. */
   async syncDirectory(path: string): Promise<void> {
     if (process.platform === "win32") return;
-    const fd = await settle("open", path, open(path, "r"));
-    try {
-      await settle("sync", path, fsync(fd));
-    } finally {
-      await settle("close", path, close(fd));
-    }
+    const directory = new NodeFile(path, await settle("open", path, open(path, "r")));
+    await directory.sync().finally(() => directory.close());
   }
 
   async lock(path: string, guarded?: string): Promise<DiskLock | undefined> {
@@ -162,11 +151,7 @@ export class NodeDisk implements Disk {
    * it.
    */
   async lockDatabase(path: string): Promise<DiskLock | undefined> {
-    try {
-      return lockDatabase(path);
-    } catch (error) {
-      throw diskError(error, "lock", path);
-    }
+    return settle("lock", path, lockDatabase(path));
   }
 
   /**
@@ -206,11 +191,7 @@ function missingParent(path: string, error: unknown): string | undefined {
 }
 
 function isDirectory(path: string): boolean {
-  try {
-    return fs.statSync(path).isDirectory();
-  } catch {
-    return false;
-  }
+  return ifReadable(() => fs.statSync(path).isDirectory()) ?? false;
 }
 
 /**
