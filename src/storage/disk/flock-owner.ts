@@ -14,13 +14,9 @@ import { promisify } from "node:util";
  */
 export async function flockOwner(paths: readonly string[]): Promise<number | undefined> {
   if (process.platform !== "linux") return undefined;
-  let table: string;
-  try {
-    table = await promisify(fs.readFile)("/proc/locks", "latin1");
-  } catch {
-    // Some containers hide this file. Our own lock is then the only protection.
-    return undefined;
-  }
+  // Some containers hide this file. Our own lock is then the only protection.
+  const table = await promisify(fs.readFile)("/proc/locks", "latin1").catch(() => undefined);
+  if (table === undefined) return undefined;
   const owners = parseLocks(table);
   for (const path of paths) {
     const stat = fs.statSync(path, { bigint: true, throwIfNoEntry: false });
