@@ -2,7 +2,7 @@
 // over each bucket's name, keys and values, without the meta keys that legitimately differ between members.
 // This file also defines the requests to the worker thread that reads whole databases.
 
-import { crc32c, utf8 } from "#base";
+import { crc32c, latin1Text, utf8 } from "#base";
 import type { TreePin, TreeReader } from "../bbolt/tree-reader.js";
 import type { TreeState } from "../bbolt/tree-writer.js";
 
@@ -29,8 +29,7 @@ export function hashOf(reader: TreeReader): number {
   for (const bucket of reader.buckets()) {
     sum = crc32c(sum, utf8(bucket));
     reader.walk(bucket, undefined, (bytes, key, value, end) => {
-      const isIgnored =
-        bucket === "meta" && IGNORED_META.has(Buffer.from(bytes.subarray(key, value)).toString("latin1"));
+      const isIgnored = bucket === "meta" && IGNORED_META.has(latin1Text(bytes.subarray(key, value)));
       if (!isIgnored) sum = crc32c(sum, bytes, key, end);
     });
   }
