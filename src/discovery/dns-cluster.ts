@@ -9,7 +9,7 @@
 import type { SrvRecord } from "node:dns";
 import { resolveSrv } from "node:dns/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { errorText, type Logger, unlessCode } from "#base";
+import { compareBytes, errorText, type Logger, unlessCode, utf8 } from "#base";
 import { ConfigError, type EtcdConfig } from "#config";
 import { resolverConfig, searchedNames } from "#rpc";
 import { resolveUrl } from "#server";
@@ -92,10 +92,7 @@ class RetryingDns {
       const records = (await this.withRetries(name, () => unlessCode(ABSENT, resolveSrv(name)))) ?? [];
       if (records.length > 0)
         return records.sort(
-          (a, b) =>
-            a.priority - b.priority ||
-            Buffer.compare(Buffer.from(a.name), Buffer.from(b.name)) ||
-            a.port - b.port,
+          (a, b) => a.priority - b.priority || compareBytes(utf8(a.name), utf8(b.name)) || a.port - b.port,
         );
     }
     return [];
