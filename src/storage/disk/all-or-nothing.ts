@@ -6,12 +6,8 @@ import { rmSync } from "node:fs";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-interface Output {
-  readonly paths: readonly string[];
-}
-
-/** What all calls are currently writing. */
-const unfinished = new Set<Output>();
+/** The paths that are being written, in a separate list for each call. */
+const unfinished = new Set<readonly string[]>();
 
 /** Returns a name beside `path` that neither an operator nor a second run of the tool would choose. */
 export function temporaryName(path: string): string {
@@ -23,13 +19,13 @@ export function temporaryName(path: string): string {
  * @param paths are removed with all their contents, so they must not be names that a member's data can have
  */
 export async function allOrNothing<T>(paths: readonly string[], work: () => Promise<T>): Promise<T> {
-  const output = { paths };
+  const output = [...paths];
   if (unfinished.size === 0) for (const signal of SIGNALS) process.on(signal, endBy);
   unfinished.add(output);
   try {
     return await work();
   } catch (error) {
-    remove([output]);
+    remove(output);
     throw error;
   } finally {
     unfinished.delete(output);
@@ -40,7 +36,7 @@ export async function allOrNothing<T>(paths: readonly string[], work: () => Prom
 function endBy(signal: NodeJS.Signals): void {
   // An application with its own listener decides for itself what the signal means.
   if (process.listenerCount(signal) > 1) return;
-  remove([...unfinished]);
+  remove([...unfinished].flat());
   stopListening();
   process.kill(process.pid, signal);
 }
@@ -49,8 +45,7 @@ function stopListening(): void {
   for (const signal of SIGNALS) process.removeListener(signal, endBy);
 }
 
-function remove(outputs: readonly Output[]): void {
+function remove(paths: readonly string[]): void {
   // Retry, because a write in flight may still add a file.
-  for (const path of outputs.flatMap(({ paths }) => paths))
-    rmSync(path, { recursive: true, force: true, maxRetries: 5 });
+  for (const path of paths) rmSync(path, { recursive: true, force: true, maxRetries: 5 });
 }
