@@ -139,24 +139,20 @@ export class RaftEndpoints {
     if (message.to !== this.parts.identity.id || this.parts.host.isRemoved(message.from)) {
       return textReply(500, "failed to process raft message (wrong sender or receiver)", CLOSE_CONNECTION);
     }
-    return this.storeSnapshot(snapshot, message.from, sender);
+    return this.storeSnapshot(snapshot, sender);
   }
 
   private async storeSnapshot(
-    snapshot: ReceivedSnapshot,
-    from: MemberId,
+    { message, chunks }: ReceivedSnapshot,
     sender: Peer | undefined,
   ): Promise<Reply> {
-    const fields = {
-      "remote-peer-id": from.toString(16),
-      "snapshot-index": snapshot.message.snapshot?.index,
-    };
+    const fields = { "remote-peer-id": message.from.toString(16), "snapshot-index": message.snapshot?.index };
     const counters = sender?.statistics.snapshotsReceived;
     const began = this.parts.clock.now();
     this.parts.logger.info("receiving database snapshot", fields);
     if (counters !== undefined) counters.inFlight++;
     try {
-      await this.parts.host.receiveSnapshot(snapshot.message, counted(snapshot.chunks, sender));
+      await this.parts.host.receiveSnapshot(message, counted(chunks, sender));
     } catch (error) {
       if (error instanceof Panic) throw error;
       counters?.finish(false, 0);

@@ -55,12 +55,8 @@ export class SnapshotSender {
   }
 
   private async upload(transfer: SnapshotTransfer, fields: object): Promise<PeerResponse> {
-    const bbolt = await transfer.open();
-    this.parts.logger.info("sending database snapshot", { ...fields, "total-size": bbolt.size });
-    return this.post(transfer.message, bbolt);
-  }
-
-  private async post(message: RaftMessage, snapshot: DatabaseSnapshot): Promise<PeerResponse> {
+    const snapshot = await transfer.open();
+    this.parts.logger.info("sending database snapshot", { ...fields, "total-size": snapshot.size });
     const url = this.urls.current;
     if (url === undefined) return noResponse("the member has no peer URL");
     if (this.isClosed) return noResponse("the connection to the member was closed");
@@ -73,7 +69,7 @@ export class SnapshotSender {
     // The idle timeout covers dialling, the handshake and the upload. After that, allow the peer time to
     // store the file.
     request.once("finish", () => request.setTimeout(storingMs(snapshot.size)));
-    const body = Readable.from(bodyOf(message, snapshot, this.statistics));
+    const body = Readable.from(bodyOf(transfer.message, snapshot, this.statistics));
     this.body = body;
     body.on("error", (error) => request.destroy(error));
     body.pipe(request);
