@@ -13,6 +13,7 @@ import {
   ErrTimeoutWaitAppliedIndex,
   type RpcError,
 } from "#proto";
+import { type Reply, textReply } from "./reply.js";
 
 interface Rejection {
   readonly error: RpcError;
@@ -36,9 +37,10 @@ const REJECTIONS: readonly Rejection[] = [
   { error: ErrClusterIDMismatch, status: 412, text: "cluster ID mismatch" },
 ];
 
-/** Returns the status and message with which an error is sent to a peer. */
-export function rejectionFor(error: RpcError): { readonly status: number; readonly text: string } {
-  return REJECTIONS.find((row) => row.error === error) ?? { status: 500, text: error.message };
+/** Returns the response with which an error is sent to a peer. */
+export function rejectionFor(error: RpcError): Reply {
+  const known = REJECTIONS.find((row) => row.error === error);
+  return known === undefined ? textReply(500, error.message) : textReply(known.status, known.text);
 }
 
 /** Returns the error that a response represents, or undefined if it is not in the table. */

@@ -5,7 +5,7 @@
 import type { IncomingMessage } from "node:http";
 import { fromBinary } from "@bufbuild/protobuf";
 import { runInSlices, utf8Text, WireWriter } from "#base";
-import { beginMessage, endMessage, leasepb, messageBytes, type RpcError, rpcpb } from "#proto";
+import { beginMessage, endMessage, leasepb, messageBytes, rpcpb } from "#proto";
 import { remoteName } from "#rpc";
 import { readBody } from "./http-client.js";
 import { parseMemberId } from "./identity.js";
@@ -19,11 +19,6 @@ import { writeTimeToLive } from "./time-to-live.js";
 const JSON_TYPE = "application/json";
 const PROTOBUF_TYPE = "application/protobuf";
 const UNREADABLE = textReply(400, "error unmarshalling request");
-
-function reject(error: RpcError): Reply {
-  const { status, text } = rejectionFor(error);
-  return textReply(status, text);
-}
 
 export function members(host: PeerHost): Reply {
   return okReply(JSON_TYPE, `${host.membersJson()}\n`);
@@ -52,7 +47,7 @@ export async function promote(host: PeerHost, request: IncomingMessage, path: st
   const id = /^\d{1,20}$/.test(path) ? BigInt(path) : undefined;
   if (id === undefined || id >= 2n ** 64n) return textReply(404, `member ${path} not found in cluster`);
   const outcome = await host.promote(id, request.headers.authorization ?? "", remoteName(request.socket));
-  return outcome.ok ? members(host) : reject(outcome.error);
+  return outcome.ok ? members(host) : rejectionFor(outcome.error);
 }
 
 export async function downgradeEnabled(host: PeerHost): Promise<Reply> {
@@ -73,7 +68,7 @@ export async function hashKv({ host, identity }: PeerParts, request: IncomingMes
   const { revision = 0 } = fields;
   if (typeof revision !== "number" || !Number.isSafeInteger(revision)) return UNREADABLE;
   const outcome = await host.hashKv(revision);
-  if (!outcome.ok) return reject(outcome.error);
+  if (!outcome.ok) return rejectionFor(outcome.error);
   const { value } = outcome;
   const body = JSON.stringify({
     header: { revision: value.revision },
@@ -89,7 +84,7 @@ export async function renewal(host: PeerHost, request: IncomingMessage): Promise
   const question = decoded(() => fromBinary(rpcpb.LeaseKeepAliveRequestSchema, body));
   if (question === undefined) return UNREADABLE;
   const outcome = await host.renewLease(question.ID);
-  if (!outcome.ok) return reject(outcome.error);
+  if (!outcome.ok) return rejectionFor(outcome.error);
   const fields = { ID: question.ID, TTL: BigInt(outcome.value) };
   return okReply(PROTOBUF_TYPE, messageBytes(rpcpb.LeaseKeepAliveResponseSchema, fields));
 }
@@ -100,7 +95,7 @@ export async function renewalBatch(host: PeerHost, request: IncomingMessage): Pr
   const question = decoded(() => fromBinary(rpcpb.LeaseLeasesResponseSchema, body));
   if (question === undefined) return UNREADABLE;
   const outcome = await host.renewLeases(question.leases.map(({ ID }) => ID));
-  return outcome.ok ? okReply(JSON_TYPE, JSON.stringify(outcome.value)) : reject(outcome.error);
+  return outcome.ok ? okReply(JSON_TYPE, JSON.stringify(outcome.value)) : rejectionFor(outcome.error);
 }
 
 /** `path` is the part after `/leases/remaining/`: the sender's term as the leader, and its applied index. */
@@ -120,7 +115,7 @@ export async function timeToLive({ clock, host }: PeerParts, request: IncomingMe
   )?.LeaseTimeToLiveRequest;
   if (question === undefined) return UNREADABLE;
   const outcome = await host.leaseTimeToLive(question.ID, question.keys);
-  if (!outcome.ok) return reject(outcome.error);
+  if (!outcome.ok) return rejectionFor(outcome.error);
   const out = new WireWriter();
   const mark = beginMessage(out, 0x0a);
   out.field(0x0a, 0); // An empty header.
