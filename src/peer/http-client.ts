@@ -15,7 +15,7 @@ import { request as httpsRequest } from "node:https";
 import { connect, isIP, type NetConnectOpts, type OnReadOpts, Socket } from "node:net";
 import { bracketed, EMPTY_BYTES, errorCode, errorText, splitUrl } from "#base";
 import { ADDRESSES, type DialOptions, explainTlsError } from "#rpc";
-import { HISTORY_HEADER } from "./identity.js";
+import { HISTORY_HEADER, textOf } from "./identity.js";
 import { BODY_BYTES_MAX, IDLE_CONNECTION_MS } from "./limits.js";
 import type { NoResponseCause, PeerHost } from "./ports.js";
 import { closingStaleConnections } from "./stale-connections.js";
@@ -208,10 +208,9 @@ export function noResponse(text: string): PeerResponse {
 }
 
 function peerResponseOf(response: IncomingMessage, body: Buffer): PeerResponse {
-  const clusterId = response.headers["x-etcd-cluster-id"];
   return {
     status: response.statusCode ?? 0,
-    clusterId: typeof clusterId === "string" ? clusterId : "",
+    clusterId: textOf(response.headers["x-etcd-cluster-id"]),
     body,
     text: body.toString("utf8", 0, 1024).trimEnd(),
   };
