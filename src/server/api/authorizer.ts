@@ -52,11 +52,6 @@ export class Authorizer {
     return this.auth.enabled ? this.auth.revision : 0;
   }
 
-  /** Returns the same user's identity at the current auth revision. */
-  renewed(identity: Identity): Identity {
-    return this.auth.renewed(identity);
-  }
-
   /** Returns an error if the user may not read or watch the range. */
   rangeRejection(identity: Identity, key: Uint8Array, rangeEnd: Uint8Array): RpcError | undefined {
     if (this.auth.permitsAll(identity)) return undefined;

@@ -79,7 +79,7 @@ export class WatchService {
 
   open(asked: Unauthorized<SharingCall>): CallObserver {
     const call = authorizedEach(asked);
-    const session = new WatchSession(call, this.hub, this.clock.now(), this);
+    const session = new WatchSession(call, this.hub, this);
     this.sessions.add(session);
     if (metadataOf(call).requiresLeader) this.leaderGuard.add(session);
     return session;
@@ -177,10 +177,9 @@ class WatchSession implements CallObserver, Task {
   constructor(
     readonly call: SharingCall,
     private readonly hub: WatchHub,
-    nowMs: number,
     private readonly service: WatchService,
   ) {
-    this.stream = new WatchStream(hub, () => service.onReady(this), nowMs);
+    this.stream = new WatchStream(hub, () => service.onReady(this), service.clock.now());
     this.stream.onCatchingUp = () => service.history.add(this);
     this.account = accountOf(call);
     const share = sessionOf(call)?.share ?? new Share(this.account.client, {});
@@ -288,7 +287,7 @@ class WatchSession implements CallObserver, Task {
     const { authorizer } = this.service;
     // A watcher from before authentication was enabled has no user, but its client may have a certificate.
     const known = this.identity === ANONYMOUS ? authorizer.identify(this.call) : this.identity;
-    this.identity = authorizer.renewed(known ?? ANONYMOUS);
+    this.identity = authorizer.auth.renewed(known ?? ANONYMOUS);
     for (const watcher of this.stream.watchers.values()) {
       const { key, rangeEnd } = watcher.interval;
       const rejection = authorizer.rangeRejection(this.identity, key, rangeEnd);
