@@ -37,7 +37,6 @@ import type { LinkStream } from "./link-stream.js";
 import { MessageInbox } from "./message-inbox.js";
 import { observe } from "./observed-call.js";
 import { checkOptions } from "./options.js";
-import { defaultConnector } from "./rpc-transport.js";
 import { trustOf } from "./tls.js";
 import { CallFailure, type CallSettings, type StreamObserver } from "./transport.js";
 import { onAbort, within } from "./within.js";
@@ -72,7 +71,7 @@ export function pathOf(method: DescMethod): string {
  * @throws Error if there is no valid endpoint, or a certificate cannot be parsed
  */
 export function createCaller(config: ClientConfig | ClientConfigWithText): Caller {
-  const resolved = resolveConfig(config, defaultConnector);
+  const resolved = resolveConfig(config);
   if (resolved.tls !== undefined) trustOf(resolved.tls);
   return new Caller(resolved);
 }

@@ -5,6 +5,7 @@
 import { splitAddresses } from "#base";
 import { checkFunction, milliseconds, mustBe } from "./check.js";
 import { checkOptions, type OptionNames } from "./options.js";
+import { rpcConnector } from "./rpc-transport.js";
 import type { Connector, TlsOptions } from "./transport.js";
 import { timerMs } from "./within.js";
 
@@ -163,7 +164,7 @@ const DEFAULTS: { readonly [Name in keyof Required<ClientConfig>]: ClientConfig[
   maxSendBytes: 2 * 1024 * 1024,
   maxReceiveBytes: 0x7fffffff,
   onAttemptFailed: () => {},
-  connector: undefined,
+  connector: rpcConnector(),
 };
 
 const TLS_OPTIONS: OptionNames<TlsOptions> = {
@@ -185,15 +186,12 @@ export type ResolvedConfig = {
   readonly [K in Exclude<keyof ClientConfig, Optional>]-?: Exclude<ClientConfig[K], undefined>;
 } & Readonly<Pick<ClientConfig, Optional>>;
 
-export function resolveConfig(
-  config: ClientConfig | ClientConfigWithText,
-  connector: Connector,
-): ResolvedConfig {
+export function resolveConfig(config: ClientConfig | ClientConfigWithText): ResolvedConfig {
   if (typeof config === "object") checkOptions(config, DEFAULTS, "a client");
   const endpoints = listedEndpoints(config?.endpoints);
   if (config.tls !== undefined) checkOptions(config.tls, TLS_OPTIONS, "tls");
   if (config.credentials !== undefined) checkFunction(config.credentials, "credentials");
-  const options = Object.entries({ ...DEFAULTS, connector }).map(([name, fallback]) => [
+  const options = Object.entries(DEFAULTS).map(([name, fallback]) => [
     name,
     config[name as keyof ClientConfig] ?? fallback,
   ]);

@@ -30,8 +30,6 @@ export function rpcConnector(openSocket?: () => Socket): Connector {
   return { connect: (target, settings) => connect(target, settings, openSocket) };
 }
 
-export const defaultConnector: Connector = rpcConnector();
-
 async function connect(target: Target, settings: ConnectSettings, openSocket: (() => Socket) | undefined) {
   try {
     const connection = await dial({
