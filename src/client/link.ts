@@ -199,7 +199,7 @@ export class Link {
 
   /** Makes new calls avoid the member, because a response is overdue. */
   markUnresponsive(): void {
-    this.avoid("silent", this.noResponse());
+    this.avoid("silent", unavailable(`${this.endpoint} does not answer`));
   }
 
   /**
@@ -244,7 +244,7 @@ export class Link {
    */
   failOver(): void {
     if (!this.isStuck) return;
-    this.avoid("silent", this.noResponse());
+    this.markUnresponsive();
     this.moveAll(unavailable(`${this.endpoint} does not serve`));
   }
 
@@ -260,10 +260,6 @@ export class Link {
     this.isProbing = false;
     this.probe();
     this.owner.onBusy();
-  }
-
-  private noResponse(): CallFailure {
-    return unavailable(`${this.endpoint} does not answer`);
   }
 
   private onConnected(connection: Connection): void {
