@@ -46,15 +46,12 @@ export class ClusterClient extends serviceClient("Cluster") {}
  * ```
  */
 export class Etcd3 extends Namespace {
-  readonly auth: AuthClient;
-  readonly maintenance: MaintenanceClient;
-  readonly cluster: ClusterClient;
+  readonly auth: AuthClient = new AuthClient(this.calls);
+  readonly maintenance: MaintenanceClient = new MaintenanceClient(this.calls);
+  readonly cluster: ClusterClient = new ClusterClient(this.calls);
 
   constructor(options: IOptions = {}) {
     super(new Calls(options), Buffer.alloc(0));
-    this.auth = new AuthClient(this.calls);
-    this.maintenance = new MaintenanceClient(this.calls);
-    this.cluster = new ClusterClient(this.calls);
   }
 
   async getRoles(): Promise<Role[]> {
