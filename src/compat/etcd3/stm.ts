@@ -2,6 +2,7 @@
 // keys, and its writes are committed in one transaction. If anything that it read has changed by then, the
 // function is run again.
 
+import { getOrCreate } from "#base";
 import { DeleteBuilder, PutBuilder, SingleRangeBuilder, type Target } from "./builders.js";
 import type { ICallable } from "./calls.js";
 import { CompareResult, CompareTarget } from "./enums.js";
@@ -151,10 +152,7 @@ class Attempt implements ICallable {
     const written = this.written(key);
     if (written !== undefined) return written;
     if (this.settings.isolation === Isolation.ReadCommitted) return this.calls.exec("KV", "range", request);
-    const name = key.toString("latin1");
-    const known = this.reads.get(name) ?? this.fetch(request);
-    this.reads.set(name, known);
-    return await known;
+    return await getOrCreate(this.reads, key.toString("latin1"), () => this.fetch(request));
   }
 
   private async fetch(request: IRangeRequest): Promise<IRangeResponse> {
