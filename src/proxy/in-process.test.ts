@@ -81,3 +81,21 @@ test("a cancelled lock ends only with its cleanup, which is given up after 30 s"
   await until(() => fail.mock.calls.length > 0 && txns[0].cancelled, "the end of the cleanup");
   expect(txns.length).toBe(1);
 });
+
+test("responses that become ready together reach a client over many event-loop iterations", async () => {
+  const count = 1000;
+  const ranges: ServerCall[] = [];
+  server.register("etcdserverpb.KV", "Range", "unary", (call) => void ranges.push(call));
+  await clients.withClient({}, async (client) => {
+    let received = 0;
+    const gets = Array.from({ length: count }, () => client.kv.get("k").then(() => received++));
+    await until(() => ranges.length === count, "the ranges");
+    for (const call of ranges) call.reply(new Uint8Array(0));
+    while (received < count) {
+      const before = received;
+      await turns(1);
+      expect(received - before).toBeLessThan(count / 4);
+    }
+    await Promise.all(gets);
+  });
+});

@@ -9,6 +9,11 @@ import type { CallSource, WithClient } from "./call.js";
 
 /** How long a client is kept after its caller's last call, for the next one. */
 const IDLE_MS = 1000;
+/**
+ * One confirmed read can release the responses for thousands of waiters, and each of them then makes its next
+ * call. So a client receives about 60 responses in one event-loop iteration.
+ */
+const BYTES_PER_TURN = 8 * 1024;
 
 /**
  * Returns a connector that always connects to `server`, ignoring the endpoint.
@@ -82,7 +87,8 @@ export class InProcessClients {
     const known = this.deputies.get(connection);
     if (known !== undefined) return known;
     const own = { via: this.via, remote, commonName: origin?.commonName ?? commonName };
-    const connector = inProcessConnector(this.server, commonName, own);
+    const caller = { commonName, origin: own, bytesPerTurn: BYTES_PER_TURN };
+    const connector = rpcConnector(() => connectInProcess(this.server, caller));
     const client = new Client({ endpoints: ["in-process:1"], connector });
     const deputy = { client, connection, calls: 0, idleTimer: undefined };
     this.deputies.set(connection, deputy);

@@ -18,6 +18,8 @@ export interface Caller {
   readonly commonName?: string | undefined;
   /** On whose behalf the calls are made. */
   readonly origin?: CallOrigin | undefined;
+  /** The most that the client receives in one event-loop iteration. By default there is no limit. */
+  readonly bytesPerTurn?: number | undefined;
 }
 
 /** The client's end of a connection, which knows the server's end. */
@@ -41,13 +43,15 @@ class MemorySocket extends Duplex {
   readonly remoteAddress: string | undefined;
   readonly remotePort: number | undefined;
   peer: MemorySocket | undefined;
+  private readonly bytesPerTurn: number;
   /** Resumes the writer that has filled this end's buffer. */
   private readMore: (() => void) | undefined;
 
-  constructor({ remoteAddress, remotePort }: Caller) {
+  constructor({ remoteAddress, remotePort, bytesPerTurn = Number.POSITIVE_INFINITY }: Caller) {
     super();
     this.remoteAddress = remoteAddress;
     this.remotePort = remotePort;
+    this.bytesPerTurn = bytesPerTurn;
   }
 
   setNoDelay(): this {
@@ -68,11 +72,18 @@ class MemorySocket extends Duplex {
    * reader must not call back into the writer during a write.
    */
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {
-    const copy = Buffer.from(chunk);
+    this.deliver(Buffer.from(chunk), done);
+  }
+
+  private deliver(bytes: Buffer, done: () => void): void {
+    const piece = bytes.subarray(0, this.bytesPerTurn);
+    const next =
+      piece.length === bytes.length ? done : () => this.deliver(bytes.subarray(piece.length), done);
     NODE_CLOCK.setNext(() => {
       const { peer } = this;
-      if (peer === undefined || peer.destroyed || peer.readableEnded || peer.push(copy)) done();
-      else peer.readMore = done;
+      if (peer === undefined || peer.destroyed || peer.readableEnded) done();
+      else if (peer.push(piece)) next();
+      else peer.readMore = next;
     });
   }
 
