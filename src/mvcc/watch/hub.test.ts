@@ -60,6 +60,17 @@ test("a live watcher that falls behind gets no response above 4 MiB", () => {
   expect(Math.max(...responses.map(({ size }) => size))).toBeLessThan(4 << 20);
 });
 
+test("small writes leave the waiting progress requests to the steps of a backlog", () => {
+  const { hub, watch, put } = setUp();
+  const streams = Array.from({ length: FAN_OUT_STEP_RESPONSES + 1 }, () => watch());
+  put(1, 1);
+  for (const stream of streams.slice(-10)) stream.requestProgress();
+  put(10, 1);
+  expect([hub.progressRequests.size, hub.pendingEvents]).toEqual([10, 0]);
+  while (hub.hasBacklog) hub.deliverStep(false);
+  expect(hub.pendingEvents).toBe(11 * streams.length);
+});
+
 test("a key with very many watchers is served in steps, which delay no other watcher", () => {
   const { hub, watch, put, read } = setUp();
   const last = Array.from({ length: FAN_OUT_STEP_RESPONSES + 1 }, () => watch()).at(-1)!;

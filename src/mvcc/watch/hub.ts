@@ -161,6 +161,7 @@ export class WatchHub implements EventSink {
       if (this.isGathering) {
         this.fanOut.discard(batch.revision);
         this.endGathering();
+        this.serveProgressRequests();
       }
     }
   }
@@ -189,18 +190,18 @@ export class WatchHub implements EventSink {
       this.requeueFrom(batch.revision);
     }
     this.endGathering();
+    // If large revisions follow each other, `deliverStep` may never run between them.
+    if (start > 0) this.serveProgressRequests();
     if (fanOut.isFull || isLarge(batch.events)) this.flush();
     return length;
   }
 
   private endGathering(): void {
-    const { catchUp, latecomers, progressRequests } = this;
+    const { catchUp, latecomers } = this;
     this.isGathering = false;
-    if (latecomers.size + progressRequests.size > 0) {
-      for (const late of latecomers) if (late.synced && late.cursor <= this.revision) catchUp.add(late);
-      latecomers.clear();
-      this.serveProgressRequests();
-    }
+    if (latecomers.size === 0) return;
+    for (const late of latecomers) if (late.synced && late.cursor <= this.revision) catchUp.add(late);
+    latecomers.clear();
   }
 
   /** While there are backlogs, it serves only one stream, because that can take a whole step. */
