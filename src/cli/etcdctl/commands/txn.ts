@@ -101,7 +101,7 @@ function parseCompare(line: string): Compare {
   const [key, value] = [quotedKey, quotedValue].map((quoted) => (quoted ? unquote(quoted) : undefined));
   if (key === undefined || value === undefined) {
     // The message shows the parts before the first error.
-    const got = key === undefined ? `${target}("")  ""` : `${target}(${quoteText(key)}) ${operator} ""`;
+    const got = `${target}(${quoteText(key ?? "")}) ${key === undefined ? "" : operator} ""`;
     throw badInput(`malformed comparison: ${line}; got ${got}`);
   }
   if (!isOperator(operator)) throw badInput(`malformed comparison: ${line} (unknown operator ${operator})`);
