@@ -192,7 +192,7 @@ export class Etcd {
     return this.clients.create({
       ...config,
       endpoints: ["in-process:1"],
-      connector: inProcessConnector(this.rpc, undefined, { via: "embedded" }),
+      connector: inProcessConnector(this.rpc, { origin: { via: "embedded" } }),
     });
   }
 

@@ -4,7 +4,7 @@
 import type { Timer } from "#base";
 import { BACKGROUND_CLOCK } from "#base";
 import { Client, type Connector, rpcConnector } from "#client";
-import { type CallOrigin, connectInProcess, type RpcServer } from "#rpc";
+import { type Caller, connectInProcess, type RpcServer } from "#rpc";
 import type { CallSource, WithClient } from "./call.js";
 
 /** How long a client is kept after its caller's last call, for the next one. */
@@ -15,13 +15,9 @@ const IDLE_MS = 1000;
  */
 const BYTES_PER_TURN = 8 * 1024;
 
-/**
- * Returns a connector that always connects to `server`, ignoring the endpoint.
- * @param commonName the user to authenticate as, as if by a client certificate
- * @param origin on whose behalf the calls are made
- */
-export function inProcessConnector(server: RpcServer, commonName?: string, origin?: CallOrigin): Connector {
-  return rpcConnector(() => connectInProcess(server, { commonName, origin }));
+/** Returns a connector that always connects to `server`, ignoring the endpoint. */
+export function inProcessConnector(server: RpcServer, caller?: Caller): Connector {
+  return rpcConnector(() => connectInProcess(server, caller));
 }
 
 /** A client that makes calls for one connection. */
@@ -88,7 +84,7 @@ export class InProcessClients {
     if (known !== undefined) return known;
     const own = { via: this.via, remote, commonName: origin?.commonName ?? commonName };
     const caller = { commonName, origin: own, bytesPerTurn: BYTES_PER_TURN };
-    const connector = rpcConnector(() => connectInProcess(this.server, caller));
+    const connector = inProcessConnector(this.server, caller);
     const client = new Client({ endpoints: ["in-process:1"], connector });
     const deputy = { client, connection, calls: 0, idleTimer: undefined };
     this.deputies.set(connection, deputy);
