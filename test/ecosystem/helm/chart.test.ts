@@ -186,6 +186,15 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     expect(container.livenessProbe.httpGet.path).toBe("/livez");
   });
 
+  test("a pod is not ready before minReadySeconds, unless the cluster has no quorum without it", async () => {
+    const [two, three] = await Promise.all(
+      ["replicas=2", "replicas=3"].map(async (values) => (await render(values))["StatefulSet/db-etcd"].spec),
+    );
+    expect(two.template.spec.containers[0].readinessProbe.initialDelaySeconds).toBeUndefined();
+    const { initialDelaySeconds } = three.template.spec.containers[0].readinessProbe;
+    expect(initialDelaySeconds).toBeGreaterThanOrEqual(three.minReadySeconds);
+  });
+
   test("only a survivor is restarted while it is not ready, and a former budget is removed", async () => {
     const budgetOf = async (values: string): Promise<unknown> =>
       (await render(values))["StatefulSet/db-etcd"].spec.updateStrategy.rollingUpdate.maxUnavailable;

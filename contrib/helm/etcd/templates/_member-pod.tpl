@@ -157,6 +157,10 @@ spec:
       # A pod whose disk hangs is not ready, so that a drain or a rollout stops no other member.
       readinessProbe:
         httpGet: {port: metrics, path: "/readyz?exclude=listed&include=disk"}
+        {{- if ge (int .Values.replicas) 3 }}
+        # A pod that becomes ready sooner than minReadySeconds can stall the rollout of a shrink.
+        initialDelaySeconds: 5
+        {{- end }}
         periodSeconds: 2
         timeoutSeconds: 5
         failureThreshold: 3
