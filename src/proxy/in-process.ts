@@ -10,8 +10,8 @@ import type { CallSource, WithClient } from "./call.js";
 /** How long a client is kept after its caller's last call, for the next one. */
 const IDLE_MS = 1000;
 /**
- * One confirmed read can release the responses for thousands of waiters, and each of them then makes its next
- * call. So a client receives about 60 responses in one event-loop iteration.
+ * One confirmed read can release the responses for a thousand waiters, and each of them then makes its next
+ * call. So a client receives only this much in one event-loop iteration.
  */
 const BYTES_PER_TURN = 8 * 1024;
 
