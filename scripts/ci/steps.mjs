@@ -1,5 +1,6 @@
 // The steps of CI. They start in this order, each as soon as what it needs has passed and its cores are free.
 
+import { LAST_RELEASE } from "../last-release.mjs";
 import { commandOf } from "../suites.mjs";
 
 /**
@@ -49,7 +50,6 @@ const whole = (name, cores, options) => check(name, cores, commandOf(name, []), 
 const short = (name, cores, options) => check(name, cores, commandOf(name, ["--short"]), options);
 const against = (version) =>
   `REFERENCE_ETCD_BIN="$(scripts/reference-etcd-${version})"; export REFERENCE_ETCD_BIN`;
-const LAST_RELEASE = "091711aa";
 const releasedClients = (project) => commandOf("released-clients", [`--project=${project}`]);
 
 /** @type {readonly Step[]} */
@@ -67,7 +67,7 @@ export const STEPS = [
   // The manual's examples, those of the releases, and etcd's own suites listen on fixed ports.
   check("npm-test", 2, "npm test", { lock: "ports" }),
   check("mixed", 1.2, commandOf("mixed", [`--exclude=${UPGRADES}`])),
-  check("last-released-client", 0.8, releasedClients(LAST_RELEASE), { lock: "ports" }),
+  check("last-released-client", 0.8, releasedClients(LAST_RELEASE.commit), { lock: "ports" }),
   // etcd 3.7 applies fewer kinds of log entries than 3.5, and has `etcdutl hashkv`.
   check(
     "newer-etcd",
@@ -108,7 +108,7 @@ export const STEPS = [
   whole("languages", 1.5, { when: 2 }),
   whole("takeover", 1, { when: 2 }),
   short("reproducible", 1, { when: 2, onSystemNode: true }),
-  check("older-released-clients", 1.2, releasedClients(`!${LAST_RELEASE}`), {
+  check("older-released-clients", 1.2, releasedClients(`!${LAST_RELEASE.commit}`), {
     when: 3,
     lock: "ports",
     onSystemNode: true,

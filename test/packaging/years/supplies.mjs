@@ -8,9 +8,9 @@ import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
+import { LAST_RELEASE } from "../../../scripts/last-release.mjs";
 import { buildRelease, ROOT } from "../../compatibility/releases/checkout.ts";
 
-export const LAST_RELEASE = { commit: "091711aa", build: "0.8.0+091711aaa2" };
 /** Debian's Patroni asks for the member list before it logs in, so it cannot discover members under RBAC. */
 const PATRONI = "4.1.6";
 const CACHE = join(ROOT, ".cache/years");
