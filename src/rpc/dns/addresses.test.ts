@@ -3,7 +3,7 @@
 
 import type { LookupAddress } from "node:dns";
 import { beforeEach, expect, test } from "vitest";
-import { ManualClock } from "#testing";
+import { ManualClock, turns } from "#testing";
 import { AddressBook, askNetwork } from "./addresses.js";
 
 const OLD = [{ address: "10.0.0.1", family: 4 }];
@@ -116,4 +116,43 @@ test("sockets get the addresses of the family that they ask for", async () => {
   expect(await lookup({})).toEqual([null, "fd00::2", 6]);
   expect(await lookup({ family: 4 })).toEqual([null, "10.0.0.2", 4]);
   expect(await lookup({ family: "IPv6", all: true })).toEqual([null, [NEW[0]]]);
+});
+
+test("a socket gets the error of a failed lookup, and ENOTFOUND if no address is of its family", async () => {
+  const lookup = () => new Promise((resolve) => book.lookup("a", { family: 6 }, (...all) => resolve(all)));
+  const error = new Error("EAI_AGAIN");
+  const failed = lookup();
+  asked[0].fail(error);
+  expect(await failed).toEqual([error, ""]);
+  const unsuitable = lookup();
+  asked[1].answer(OLD);
+  expect(await unsuitable).toMatchObject([
+    { message: "getaddrinfo ENOTFOUND a", code: "ENOTFOUND", syscall: "getaddrinfo" },
+    "",
+  ]);
+});
+
+test("a quick lookup leaves no timer behind", async () => {
+  const found = book.find("a");
+  asked[0].answer(OLD);
+  await found;
+  await turns(1);
+  expect(clock.pending).toBe(0);
+});
+
+test("a thousand names are remembered, and the oldest one makes room for the next", () => {
+  for (let i = 0; i < 1000; i++) void book.find(`host${i}`);
+  for (const name of ["host0", "another", "host1", "host0"]) void book.find(name);
+  expect(asked.slice(1000).map(({ name }) => name)).toEqual(["another", "host0"]);
+});
+
+test("an empty response continues the search, and IPv4 addresses come before IPv6 addresses", async () => {
+  const resolver = {
+    resolve4: async (name: string) => (name === "etcd" ? ["10.0.0.7"] : []),
+    resolve6: async (name: string) => (name === "etcd" ? ["fd00::7"] : []),
+  } as unknown as Parameters<typeof askNetwork>[2];
+  expect(await askNetwork("etcd", "search svc.local", resolver)).toEqual([
+    { address: "10.0.0.7", family: 4 },
+    { address: "fd00::7", family: 6 },
+  ]);
 });

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { namesInHostsFile } from "./hosts-file.js";
+import { canonicalAddress, namesInHostsFile, readHostsFile } from "./hosts-file.js";
+import { useSystemFiles } from "./testkit.js";
 
 const HOSTS = `\uFEFF10.9.0.1 m1.etcd.example m1
 # 10.9.0.2 commented.example
@@ -25,4 +26,20 @@ test.each([
   ["10.9.0.8", []],
 ])("the names of %s are %j", (address, names) => {
   expect(namesInHostsFile(address, HOSTS)).toEqual(names);
+});
+
+test("any amount of white space separates the names", () => {
+  expect(namesInHostsFile("10.9.0.1", "10.9.0.1 \t a   b")).toEqual(["a", "b"]);
+});
+
+test("an IPv6 address that only ends like an IPv4-mapped one stays an IPv6 address", () => {
+  expect(canonicalAddress("fd00::ffff:10.9.0.5")).toBe("fd00::ffff:a09:5");
+});
+
+test.each([
+  [{ "/etc/hosts": "10.9.0.1 m1" }, "10.9.0.1 m1"],
+  [{}, ""],
+])("with the files %j, the hosts file is %j", (files, text) => {
+  useSystemFiles(files);
+  expect(readHostsFile()).toBe(text);
 });

@@ -1,7 +1,8 @@
 // Tests which names are tried for a name, and in which order, under each form of resolv.conf.
 
 import { expect, test } from "vitest";
-import { searchedNames } from "./search-list.js";
+import { resolverConfig, searchedNames } from "./search-list.js";
+import { useSystemFiles } from "./testkit.js";
 
 test.each([
   ["a", "", ["a"]],
@@ -15,4 +16,12 @@ test.each([
   ["a.b", "search x\n# ndots:5", ["a.b", "a.b.x"]],
 ])("%s with the configuration %j is looked up as %j", (name, config, names) => {
   expect(searchedNames(name, config)).toEqual(names);
+});
+
+test.each([
+  [{ "/etc/resolv.conf": "search x" }, "search x"],
+  [{}, ""],
+])("with the files %j, the resolver's configuration is %j", (files, text) => {
+  useSystemFiles(files);
+  expect(resolverConfig()).toBe(text);
 });

@@ -50,7 +50,14 @@ test("the check only warns if a client no longer consults the replaced verifyErr
   const original = Object.getOwnPropertyDescriptor(prototype, "verifyError")!;
   Object.defineProperty(prototype, "verifyError", { get: () => original.value, set: () => {} });
   try {
-    expect(await warningsOfCheck()).toEqual([expect.stringContaining("OpenSSL's rules only")]);
+    const warn = vi.fn();
+    await checkTlsInternals(Object.assign(Object.create(SILENT), { warn }));
+    expect(warn.mock.calls).toEqual([
+      [
+        "this version of Node verifies server certificates by OpenSSL's rules only",
+        { node: process.version, effect: "a few certificate chains that Go etcd accepts are rejected" },
+      ],
+    ]);
   } finally {
     Object.defineProperty(prototype, "verifyError", original);
   }

@@ -1,7 +1,7 @@
 // Tests the translation of Node's TLS errors. tls.test.ts provokes the common ones with real handshakes.
 
 import { expect, test } from "vitest";
-import { certificateFault, explainTlsError, NOT_VERIFIED } from "./tls-errors.js";
+import { certificateFault, explainTlsError, NOT_VERIFIED, rejectionText } from "./tls-errors.js";
 
 const errorOf = (code: string | undefined, message = "text"): Error =>
   Object.assign(new Error(message), { code });
@@ -59,4 +59,29 @@ test("the fault of a certificate is its code, or its text if the code says nothi
     certificateFault(errorOf(code)),
   );
   expect(faults).toEqual(["CERT_HAS_EXPIRED", "text", "text"]);
+});
+
+test.each([undefined, {}])("a wrong name is explained if the certificate is %j", (cert) => {
+  const error = Object.assign(errorOf("ERR_TLS_CERT_ALTNAME_INVALID"), { host: "b.test", cert });
+  expect(explainTlsError(error)?.reason).toBe(
+    "the server's certificate is valid for no name, not for b.test",
+  );
+});
+
+test("an alert that only begins like a bad certificate does not ask for a client certificate", () => {
+  const code = "ERR_SSL_TLSV1_BAD_CERTIFICATE_STATUS_RESPONSE";
+  expect(explainTlsError(errorOf(code, "SSL alert number 113"))?.kind).toBeUndefined();
+});
+
+test.each([
+  ["sslv3 alert certificate expired", "remote error: tls: expired certificate"],
+  ["sslv3 alert certificate unknown", "remote error: tls: unknown certificate"],
+  ["sslv3 alert bad certificate", "remote error: tls: bad certificate"],
+  ["bad key share", "tls: bad key share"],
+])("a server logs OpenSSL's reason %j as %j", (reason, text) => {
+  expect(rejectionText(new Error(`806C:error:0A000418:SSL routines:read:${reason}:record.c:1:`))).toBe(text);
+});
+
+test("a server logs an error that is not OpenSSL's as it is", () => {
+  expect(rejectionText(new Error("read ECONNRESET"))).toBe("read ECONNRESET");
 });

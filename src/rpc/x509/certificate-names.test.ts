@@ -3,10 +3,22 @@
 
 import { execFileSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
-import { expect, test } from "vitest";
+import type { Socket } from "node:net";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Authority } from "../../../test/e2e/client/certificates.js";
 import { have } from "../../../test/support/needs.js";
-import { addressMismatch, commonNameIn, isValidFor, namesOf } from "./certificate-names.js";
+import { ADDRESSES } from "../dns/addresses.js";
+import { useSystemFiles } from "../dns/testkit.js";
+import {
+  addressMismatch,
+  commonNameIn,
+  commonNameOf,
+  isValidFor,
+  namesOf,
+  noteCommonName,
+  SYSTEM_RESOLVER,
+} from "./certificate-names.js";
+import { issue as build } from "./testkit.js";
 
 test.runIf(have("openssl")).each([
   ["/O=system:masters/CN=kube-apiserver", "kube-apiserver"],
@@ -69,3 +81,51 @@ test.each([
     expect(await addressMismatch(await issue(dns, ips), "::ffff:192.0.2.1", resolver)).toBe(error);
   },
 );
+
+test("a peer at an address that is not listed is rejected if the lookup of its name fails", async () => {
+  const fail = () => Promise.reject(new Error("no such host"));
+  const certificate = await issue(["a.test"], ["192.0.2.2"]);
+  expect(await addressMismatch(certificate, "192.0.2.1", { reverse: fail, lookup: fail })).toBe(
+    'tls: "192.0.2.1" does not match any of DNSNames ["a.test"]',
+  );
+});
+
+test.each([
+  [[], ""],
+  [["first, 1", "second, 2", "last, 3"], "last, 3"],
+])("a subject with the common names %j is called %j", (name, expected) => {
+  expect(commonNameIn(build({ name }).certificate)).toBe(expected);
+});
+
+const [alice, bob] = ["alice", "bob"].map((name) => build({ name }).certificate);
+
+test.each([
+  ["a verified certificate", "alice", { authorized: true, getPeerX509Certificate: () => alice }],
+  ["an unverified certificate", undefined, { authorized: false, getPeerX509Certificate: () => alice }],
+  ["no certificate", undefined, { authorized: true, getPeerX509Certificate: () => undefined }],
+  ["no TLS", undefined, {}],
+])("the common name of a client with %s is %s", (_, name, socket) => {
+  expect(commonNameOf(socket as Socket)).toBe(name);
+});
+
+test("a noted common name counts only once the certificate is verified", () => {
+  const socket = { authorized: false } as Socket & { authorized: boolean };
+  noteCommonName(socket, bob);
+  expect(commonNameOf(socket)).toBeUndefined();
+  socket.authorized = true;
+  expect(commonNameOf(socket)).toBe("bob");
+});
+
+test("the system's resolver looks names up in the address book of the process", async () => {
+  const find = vi.spyOn(ADDRESSES, "find").mockResolvedValue([{ address: "192.0.2.1", family: 4 }]);
+  onTestFinished(() => find.mockRestore());
+  expect(await SYSTEM_RESOLVER.lookup("a.test")).toEqual(["192.0.2.1"]);
+  expect(find.mock.calls).toEqual([["a.test"]]);
+});
+
+test("the system's resolver asks DNS only about addresses that the hosts file does not list", async () => {
+  // Text that is not an address makes Node's reverse lookup fail before it sends a query.
+  useSystemFiles({ "/etc/hosts": "listed m1.test" });
+  expect(await SYSTEM_RESOLVER.reverse("listed")).toEqual(["m1.test"]);
+  await expect(SYSTEM_RESOLVER.reverse("unlisted")).rejects.toMatchObject({ code: "EINVAL" });
+});

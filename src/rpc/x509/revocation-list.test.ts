@@ -1,7 +1,7 @@
 // Tests that revoked serial numbers are found in every layout of a CRL, and that damaged DER is rejected.
 
 import { expect, test } from "vitest";
-import { revokedSerials } from "./revocation-list.js";
+import { plainSerial, revokedSerials } from "./revocation-list.js";
 
 /** A DER sequence of short elements. All of them are in hex. */
 function sequence(...elements: string[]): string {
@@ -54,3 +54,16 @@ test.each([
 ])("a file that %s is rejected", (_what, hex) => {
   expect(() => revokedSerials(Buffer.from(hex, "hex"))).toThrow("x509: malformed crl");
 });
+
+test("only the leading zeros of a serial number are dropped", () => {
+  expect(["00A0B0", "100", "00"].map(plainSerial)).toEqual(["a0b0", "100", "0"]);
+});
+
+test.each([sequence(sequence()), sequence(sequence(EMPTY, EMPTY))])(
+  "the error for the incomplete list %s has the reason as its cause",
+  (hex) => {
+    expect(() => revokedSerials(Buffer.from(hex, "hex"))).toThrow(
+      expect.objectContaining({ cause: new Error("no list of certificates") }),
+    );
+  },
+);
