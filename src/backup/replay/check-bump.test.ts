@@ -1,6 +1,6 @@
 // Tests the amounts that --bump-revision needs after an earlier restore, whose cluster has left an archive.
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -8,6 +8,29 @@ import { basePath } from "../archive/names.js";
 import { backupName } from "../backup-files.js";
 import { backupLabelPath, historyLabelPath } from "../labels.js";
 import { checkBump } from "./check-bump.js";
+import {
+  addNames,
+  newDirectory,
+  orMessage,
+  record,
+  SPOILED_TEXT,
+  spoil,
+  stripHash,
+} from "./testing/locations.js";
+import {
+  A,
+  archive,
+  B,
+  backupAt,
+  C,
+  ID_A,
+  ID_B,
+  ID_C,
+  inventoryWith,
+  labeled,
+  MINUTE,
+  origin,
+} from "./testing/names.js";
 import { Recording } from "./testkit.js";
 
 type Bump = Parameters<typeof checkBump>[0];
@@ -98,4 +121,130 @@ test("without an archive, the bump must pass the later full backups of the same 
   // The newest backup needs no evidence, so it does not matter that the others cannot be read.
   for (const name of recording.backups) writeFileSync(join(location, name), "corrupt");
   expect(await restore(2, 1)).toBe(1);
+});
+
+const DEFAULTS = { revision: REVISION, bumpRevision: 50, newClusterId: "c", memberCount: 1, isPinned: false };
+
+/** Returns the amount or the error, and then the warnings. */
+async function outcomeOf(file: string, request: Partial<Bump>, listed?: string[]): Promise<unknown[]> {
+  const warnings: string[] = [];
+  const bump = { ...DEFAULTS, file, scratchParent: tmpdir(), warn: (text: string) => warnings.push(text) };
+  const amount = await orMessage(
+    checkBump({ ...bump, ...request }, listed && (await inventoryWith(...listed))),
+  );
+  return [amount, ...warnings];
+}
+
+/** Checks a restore of the backup of minute 1 beside other files, by their names alone. */
+function outcomeBeside(names: string[], request: Partial<Bump> = {}, nowMs = 1e9): Promise<unknown[]> {
+  const now = vi.spyOn(Date, "now").mockReturnValue(nowMs);
+  const outcome = outcomeOf(`memory/${backupAt(1)}`, request, [backupAt(1), ...names]);
+  return outcome.finally(() => now.mockRestore());
+}
+
+function problem(seen: number | string, amount: number, bumped = 150): string {
+  return (
+    `--bump-revision 50 leads to revision ${bumped}, but the backups show that clients have seen revision ${seen}: ` +
+    `restore every member with --bump-revision ${amount}`
+  );
+}
+
+const RESTORED = [labeled(backupAt(1), ID_A)[1], origin(ID_B, "restore", [ID_A])];
+const UPGRADED = [...archive(C, [400], "", "d"), origin(ID_C, "upgrade", [], "d")];
+
+// biome-ignore format: a table, one case a line
+test.each<[string, string[], Partial<Bump>, unknown[]]>([
+  ["the highest revision of all archives", [...archive(A, [200]), ...archive(B, [160, 300], "161-170")], {}, [problem(300, 250)]],
+  ["the margin after a restored cluster", [...RESTORED, ...archive(B, [150])], {}, [problem("150, and may have seen later ones", 100)]],
+  ["a margin that is larger than the amount", [...RESTORED, ...archive(B, [10_100])], {}, [problem(10_100, 10_100)]],
+  ["a margin of at most ten million", [...RESTORED, ...archive(B, [[9, 5e9, 9]])], {}, [problem(5e9, 5e9 + 1e7 - REVISION)]],
+  ["only a warning for a cluster that may be unrelated", UPGRADED, {}, [50, `${problem(400, 350)}, unless cluster d has other clients`]],
+  ["an error if that cluster has the new cluster's ID", UPGRADED, { newClusterId: "d" }, [problem(400, 350)]],
+  ["an error if it has the backup's cluster ID", [...archive(C, [400]), origin(ID_C, "upgrade")], { newClusterId: "e" }, [problem(400, 350)]],
+  ["an error if it shares the backup's history", [...UPGRADED, labeled(backupAt(1), ID_C)[1]], {}, [problem(400, 350)]],
+  ["an error if no label shows its origin", archive(C, [400], "", "d"), {}, [problem(400, 350)]],
+  ["a warning for a backup in an unknown format", [`${backupAt(9)}.zst`], {}, [50, `--bump-revision is not checked against ${backupAt(9)}.zst: it is in an unknown format`]],
+])("the check of an amount gives %s", async (_, names, request, expected) => {
+  expect(await outcomeBeside(names, request)).toEqual(expected);
+});
+
+const JOINS = [
+  50,
+  `${problem(200, 150)}, unless this member joins others that were restored with the same arguments`,
+];
+const UNPINNED = [
+  `${problem(200, 150)}. To join members that are already restored, use the arguments that their restore printed`,
+];
+const OTHERS = archive(B, [150], "151-200");
+
+// biome-ignore format: a table, one case a line
+test.each<[string, string[], Partial<Bump>, number, unknown[]]>([
+  ["may join if their archive is two minutes old", OTHERS, {}, 2 * MINUTE, JOINS],
+  ["must name one state if it is older", OTHERS, {}, 2 * MINUTE + 1, UNPINNED],
+  ["may then join with such arguments", OTHERS, { isPinned: true }, 2 * MINUTE + 1, JOINS],
+  ["may join if only an earlier archive has stopped", [...archive(A, [160]), ...OTHERS], {}, 0, JOINS],
+  ["is rejected if the others cannot be a quorum", OTHERS, { memberCount: 2 }, 0, [problem(200, 150)]],
+  ["is rejected if they have another cluster ID", OTHERS, { newClusterId: "d" }, 0, [problem(200, 150)]],
+  ["is rejected if any archive begins below the bumped revision", [...archive(A, [149], "150-160"), ...OTHERS], {}, 0, [problem(200, 150)]],
+])("a member whose peers may already be running %s", async (_, names, request, ageMs, expected) => {
+  expect(await outcomeBeside(names, { memberCount: 3, ...request }, 200 * MINUTE + ageMs)).toEqual(expected);
+});
+
+test.each([
+  ["100 for each millisecond since 2025", 1000, 100_000 - REVISION],
+  ["a billion if the backup has reached that", 1, 1e9],
+])("--auto-bump adds up to %s", async (_, sinceMs, expected) => {
+  const request = { bumpRevision: 0, autoBump: true };
+  expect(await outcomeBeside([], request, Date.parse("2025-01-01T00:00:00Z") + sinceMs)).toEqual([expected]);
+});
+
+test.each([
+  ["has another name", "s3://bucket/snapshot.db"],
+  ["is not listed", `s3://bucket/${backupAt(2)}`],
+])("a file that %s is not compared with the backups beside it", async (_, file) => {
+  expect(await outcomeOf(file, {}, [backupAt(1), ...OTHERS])).toEqual([50]);
+});
+
+test("a symbolic link is checked as the backup that it stands for, unlike a copy", async () => {
+  const [location, elsewhere] = [newDirectory(), newDirectory()];
+  addNames(location, backupAt(1), "copy.db", ...OTHERS);
+  symlinkSync(join(location, backupAt(1)), join(elsewhere, "latest.db"));
+  expect(await outcomeOf(join(elsewhere, "latest.db"), {})).toEqual([problem(200, 150)]);
+  expect(await outcomeOf(join(location, "copy.db"), {})).toEqual([50]);
+});
+
+test.each([
+  ["a file", "latest.db", (file: string) => `the location of ${file}`],
+  ["a location", backupAt(1), dirname],
+])("%s that cannot be examined only causes a warning", async (_, name, evidenceOf) => {
+  const file = join(newDirectory(), "missing", name);
+  const warning = `--bump-revision is not checked against ${evidenceOf(file)}: `;
+  expect(await outcomeOf(file, {})).toEqual([50, expect.stringContaining(warning)]);
+});
+
+test("a later backup that cannot be verified gives way to the one before it", async () => {
+  const { location, backups } = await record("put lone put put lone put lone");
+  const file = stripHash(location, backups[2]);
+  expect(await outcomeOf(join(location, backups[0]), { revision: 2, bumpRevision: 1 })).toEqual([
+    expect.stringContaining("clients have seen revision 4:"),
+    `--bump-revision is not checked against ${backups[2]}: cannot use the backup ${file}: ${SPOILED_TEXT}`,
+  ]);
+});
+
+test("a restore to an earlier revision of a backup must pass that backup's own last revision", async () => {
+  const { location, backups } = await record("put lone put put lone");
+  const [file, request] = [join(location, backups[1]), { revision: 2, bumpRevision: 1, isRewound: true }];
+  expect(await outcomeOf(file, request)).toEqual([expect.stringContaining("clients have seen revision 4:")]);
+  // An older backup is no evidence, even if the file cannot be read again.
+  for (const name of backups) spoil(location, name);
+  expect(await outcomeOf(file, request)).toEqual([1, expect.stringContaining(`against ${backups[1]}:`)]);
+});
+
+test("the age of a full backup does not show that the other members have stopped", async () => {
+  const { location, backups } = await record("put lone put compact put lone");
+  const request = { revision: 2, bumpRevision: 1, memberCount: 3 };
+  expect(await outcomeOf(join(location, backups[0]), request)).toEqual([
+    1,
+    expect.stringContaining("unless this member joins others"),
+  ]);
 });

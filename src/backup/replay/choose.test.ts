@@ -3,9 +3,6 @@
 
 import { expect, test } from "vitest";
 import { formatTime } from "#base";
-import { MemoryStore } from "../../sim/recovery/memory-store.js";
-import { basePath, segmentPath } from "../archive/names.js";
-import { backupName } from "../backup-files.js";
 import { historyLabelPath } from "../labels.js";
 import {
   baseFor,
@@ -17,42 +14,24 @@ import {
   unavailable,
 } from "./choose.js";
 import { newestArguments } from "./database-at.js";
-import { type Inventory, loadInventory } from "./inventory.js";
 import { type Route, rebased, routeAfter } from "./route.js";
+import {
+  A,
+  archive,
+  B,
+  backupAt,
+  ID_A,
+  ID_B,
+  inventoryWith,
+  labeled,
+  MINUTE,
+  origin,
+  pointAt,
+  timeAt,
+} from "./testing/names.js";
 import type { RestorePoint } from "./types.js";
 
-const MINUTE = 60_000;
 const NOW_MS = 1000 * MINUTE;
-const [A, B] = ["000001-new-aaaaaaaa", "000002-new-bbbbbbbb"];
-const [ID_A, ID_B] = ["a", "b"].map((letter) => letter.repeat(16));
-
-const backupAt = (minute: number, clusterId = "c"): string => backupName(clusterId, minute * MINUTE);
-const pointAt = (minute: number): string => `revision ${minute} at ${formatTime(minute * MINUTE)}`;
-
-/** @param segments each is FIRST-LAST */
-function archive(id: string, bases: number[], segments: string, clusterId = "c"): string[] {
-  const directory = `archive-${clusterId}/${id}`;
-  const at = (index: number) => ({ index, revision: index, timeMs: index * MINUTE });
-  return [
-    ...bases.map((index) => backupAt(index, clusterId)),
-    ...bases.map((index) => basePath(directory, { ...at(index), name: backupAt(index, clusterId) })),
-    ...segments.split(" ").map((text, sequence) => {
-      const [first, last] = text.split("-").map(Number);
-      return segmentPath(directory, {
-        ...at(last),
-        sequence,
-        first,
-        last,
-        checksum: "0".repeat(16),
-        writer: "1",
-      });
-    }),
-  ];
-}
-
-function inventoryWith(...names: string[]): Promise<Inventory> {
-  return loadInventory(new MemoryStore(new Map(names.map((name) => [name, new Uint8Array(20_000)]))));
-}
 
 /** The spans are 10 to 30, 40 to 50, and 60 to 70. */
 const GAPPED = archive(A, [10, 20, 40, 60], "11-15 16-20 21-25 26-30 41-50 61-70");
@@ -164,6 +143,7 @@ test("a reused revision is ambiguous, except for a running cluster, which means 
 test.each<[string, Selection, string[]]>([
   ["nothing", {}, [backupAt(50, "d"), backupAt(20), backupAt(10)]],
   ["a cluster ID in any spelling", { clusterId: "0x00D" }, [backupAt(50, "d")]],
+  ["a cluster ID with leading zeros", { clusterId: "00d" }, [backupAt(50, "d")]],
   ["a history ID", { history: ID_A }, [backupAt(10)]],
   ["a directory", { history: B }, [backupAt(20)]],
   ["a running cluster", { running: { clusterId: "c", historyIds: [ID_A] } }, [backupAt(10)]],
@@ -186,6 +166,107 @@ test.each<[string, string[], Selection, RegExp]>([
 ])("a selection that leaves nothing says why if %s", async (_, names, selection, expected) => {
   const inventory = await inventoryWith(...names);
   expect(() => select(inventory, selection)).toThrow(expected);
+});
+
+// biome-ignore format: a table, one case a line
+test.each<[string, Selection]>([
+  ["a cluster ID", { clusterId: "c" }],
+  ["a history ID", { history: ID_A }],
+])("a selection by %s leaves out the others' backups in an unknown format", async (_, selection) => {
+  const [own, other] = [`${backupAt(6)}.zst`, `${backupAt(7, "d")}.zst`];
+  const all = await inventoryWith(...labeled(backupAt(5), ID_A), ...labeled(own, ID_A), other);
+  expect(select(all, selection).converted.map(({ name }) => name)).toEqual([own]);
+});
+
+test("an operator whose cluster has other data is told how to copy keys from the backups", async () => {
+  const inventory = await inventoryWith(...labeled(backupAt(5), ID_A));
+  expect(() => select(inventory, { running: { clusterId: "c", historyIds: [ID_B] } })).toThrow(
+    `the backups in memory are not of this cluster's data: they have the history ID ${ID_A}, and the cluster has ${ID_B}. ` +
+      'To copy keys from them, use "etcdctl export --from" and "etcdctl import"',
+  );
+});
+
+test("a revision is not taken for the time of a full backup", async () => {
+  expect(choose(await inventoryWith(backupAt(5)), { revision: 5 * MINUTE }, NOW_MS)).toBeUndefined();
+});
+
+test("a time is ambiguous if two clusters have saved a backup in that second", async () => {
+  const inventory = await inventoryWith(backupAt(5), backupAt(5, "d"));
+  const dates = `${timeAt(5)} to ${timeAt(5)}`;
+  expect(() => choose(inventory, { timeMs: 5 * MINUTE }, NOW_MS)).toThrow(
+    `the state at ${timeAt(5)} is ambiguous, because memory has it for several clusters, history IDs or archive directories: ` +
+      `choose --cluster-id c (cluster c, ${dates}) or --cluster-id d (cluster d, ${dates})`,
+  );
+});
+
+test.each<[string, number, RestorePoint, number]>([
+  ["a later span", 0, "newest", 20],
+  ["an earlier span", 1, { revision: 25 }, 40],
+])("the base for a point is never taken from %s", async (_, span, point, expected) => {
+  const [history] = (await inventoryWith(...GAPPED)).histories;
+  expect(baseFor({ history, span: history.spans[span] }, point).index).toBe(expected);
+});
+
+test("a base at the very end of a span is used for the newest state", async () => {
+  const choice = choose(await inventoryWith(...archive(A, [10, 20], "11-20")), "newest", NOW_MS);
+  expect(baseFor(choice as InHistory, "newest").index).toBe(20);
+});
+
+test("the span before a time is found by its date, and not by the order of the directories", async () => {
+  const inventory = await inventoryWith(...archive(A, [40], "41-50"), ...archive(B, [10], "11-20"));
+  expect(spanBefore(inventory, 60 * MINUTE)?.history.id).toBe(A);
+});
+
+const missing = (first: number, last: number): string =>
+  `the segments with the entries ${first} to ${last} are missing before FILE`;
+const inA = (minute: number): string => `${pointAt(minute)} (archive directory ${A})`;
+const withoutBase = (id: string): string => `the archive directory ${id} has no full backup yet`;
+
+// biome-ignore format: a table, one case a line
+test.each<[string, string[], number, string]>([
+  ["at the start of a gap", GAPPED, 30, `${missing(31, 40)}. The nearest points that can be restored are ${inA(10)} and ${inA(40)}`],
+  ["at the end of a gap", GAPPED, 40, `${missing(31, 40)}. The nearest points that can be restored are ${inA(30)} and ${inA(50)}`],
+  ["in archives without a base", [...archive(A, [], "1-5"), ...archive(B, [], "6-9")], 3, `${withoutBase(A)}; ${withoutBase(B)}`],
+  ["between an archive and an unopened backup", [...archive(A, [10], "11-20"), backupAt(30)], 25, `it is after the newest state. The nearest point that can be restored is ${inA(20)}`],
+])("the error for a revision %s names what is missing and the other points", async (_, names, revision, expected) => {
+  const { message } = unavailable(await inventoryWith(...names), { revision });
+  expect(message.replace(/\S+\.seg/g, "FILE")).toBe(`memory does not have revision ${revision}: ${expected}`);
+});
+
+// biome-ignore format: a table, one case a line
+test.each<[string, string[], object]>([
+  ["two directories end at the same time", [...archive(A, [10], "11-20"), ...archive(B, [[21, 21, 20]])], { history: { id: B } }],
+  ["an archive has no segment yet", archive(A, [10]), { span: { to: { index: 10 } } }],
+  ["an older directory precedes it", [...archive(A, [10], "11-20"), ...archive(B, [30], "31-40")], { history: { id: B } }],
+  ["a backup in an unknown format is not later", [...archive(A, [10], "11-20"), `${backupAt(20)}.zst`], { history: { id: A } }],
+  ["a backup is as old as an archive that ends in the future", [...archive(A, [[10, 10, 20]], "11-9000"), `${backupAt(20)}.gz`], { history: { id: A } }],
+])("the newest state is found if %s", async (_, names, expected) => {
+  expect(choose(await inventoryWith(...names), "newest", NOW_MS)).toMatchObject(expected);
+});
+
+const ROLLED_BACK = [...labeled(backupAt(5), ID_A, 90), ...labeled(backupAt(7), ID_A, 70)];
+
+// biome-ignore format: a table, one case a line
+test.each<[string, string[], string]>([
+  ["an earlier backup has more entries", ROLLED_BACK, "the newest state is ambiguous, because memory has backups that do not follow one another, as after a wrong clock or a disk that was rolled back: choose the file"],
+  ["a descendant is dated earlier too", [...ROLLED_BACK, ...labeled(backupAt(3), ID_B), origin(ID_B, "restore", [ID_A])], "has the backups of several clusters, history IDs or archive directories: choose"],
+  ["an earlier directory has more entries", [...archive(A, [[90, 90, 5]]), ...archive("000002-new-aaaaaaaa", [10]), origin(ID_A, "bootstrap")], "has backups that do not follow one another"],
+  ["an earlier backup in an unknown format has more entries", [...labeled(`${backupAt(5)}.zst`, ID_A, 90), ...labeled(backupAt(7), ID_A, 70)], `${backupAt(5)}.zst, is in an unknown format`],
+  ["a clock is wrong", [backupAt(5), backupAt(9000)], `the newest state in memory is not known, because a clock is wrong: it has files that are dated ${timeAt(9000)}. Choose`],
+])("the newest state is unknown if %s", async (_, names, expected) => {
+  const inventory = await inventoryWith(...names);
+  expect(() => choose(inventory, "newest", NOW_MS)).toThrow(expected);
+});
+
+test("an incomplete newest state is reported with the latest end of a span, if there is one", async () => {
+  const broken = archive(B, [30], "31-35 36-40 51-60");
+  const inventory = await inventoryWith(...archive(A, [10], "11-20"), ...broken);
+  expect(() => choose(inventory, "newest", NOW_MS)).toThrow(
+    `the newest state in memory is incomplete: the segments with the entries 41 to 50 are missing before ${broken.at(-1)}. ` +
+      `The newest point that can be restored is ${pointAt(40)}: ask for that revision, with --history ${B}`,
+  );
+  const empty = await inventoryWith(...archive(A, [], "11-20"));
+  expect(() => choose(empty, "newest", NOW_MS)).toThrow(/has no full backup yet$/);
 });
 
 function textOf(route: Route | undefined): string | undefined {

@@ -1,15 +1,17 @@
 // Tests which files are accepted as full backups, what is copied from them, and which logs they can belong to.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { gzipSync } from "node:zlib";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { EMPTY_BYTES, utf8, utf8Text } from "#base";
 import { Entry, EntryType, Operation } from "#proto";
 import { FullBackup } from "./full-backup.js";
 import { RelevantKeys } from "./relevant-keys.js";
 import { Replayer } from "./replayer.js";
 import { Scratch } from "./scratch.js";
+import { newDirectory, record, spoil } from "./testing/locations.js";
 import { Recording } from "./testkit.js";
 
 let root: string;
@@ -41,6 +43,7 @@ test.each<[string, number, string | undefined, string]>([
   ["no later revision", 3, undefined, "ab"],
   ["only the relevant keys, and one record of the last revision", 5, "b", "bd"],
   ["one record of the revision at which it is cut", 4, "a", "ac"],
+  ["the first record, if that is the last revision's", 2, "z", "a"],
 ])("a copy has %s", async (_, revision, wanted, expected) => {
   const path = scratch.path();
   const relevant =
@@ -81,4 +84,59 @@ test.each([
   // The operator's own file is never deleted.
   await opening.then((opened) => opened.discard(), String);
   expect(readFileSync(path).length).toBeGreaterThan(0);
+});
+
+test("a backup has the index, the term and the revisions of its database", async () => {
+  const { location, backups } = await record("put elect put compact put lone");
+  const opened = await FullBackup.open(join(location, backups[0]), scratch, [], "required");
+  expect(opened).toMatchObject({ index: 12, term: 2, oldestRevision: 3, revision: 4, historyId: undefined });
+});
+
+test("no log contradicts a backup that does not record its term", async () => {
+  const recording = await Recording.open(newDirectory(), 1);
+  recording.term = 0;
+  recording.elect();
+  await recording.begin();
+  const opened = await FullBackup.open(
+    join(recording.location, recording.backups[0]),
+    scratch,
+    [],
+    "required",
+  );
+  expect(opened.isContradictedBy([new Entry(3, opened.index, EntryType.Normal, utf8("data"))])).toBe(false);
+});
+
+test("the decoded copy of a compressed backup exists until it is discarded", async () => {
+  const file = spoil(newDirectory(), "backup.db.gz", gzipSync(readFileSync(backup.path)));
+  const opened = await FullBackup.open(file, scratch, [], "required");
+  expect([opened.source, existsSync(opened.path)]).toEqual([file, true]);
+  opened.discard();
+  expect([existsSync(file), existsSync(opened.path)]).toEqual([true, false]);
+  expect(() => opened.discard()).not.toThrow();
+});
+
+test("a decoded copy that is no database is deleted, and the error names only the source", async () => {
+  const parent = newDirectory();
+  const own = new Scratch(parent);
+  onTestFinished(own.close);
+  const file = spoil(newDirectory(), "backup.db.gz", gzipSync("no database"));
+  const message = await FullBackup.open(file, own, [], "ignored").then(String, String);
+  expect(message).toContain(`cannot use the backup ${file}: `);
+  expect(message).not.toContain(parent);
+  expect(readdirSync(parent, { recursive: true })).toHaveLength(1);
+});
+
+test("the error for a wrong SHA-256 does not list the bytes of the hashes", async () => {
+  const file = spoil(newDirectory(), "backup.db", readFileSync(backup.path).fill(1, 100, 200));
+  await expect(FullBackup.open(file, scratch, [], "required")).rejects.toMatchObject({
+    message: `cannot use the backup ${file}: it is corrupt, because its SHA-256 does not match`,
+  });
+});
+
+test("a missing file is reported with the code of the system's error", async () => {
+  const file = join(root, "missing.db");
+  await expect(FullBackup.open(file, scratch, [], "required")).rejects.toMatchObject({
+    file,
+    code: "ENOENT",
+  });
 });

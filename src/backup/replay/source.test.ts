@@ -1,4 +1,4 @@
-// Tests how an S3 URL without a suffix is understood when it cannot be listed.
+// Tests how an S3 URL is told from a single file, also when it cannot be listed.
 
 import { expect, test, vi } from "vitest";
 import { MemoryStore } from "../../sim/recovery/memory-store.js";
@@ -34,4 +34,28 @@ test.each([429, 500, 503])(
 test("a listing without a response is reported too", async () => {
   const reset = Object.assign(new Error("socket hang up"), { code: "ECONNRESET" });
   await expect(isLocationAfter(reset)).rejects.toThrow("cannot list s3://bucket/prefix: socket hang up");
+});
+
+// biome-ignore format: a table, one case a line
+test.each<[string, boolean, string | undefined]>([
+  ["s3://bucket", true, undefined],
+  ["s3://bucket.db", true, undefined],
+  ["s3://bucket/prefix/", true, undefined],
+  ["s3://bucket/snapshot.db", false, "etcd-c-20260101T000000Z.db"],
+  ["s3://bucket/snapshot.db.gz", false, "etcd-c-20260101T000000Z.db"],
+  ["s3://bucket/snapshot.db.gz.age", false, "etcd-c-20260101T000000Z.db"],
+  ["s3://bucket/etcd.dbs", true, "etcd-c-20260101T000000Z.db"],
+  ["s3://bucket/prefix", true, "archive-c/file"],
+  ["s3://bucket/prefix", false, undefined],
+])("whether %s is a location is %s, by its form or else by what it lists: %s", async (url, expected, name) => {
+  const store = new MemoryStore(new Map(["notes.txt", name ?? "other"].map((one) => [one, new Uint8Array()])));
+  vi.mocked(openStore).mockReturnValue(store);
+  expect(await isLocation(url)).toBe(expected);
+});
+
+test("the store that was listed is closed again", async () => {
+  const store = new MemoryStore();
+  vi.mocked(openStore).mockReturnValue(store);
+  await isLocation("s3://bucket/prefix");
+  await expect(store.list("")).rejects.toThrow("the store is closed");
 });

@@ -1,50 +1,23 @@
 // Tests when an archive shows the state at a time, and when its dates leave doubt. Times are in seconds after the
-// first full backup, which has revision 1. Each case asks for the state at 5 seconds.
+// first full backup, which has revision 1. Each case asks for the state at 5 seconds, and is run at 1000.
 
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
-import { utf8 } from "#base";
-import { Operation } from "#proto";
-import { openBackups } from "./reader.js";
-import { Recording, START_MS } from "./testkit.js";
+import { expect, test } from "vitest";
+import { baseFor, choose, type InHistory } from "./choose.js";
+import { findStateAtTime, type StateAtTime } from "./state-at-time.js";
+import { archiveOf } from "./testing/segments.js";
 
-const ZERO_MS = START_MS + 1000;
+const POINT = { timeMs: 5000 };
+const NOW_MS = 1_000_000;
 
-const ENTRIES: Readonly<Record<string, (recording: Recording) => void>> = {
-  put: (recording) => recording.apply(Operation.Put, { key: utf8("k") }),
-  checkpoint: (recording) => recording.apply(Operation.LeaseCheckpoint, {}),
-  start: (recording) =>
-    recording.apply(Operation.ClusterMemberAttrSet, { memberID: 1n, memberAttributes: {} }),
-  elect: (recording) => recording.elect(),
-};
+/** @param segments see `archiveOf` */
+async function find(segments: readonly string[]): Promise<StateAtTime> {
+  const { reader, inventory, history } = await archiveOf(...segments);
+  const base = baseFor(choose(inventory, POINT, NOW_MS) as InHistory, POINT);
+  return findStateAtTime(reader, history, base, POINT.timeMs, NOW_MS);
+}
 
-/**
- * @param segments each lists its entries. ENTRY@SECONDS has a mark, "late" says that the last mark is late,
- *   "backup" saves a base, and "unmarked" leaves out the marks of the segment.
- */
-async function stateOf(segments: readonly string[]): Promise<string> {
-  const location = mkdtempSync(join(tmpdir(), "state-at-time-"));
-  onTestFinished(() => rmSync(location, { recursive: true }));
-  const recording = await Recording.open(location, 1);
-  await recording.begin();
-  for (const segment of segments) {
-    for (const [step, seconds] of segment.split(" ").map((text) => text.split("@"))) {
-      if (step === "late") Object.assign(recording.marks.at(-1)!, { isLate: true });
-      else if (step === "backup") await recording.backUp();
-      else if (step !== "unmarked") ENTRIES[step](recording);
-      if (seconds === undefined) continue;
-      recording.timeMs = START_MS + Math.round(1000 * Number(seconds));
-      recording.mark();
-    }
-    await recording.archive(false, { timeMs: recording.timeMs, hasMarks: !segment.includes("unmarked") });
-  }
-  const reader = await openBackups(location);
-  return reader
-    .resolve({ timeMs: ZERO_MS + 5000 })
-    .then(({ revision, timeMs }) => `revision ${revision} until ${(timeMs! - ZERO_MS) / 1000}`, String)
-    .finally(() => reader.close());
+function stateOf(segments: readonly string[]): Promise<string> {
+  return find(segments).then(({ revision, timeMs }) => `revision ${revision} until ${timeMs / 1000}`, String);
 }
 
 // biome-ignore format: a table, one case a line
@@ -62,6 +35,21 @@ test.each<[string, string[], string]>([
   ["a mark of several entries is too young to be thinned out", ["put@1 put put@10 put@110"], "revision 2 until 1"],
   ["the clocks of two members differ by five seconds", ["put@1 put@15", "put@10"], "revision 2 until 1"],
   ["the clock was set back by less than members may differ", ["put@1 put@7", "put@3 backup", "put@10"], "revision 4 until 5"],
+  ["the clock was set back by exactly as much as members may differ", ["put@1 put@10", "put@3 backup", "put@10"], "revision 4 until 5"],
+  ["the dates before the clock was set back are still in the future", ["put@1 put@2000", "put@3 backup", "put@10"], "revision 4 until 3"],
+  ["a segment is dated five seconds before its mark", ["put@1 put@15 dated@10"], "revision 2 until 1"],
+  ["the first write comes after it", ["put@10"], "revision 1 until 0"],
+  ["an empty segment follows the last write", ["put@1", "dated@10"], "revision 2 until 5"],
+  ["an empty segment follows the full backup", ["dated@10"], "revision 1 until 5"],
+  ["an empty segment follows an election", ["put@1 elect", "dated@10"], "revision 2 until 5"],
+  ["an empty segment is at most a minute ahead of this machine", ["put@1", "dated@1060"], "revision 2 until 5"],
+  ["an empty segment is at most five seconds ahead of the next", ["put@1", "dated@15", "put@10"], "revision 2 until 5"],
+  ["an empty segment is further ahead of the next, and so proves nothing", ["put@1", "dated@16", "put@10"], "revision 2 until 1"],
+  ["a later full backup has no further entry", ["put@1 backup@10"], "revision 2 until 5"],
+  ["only a membership change follows", ["put@1 add@10 late"], "revision 2 until 5"],
+  ["the next segment begins with an election, but has no marks", ["put@1 put@10", "elect@10.1 put@20 unmarked"], "revision 2 until 1"],
+  ["the segment after the next mark is corrupt", ["put@1 put@10", "put@20 corrupt"], "revision 2 until 1"],
+  ["the location fails after a mark within a second of the time", ["put@4 put@10", "put@20 unavailable"], "revision 2 until 4"],
 ])("the state at a time is known if %s", async (_, segments, expected) => {
   expect(await stateOf(segments)).toBe(expected);
 });
@@ -77,6 +65,31 @@ test.each<[string, string[], RegExp]>([
   ["a later segment is dated much earlier", ["put@1 put@16", "put@10"], /a clock that was ahead/],
   ["the writes have no marks", ["put@1", "put@10 unmarked"], /no file of the archive confirms.*revision 2 at \S+\. Ask for/],
   ["the archive passes that time twice", ["put@1 put@100", "put@3 backup", "put@10"], /was set back.*has revision 2 at .*the last state is revision 4 at /],
+  ["a late mark follows one that is over a second early", ["put@3.999 put@10 late"], /had fallen behind/],
+  ["only a segment in the future follows", ["put@1", "dated@1060.001"], /no file of the archive confirms/],
+  ["only housekeeping follows, which is dated in the future", ["put@1", "checkpoint@2000 unmarked"], /no file of the archive confirms/],
+  ["the location fails before a restart is ruled out", ["put@1 put@10", "put@20 unavailable"], /the destination is unavailable/],
 ])("the state at a time is not known if %s", async (_, segments, expected) => {
   expect(await stateOf(segments)).toMatch(expected);
+});
+
+// biome-ignore format: a table, one case a line
+test.each<[string, string[], number[], number | undefined]>([
+  ["the first that is dated at the time", ["put@1", "put@5", "put@10"], [2, 3], undefined],
+  ["the first with a later mark, even if its own date is earlier", ["put@1", "put@4 put@6 dated@4", "put@10"], [2, 4], 6000],
+  ["one with a later mark that the base does not include", ["put@1 put@7 backup@3", "put@10"], [4], 10_000],
+  ["a later mark in the segment that has the base", ["put@6 put@7 backup@3 put@10"], [4], 10_000],
+])("the segments are read up to %s", async (_, script, lasts, nextMs) => {
+  const state = await find(script);
+  expect([state.segments.map(({ last }) => last), state.nextMs]).toEqual([lasts, nextMs]);
+});
+
+test("a time that is passed twice may precede the oldest full backup by the first clock", async () => {
+  const { reader, history } = await archiveOf("put@100 backup", "put@3 backup", "put@10");
+  const bases = history.bases.slice(1);
+  await expect(findStateAtTime(reader, { ...history, bases }, bases[1], 5000, NOW_MS)).rejects.toThrow(
+    "the state at 1970-01-01T00:00:05Z is not known, because a clock was set back. By the clock before that step, this time " +
+      "precedes the oldest full backup. By the clock after it, the last state is revision 3 at 1970-01-01T00:00:03Z. " +
+      "Ask for the revision by the clock that was right",
+  );
 });

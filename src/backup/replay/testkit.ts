@@ -25,7 +25,7 @@ import {
   type rpcpb,
   wrapRequest,
 } from "#proto";
-import type { Mark } from "#server";
+import { type Mark, writeHistoryToDatabase } from "#server";
 import { State } from "#state";
 import { BboltBackend, MemoryDisk } from "#storage";
 import { archiveDirectory, basePath, segmentPath } from "../archive/names.js";
@@ -117,6 +117,11 @@ export class Recording {
     this.save(historyLabelPath(clusterId, { id, cause, ancestors, createdMs: startMs }), EMPTY_BYTES);
     for (const [backup, index] of this.indexes)
       this.save(backupLabelPath({ backup, id, spanMs: 0, nonce: "1", index }), EMPTY_BYTES);
+  }
+
+  /** Stores a history ID in the database, so that the next full backups carry it. */
+  carry(id: string): void {
+    writeHistoryToDatabase(this.backend, { id, cause: "bootstrap", ancestors: [], createdMs: 0 });
   }
 
   /** Labels the full backups so far as those of a cluster without a history ID. */
