@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { NodeDisk } from "../disk/index.js";
 import { PageLock } from "./lock-pages.js";
 import { OpenTree } from "./open-tree.js";
+import { useExports, usePlatform } from "./testkit.js";
 
 const PAGE = 4096;
 const LARGEST_PAGE = 65_536;
@@ -58,3 +59,54 @@ test.runIf(process.platform === "linux").each([true, false, undefined])(
     expect([wasMapped, isMapped()]).toEqual([lockPages === true, false]);
   },
 );
+
+/** Stands in for the C library, and returns the offset and length of each mapping. */
+function useLibrary({ address = 4096, lockResult = 0 } = {}): number[][] {
+  const maps: number[][] = [];
+  const mmap = (...args: number[]): number => {
+    maps.push([args[5], args[1]]);
+    return address;
+  };
+  const func = (declaration: string) => (declaration.includes(" mmap(") ? mmap : () => lockResult);
+  usePlatform("linux");
+  useExports("node:module", { createRequire: () => () => ({ load: () => ({ func }), errno: () => 12 }) });
+  return maps;
+}
+
+test("the lock is extended once the file has grown by 16 MiB", () => {
+  const maps = useLibrary();
+  const lock = new PageLock("/db");
+  const step = 16 << 20;
+  for (const bytes of [0, LARGEST_PAGE + PAGE, PAGE, LARGEST_PAGE + step - PAGE, LARGEST_PAGE + step])
+    lock.extend(3, bytes);
+  expect(maps).toEqual([
+    [0, LARGEST_PAGE + PAGE],
+    [LARGEST_PAGE, step],
+  ]);
+});
+
+test.each([
+  ["mmap", { address: 2 ** 64 }],
+  ["mlock", { lockResult: -1 }],
+])("a failed %s is reported with the remedy", (_, results) => {
+  useLibrary(results);
+  expect(() => new PageLock("/db").extend(3, PAGE)).toThrow(
+    "--memory-mlock: the system does not lock the pages of /db (ENOMEM): allow the process to lock any amount of " +
+      "memory, with LimitMEMLOCK=infinity in its systemd unit or `ulimit -l unlimited`",
+  );
+});
+
+test.each([
+  ["darwin", { message: "--memory-mlock is supported only on Linux" }],
+  [
+    "linux",
+    {
+      message: "--memory-mlock needs the package koffi beside etcd-ts: npm install koffi",
+      cause: expect.any(Error),
+    },
+  ],
+] as const)("on %s without koffi, the error says what is missing", (platform, error) => {
+  usePlatform(platform);
+  useExports("node:module", { createRequire: () => () => expect.unreachable() });
+  expect(() => new PageLock("/db")).toThrow(expect.objectContaining(error));
+});

@@ -114,3 +114,54 @@ test("keeps nearly all records of a list that fits, however often it is repeated
   }
   expect(misses / (9 * mains.length)).toBeLessThan(0.01);
 });
+
+/** The smallest cache, whose table has 128 sets of four slots. */
+const SMALLEST = 128 * 1024;
+
+test.each([
+  ["revisions", (i: number): [number, number] => [i + 1, 0]],
+  ["sub revisions", (i: number): [number, number] => [7, i]],
+])("of many %s, the latest four are always kept, and older ones fill the table", (_, revisionOf) => {
+  const cache = new RecordCache(SMALLEST);
+  const all = Array.from({ length: 1500 }, (_, i) => i);
+  const isKept = (i: number) => Buffer.from(cache.get(...revisionOf(i)) ?? []).toString() === `${i}`;
+  const evicting = all.filter((i) => {
+    cache.add(...revisionOf(i), Buffer.from(`${i}`));
+    return !all.slice(Math.max(0, i - 3), i + 1).every(isKept);
+  });
+  const kept = all.filter(isKept);
+  expect(evicting).toEqual([]);
+  expect(kept.length).toBeGreaterThan(400);
+  expect(kept.length).toBeLessThanOrEqual(512);
+  for (const i of all) cache.delete(...revisionOf(i));
+  expect(all.filter(isKept)).toEqual([]);
+});
+
+test.each([
+  [4096, [true, true]],
+  [4097, [false, true]],
+  [128 * 1024, [false, true]],
+  [128 * 1024 + 1, [false, false]],
+])("a record of %i bytes is kept after its first and its second read: %j", (length, kept) => {
+  const cache = new RecordCache(2 * SMALLEST);
+  const read = (): boolean => {
+    cache.add(1, 0, new Uint8Array(length));
+    return cache.get(1, 0)?.length === length;
+  };
+  expect([read(), read()]).toEqual(kept);
+});
+
+test("a record is gone as soon as the ring overwrites its first byte", () => {
+  const cache = new RecordCache(SMALLEST);
+  for (let main = 1; main <= 32; main++) cache.add(main, 0, new Uint8Array(4096).fill(main));
+  expect(cache.get(1, 0)?.[0]).toBe(1);
+  cache.add(33, 0, Uint8Array.of(33));
+  expect([1, 2, 33].map((main) => cache.get(main, 0)?.[0])).toEqual([undefined, 2, 33]);
+});
+
+test("records stay whole where the ring's segments meet", () => {
+  const cache = new RecordCache(2 << 20);
+  const mains = Array.from({ length: 18 }, (_, i) => i + 1);
+  for (const main of [...mains, ...mains]) cache.add(main, 0, Buffer.alloc(100_000, main));
+  expect(mains.filter((main) => Buffer.alloc(100_000, main).equals(cache.get(main, 0)!))).toEqual(mains);
+});

@@ -1,9 +1,10 @@
 // Tests the copy of a database that the offline tools make.
 
 import { expect, test } from "vitest";
-import { utf8, utf8Text } from "#base";
+import { SeededRandom, utf8, utf8Text } from "#base";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
-import { readUntrusted } from "../bbolt/testkit.js";
+import { readUntrusted, watchOpenFiles, watchOperations } from "../bbolt/testkit.js";
+import { MemoryDisk } from "../disk/index.js";
 import { EXCHANGE_BUCKETS, exchangeMain, revisionKey, type StoredRecord } from "./exchange.js";
 import { recordsOf } from "./inspect.js";
 import { rewriteDatabase } from "./rewrite.js";
@@ -59,4 +60,26 @@ test("a failed copy leaves only the old file", async () => {
   }
   await expect(rewriteDatabase(disk, unreadable(), "/db")).rejects.toThrow("corrupt");
   expect([await disk.list("/"), await linesOf(disk)]).toEqual([["db"], ["meta a=old"]]);
+});
+
+test("a copy is made durable by one fsync after its last commit, and leaves no file open", async () => {
+  const disk = new FaultyDisk();
+  const [files, operations] = [watchOpenFiles(disk), watchOperations(disk, /sync|rename/)];
+  await rewriteDatabase(disk, [record("meta", "a")], "/db");
+  // Creating the empty database takes the same three steps.
+  expect([operations.join(" "), files.size]).toEqual(["sync rename syncdir sync rename syncdir", 0]);
+  expect(await linesOf(disk.crash(new SeededRandom(1)))).toEqual(["meta a=old"]);
+});
+
+test("a transaction of a copy ends once it has 8 MiB of records", async () => {
+  const value = new Uint8Array(2 ** 22 - 17);
+  const [small, large] = [new MemoryDisk(), new MemoryDisk()];
+  await rewriteDatabase(small, [record("meta", "a")], "/db");
+  await rewriteDatabase(
+    large,
+    [1, 2].map((main) => ({ bucket: "key", key: revisionKey(main), value })),
+    "/db",
+  );
+  const transactionOf = async (disk: MemoryDisk) => (await readUntrusted(disk, "/db")).reader.transaction;
+  expect(await transactionOf(large)).toBe((await transactionOf(small)) + 1);
 });

@@ -5,7 +5,7 @@ import { utf8, utf8Text } from "#base";
 import { MemoryDisk } from "../disk/index.js";
 import { Changes } from "./changes.js";
 import { entriesInHead } from "./file-head.js";
-import { Database } from "./testkit.js";
+import { bucketOf, Database, imageOf, leafOf, PAGE } from "./testkit.js";
 
 test("a file that is cut anywhere yields only whole entries, and more of them the longer it is", async () => {
   const disk = new MemoryDisk();
@@ -27,4 +27,23 @@ test("a file that is cut anywhere yields only whole entries, and more of them th
   expect(new Set(counts).size).toBeGreaterThan(2);
   expect([counts[0], counts.at(-1)]).toEqual([0, values.size]);
   expect(() => [...entriesInHead(new Uint8Array(3 * 4096))]).toThrow("it is not a database");
+});
+
+function linesOf(head: Uint8Array): string[] {
+  return Array.from(entriesInHead(head), ({ key, value }) => `${utf8Text(key)}=${utf8Text(value)}`);
+}
+
+test("inline buckets count, and so does a leaf that ends with the head", () => {
+  const root = leafOf(bucketOf("inline", leafOf(["a", "1"], ["b", "2"])), bucketOf("paged", 3));
+  expect(linesOf(imageOf(root, leafOf(["c", "3"], ["d", "4"])))).toEqual(["a=1", "b=2", "c=3", "d=4"]);
+});
+
+test("a page that does not carry its own number is not a leaf", () => {
+  const image = imageOf(leafOf(), leafOf(["a", "1"]));
+  image[3 * PAGE] = 9;
+  expect(linesOf(image)).toEqual([]);
+});
+
+test("a head is read if only its second meta page is intact", () => {
+  expect(linesOf(imageOf(leafOf(), leafOf(["a", "1"])).fill(0, 0, PAGE))).toEqual(["a=1"]);
 });

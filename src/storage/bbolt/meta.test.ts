@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { concatBytes } from "#base";
+import { fnv64a, viewOf } from "./format.js";
 import { type Meta, metaPage, readMetas } from "./meta.js";
 
 function metaOf(transaction: number, pageSize = 4096): Meta {
@@ -33,4 +34,24 @@ test.each([
 
 test.each([0, 79, 511])("a file of %i bytes has no meta page", (bytes) => {
   expect(metasIn(metaPage(metaOf(4)).subarray(0, bytes))).toEqual([]);
+});
+
+test.each([
+  ["magic number", 16],
+  ["version", 20],
+])("a page with another %s is ignored although its checksum is right", (_, offset) => {
+  const page = metaPage({ ...metaOf(4), table: undefined });
+  page[offset] ^= 1;
+  viewOf(page).setBigUint64(72, fnv64a(page.subarray(16, 72)), true);
+  expect(metasIn(page)).toEqual([]);
+});
+
+test("a page of etcd's is ignored if it has the checksum of a table's place", () => {
+  const page = metaPage({ ...metaOf(4), table: undefined });
+  page[151] = 1;
+  expect(metasIn(page)).toEqual([]);
+});
+
+test("transactions alternate between the pages 0 and 1", () => {
+  expect([4, 5, 6].map((transaction) => metaPage(metaOf(transaction))[0])).toEqual([0, 1, 0]);
 });

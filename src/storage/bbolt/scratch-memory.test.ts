@@ -35,3 +35,30 @@ test("under a memory limit of 256 MiB, an arena retains 4 MiB", () => {
   const before = new Set(transaction(memory, 20, MIB));
   expect(transaction(memory, 20, MIB).filter((chunk) => before.has(chunk)).length).toBe(4);
 });
+
+test("allocations fill a chunk to its last byte, and the latest one can be given back", () => {
+  const memory = new ScratchMemory();
+  const offsets = [memory.allocate(100), memory.allocate(50)];
+  memory.giveBack(50);
+  expect([...offsets, memory.allocate(MIB - 100), memory.allocate(1)]).toEqual([0, 100, 100, 0]);
+});
+
+test("a chunk that is too small to be reused counts as discarded", () => {
+  const memory = new ScratchMemory();
+  transaction(memory, 1, MIB);
+  const { discardedBytes } = ScratchMemory;
+  transaction(memory, 1, 2 * MIB);
+  expect(ScratchMemory.discardedBytes - discardedBytes).toBe(MIB);
+});
+
+test("adopted chunks are reused, but only after a reset", () => {
+  const [memory, other] = [new ScratchMemory(), new ScratchMemory()];
+  for (const arena of [memory, other]) arena.allocate(MIB);
+  const inUse = [other.chunk, memory.chunk];
+  memory.adopt(other);
+  const positions = () => transaction(memory, 2, MIB).map((chunk) => inUse.indexOf(chunk));
+  expect([positions(), positions().sort()]).toEqual([
+    [-1, -1],
+    [0, 1],
+  ]);
+});

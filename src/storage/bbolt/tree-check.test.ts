@@ -10,7 +10,7 @@ import { cases } from "#testing";
 import { MemoryDisk } from "../disk/index.js";
 import { Changes } from "./changes.js";
 import { CorruptImageError, FLAG_BRANCH, PAGE_HEADER, readUint64LE, viewOf } from "./format.js";
-import { Database, linesOfSnapshot } from "./testkit.js";
+import { branchOf, bucketOf, Database, imageOf, leafOf, linesOfSnapshot, PAGE } from "./testkit.js";
 
 /** The database of a small member of etcd 3.5, with most buckets in place in the root bucket. */
 const ETCD = new Uint8Array(gunzipSync(readFileSync(join(import.meta.dirname, "testdata/etcd-3.5.db.gz"))));
@@ -94,4 +94,51 @@ test("each kind of corruption in a tree is named", async () => {
     viewOf(copy).setUint16(page * 4096 + offset, value, true);
     await expect(linesOfSnapshot(copy)).rejects.toThrow(message);
   }
+});
+
+/** A file whose only bucket has its root at page 3. */
+const treeOf = (...runs: Buffer[]): Buffer => imageOf(leafOf(bucketOf("b", 3)), ...runs);
+const leaf = (...keys: string[]): Buffer => leafOf(...keys.map((key) => [key, ""] as const));
+/** Branches with one child each, above one leaf. */
+const chain = (branches: number): Buffer =>
+  treeOf(...Array.from({ length: branches }, (_, i) => branchOf(["a", 4 + i])), leaf("a"));
+
+/** Changes a 16-bit field of page 3. */
+function patched(image: Buffer, offset: number, value: number): Buffer {
+  image.writeUInt16LE(value, 3 * PAGE + offset);
+  return image;
+}
+
+// biome-ignore format: a table, one case a line
+test.each([
+  ["a bucket without a header", 2, 33, imageOf(leafOf(["b", "short", 1]))],
+  ["a page without a header", 2, 49, imageOf(leafOf(bucketOf("b", Buffer.alloc(15))))],
+  ["a record outside any bucket", 2, 33, imageOf(leafOf(["b", "value"]))],
+  ["a bucket inside a bucket", 3, 33, treeOf(leafOf(bucketOf("c", leafOf())))],
+  ["page number 1 outside the file", 1, 0, treeOf(branchOf(["a", 1]))],
+  ["page number 4 outside the file", 4, 0, treeOf(branchOf(["a", 4]))],
+  ["a page carries another page's number", 3, 0, patched(treeOf(leaf()), 0, 4)],
+  ["a page runs out of the file", 3, 0, patched(treeOf(leaf()), 12, 1)],
+  ["a page is reached twice", 4, 0, treeOf(branchOf(["a", 4], ["b", 4]), leaf("a"))],
+  ["a page is reached twice", 3, 0, patched(imageOf(leafOf(bucketOf("a", 4), bucketOf("b", 3)), leaf(), leaf()), 12, 1)],
+  ["a page of unknown kind 16", 3, 0, patched(treeOf(leaf()), 8, 16)],
+  ["the tree is too deep", 34, 0, chain(32)],
+  ["leaves at different depths", 6, 0, treeOf(branchOf(["a", 4], ["b", 5]), leaf("a"), branchOf(["b", 6]), leaf("b"))],
+  ["a branch without children", 3, 0, treeOf(branchOf())],
+  ["more elements than a page can hold", 3, 0, patched(treeOf(leaf()), 10, 32)],
+  ["an element runs out of its page", 3, 0, patched(treeOf(leaf("a")), 20, 15)],
+  ["an element runs out of its page", 3, 0, patched(treeOf(leaf("a")), 28, PAGE - 32)],
+  ["keys out of order", 3, 49, treeOf(leaf("b", "a"))],
+  ["keys out of order", 3, 49, treeOf(leaf("a", "a"))],
+  ["keys out of order", 3, 49, treeOf(branchOf(["a", 4], ["b", 5]), leaf("a", "c"), leaf("d"))],
+  ["keys out of order", 5, 32, treeOf(branchOf(["a", 4], ["c", 5]), leaf("a"), leaf("b"))],
+])("%j is reported in page %i at byte %i (case %#)", async (detail, page, at, image) => {
+  await expect(linesOfSnapshot(image)).rejects.toMatchObject({ detail, offset: page * PAGE + at });
+});
+
+test.each([
+  ["is 32 levels deep", chain(31)],
+  ["has a branch whose first key is above the keys below it", treeOf(branchOf(["z", 4]), leaf("a"))],
+])("a tree that %s is valid", async (_, image) => {
+  expect(await linesOfSnapshot(image)).toEqual(["b 61 "]);
 });
