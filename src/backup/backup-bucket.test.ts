@@ -7,8 +7,10 @@ import { expect, test } from "vitest";
 import { BackupBucket } from "./backup-bucket.js";
 import { listBackupsIn } from "./backup-files.js";
 import { BucketStore } from "./store/bucket-store.js";
+import { encodingOf } from "./store/index.js";
 import { parseBucketUrl, type S3Fields } from "./store/s3-client.js";
 import { FakeBucket } from "./store/testkit.js";
+import { imageOf, MINUTE, nameAt } from "./testkit.js";
 
 const BYTES = Buffer.alloc(20_000_000, "database ");
 
@@ -106,4 +108,14 @@ test("a bucket is named by its URL", () => {
   expect(parseBucketUrl("s3://store")).toEqual({ Bucket: "store", prefix: "" });
   expect(parseBucketUrl("s3://store/etcd/backups/")).toEqual({ Bucket: "store", prefix: "etcd/backups/" });
   expect(parseBucketUrl("https://store")).toBeUndefined();
+});
+
+test("a backup has the suffix of its encoding, and is completed only if its name can be claimed", async () => {
+  const played = new FakeBucket();
+  const store = new BucketStore("s3://store", undefined, played.library);
+  const bucket = new BackupBucket(store, "c", encodingOf({ backupCompression: "gzip" }));
+  const goesOn = (): boolean => false;
+  expect(await bucket.write(imageOf(), MINUTE, goesOn)).toBe(`${nameAt(1)}.gz`);
+  expect(await bucket.write(imageOf(), 2 * MINUTE, goesOn, async () => false)).toBeUndefined();
+  expect([...played.objects.keys()]).toEqual([`${nameAt(1)}.gz`]);
 });

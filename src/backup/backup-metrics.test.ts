@@ -35,3 +35,16 @@ test("a member reports the figures of its backups and of its archive", () => {
 test("a member without backups reports 0 for all of them", () => {
   expect(Object.values(valuesOf(undefined))).toEqual(Array(11).fill(0));
 });
+
+test("a member that cannot list its location, and has no archive, reports 0 for their times", () => {
+  expect(Object.values(valuesOf({ figures: {}, restorable: undefined }))).toEqual(Array(11).fill(0));
+});
+
+test("every metric has a help text, which is a sentence", () => {
+  const texts: string[] = [];
+  const add: Metrics["add"] = ({ gauges = [], counters = [] }) => {
+    texts.push(...[...gauges, ...counters].map(([, help]) => help));
+  };
+  registerBackups({ add } as Metrics, undefined);
+  expect(texts).toEqual(Array(11).fill(expect.stringMatching(/^[A-Z].+\.$/)));
+});

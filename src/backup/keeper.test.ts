@@ -1,17 +1,18 @@
 // Tests labels and retention on a store in memory. The seeded test checks the promise of --backup-keep against
 // the catalog that a restore uses, while clusters with one ID restart, are restored and share a location.
 
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { type Logger, SeededRandom, SILENT } from "#base";
-import { seeds } from "#testing";
+import { ManualClock, seeds } from "#testing";
 import { MemoryStore } from "../sim/recovery/memory-store.js";
 import { catalogOf } from "./archive/catalog.js";
 import { basePath, historyId, segmentPath } from "./archive/names.js";
 import { backupName, backupOf, stemOf } from "./backup-files.js";
 import { OUT_OF_TURN_MAX, turnOf } from "./due.js";
-import { Keeper } from "./keeper.js";
-import { labelsOf, lineageOfBackup, type Origin } from "./labels.js";
+import { Keeper, type KeeperOptions } from "./keeper.js";
+import { historyLabelPath, labelsOf, lineageOfBackup, type Origin } from "./labels.js";
 import type { Policy } from "./retention.js";
+import { directoryOf, historyOf, idOf, labelAt, MINUTE, nameAt, recordingLogger, stemAt } from "./testkit.js";
 
 const STEP_MS = 60_000;
 const INTERVAL_MS = 4 * STEP_MS;
@@ -332,4 +333,253 @@ test("credentials that do not cover the labels still save and delete backups", a
     2,
     ["access to a part of the backup location is denied"],
   ]);
+});
+
+/** Returns the keeper of history "a" at minute 200. It keeps two backups, and the interval is a minute. */
+function keeperOf(paths: readonly string[], changes: Partial<KeeperOptions> = {}) {
+  const store = new MemoryStore(new Map(paths.map((path) => [path, CONTENT])));
+  const [clock, logger] = [new ManualClock(), recordingLogger()];
+  clock.advance(200 * MINUTE);
+  const keeper = new Keeper({
+    store,
+    clusterId: "c",
+    policy: { keep: 2, intervalMs: MINUTE },
+    history: () => historyOf("a"),
+    followed: () => [],
+    evidence: () => ({ aloneAfter: undefined, foreign: [] }),
+    isClosed: () => false,
+    clock,
+    logger,
+    random: () => 0x1f,
+    ...changes,
+  });
+  const written: string[] = [];
+  store.faultOf = (operation, name) => void (operation === "write" && written.push(name));
+  return { keeper, store, clock, written, lines: logger.lines };
+}
+
+const backupsAt = (minutes: readonly number[], letter = "a"): string[] =>
+  minutes.flatMap((minute) => [nameAt(minute), labelAt(minute, letter, minute)]);
+const OWN_HISTORY = historyLabelPath("c", historyOf("a"));
+const OWN_ARCHIVE = `archive-c/${directoryOf("a")}`;
+
+/** Returns the path of a segment with one entry, whose index is its minute. */
+function segmentAt(minute: number, sequence: number, directory = OWN_ARCHIVE): string {
+  const facts = { sequence, first: minute, last: minute, revision: minute, timeMs: minute * MINUTE };
+  return segmentPath(directory, { ...facts, checksum: idOf("0"), writer: "1" });
+}
+
+describe("a survey", () => {
+  test("lists this cluster's backups, the files that look like them, and the end of each directory", async () => {
+    const others = [
+      `${nameAt(3)}.zst`,
+      `${nameAt(4)}/file`,
+      "etcd-c-notes.txt",
+      "etcd-d-19700101T000100Z.db",
+    ];
+    const { keeper } = keeperOf([
+      nameAt(1),
+      nameAt(2),
+      ...others,
+      ...[1, 2, 3].map((at) => segmentAt(at, at)),
+    ]);
+    expect(await keeper.survey()).toMatchObject({
+      backups: [{ name: nameAt(2) }, { name: nameAt(1) }],
+      unrecognized: [{ name: `${nameAt(3)}.zst` }, { name: nameAt(4) }],
+      directories: [{ name: directoryOf("a"), tip: { last: 3 } }],
+    });
+  });
+
+  test("lists the labels only every ten minutes, unless the member follows another directory", async () => {
+    const followed: string[] = [];
+    const { keeper, store, clock } = keeperOf([], { followed: () => followed });
+    const labelsAfter = async (ms: number): Promise<number> => {
+      store.files.set(labelAt(store.files.size, "b"), CONTENT);
+      clock.advance(ms);
+      return (await keeper.survey()).labels.backups.length;
+    };
+    expect([await labelsAfter(0), await labelsAfter(10 * MINUTE - 1), await labelsAfter(1)]).toEqual([
+      1, 1, 3,
+    ]);
+    followed.push(OWN_ARCHIVE);
+    expect(await labelsAfter(0)).toBe(4);
+  });
+
+  test("goes on without the parts that it may not list, and warns once with the remedy", async () => {
+    for (const denied of ["archive-c", OWN_ARCHIVE]) {
+      const { keeper, store, lines } = keeperOf([segmentAt(1, 1)]);
+      store.faultOf = (_, name) => (name === denied || name === ".histories" ? "deny" : undefined);
+      expect((await keeper.survey()).directories).toEqual([]);
+      expect(lines).toEqual([
+        {
+          level: "warn",
+          message: "access to a part of the backup location is denied",
+          location: "memory",
+          error: `cannot list memory/${denied}: access denied`,
+          remedy:
+            "allow the member to list and write .histories/ and archive-*/ there, or old backups may not be deleted",
+        },
+      ]);
+    }
+  });
+
+  test("fails if the labels cannot be listed for another reason", async () => {
+    const { keeper, store } = keeperOf([]);
+    store.faultOf = (_, name) => (name === ".histories" ? "fail" : undefined);
+    await expect(keeper.survey()).rejects.toThrow("the destination is unavailable");
+  });
+
+  const FOLLOWED = { followed: () => [`archive-c/${directoryOf("e")}`] };
+  const IN_FOLLOWED = segmentAt(1, 1, `archive-c/${directoryOf("e")}`);
+  const labelOf = (letter: string): string => `.histories/archive-c-${directoryOf(letter)}-${idOf("a")}`;
+  const FORCED = historyOf("a", "force-new-cluster", "b");
+
+  // biome-ignore format: a table, one case a line
+  test.each<[string, string[], Partial<KeeperOptions>, string[]]>([
+    ["does not label a history that has saved nothing", [labelAt(1, "b"), IN_FOLLOWED], {}, []],
+    ["labels a forced history at once, as the link to its parent", [], { history: () => FORCED }, [historyLabelPath("c", FORCED)]],
+    ["labels a history that has a backup", [labelAt(1, "b"), labelAt(2, "a"), historyLabelPath("c", historyOf("b"))], {}, [OWN_HISTORY]],
+    ["does not label a history twice", [labelAt(2, "a"), OWN_HISTORY, historyLabelPath("c", historyOf("b"))], {}, []],
+    ["labels only the history of a directory that is named after it", [segmentAt(1, 1)], { followed: () => [OWN_ARCHIVE] }, [OWN_HISTORY]],
+    ["labels a followed directory that has another name", [IN_FOLLOWED, labelOf("f")], FOLLOWED, [OWN_HISTORY, labelOf("e")]],
+    ["does not label a directory twice", [IN_FOLLOWED, labelOf("e"), OWN_HISTORY], FOLLOWED, []],
+  ])("%s", async (_, paths, options, expected) => {
+    const { keeper, written } = keeperOf(paths, options);
+    await keeper.survey();
+    expect(written).toEqual(expected);
+  });
+
+  test.each<[string, Partial<KeeperOptions>]>([
+    ["its history", { history: () => FORCED }],
+    [
+      "a file of other data",
+      { adoption: { judge: async () => ({ adopted: new Set(), foreign: [stemAt(1)] }) } },
+    ],
+  ])("goes on with a warning if it cannot label %s", async (_, options) => {
+    const { keeper, store, lines } = keeperOf([], options);
+    store.faultOf = (operation) => (operation === "write" ? "fail" : undefined);
+    await keeper.survey();
+    expect(lines).toEqual([
+      {
+        level: "warn",
+        message: "cannot record the history of the backups",
+        location: "memory",
+        error: expect.stringContaining("the destination is unavailable"),
+        remedy: "make the backup location writable",
+      },
+    ]);
+  });
+
+  test("reports at most 100 of the files that have diverged, and of those that it keeps", async () => {
+    const minutes = Array.from({ length: 101 }, (_, i) => i + 1);
+    const paths = [...backupsAt(minutes), segmentAt(1, 1)];
+    const { keeper, lines } = keeperOf(paths, {
+      evidence: () => ({ aloneAfter: 0, foreign: [directoryOf("a")] }),
+    });
+    await keeper.survey();
+    await keeper.prune();
+    expect(lines).toEqual([
+      {
+        level: "warn",
+        message: "a copy of this cluster's data has written to the backup location",
+        location: "memory",
+        names: minutes.slice(0, 100).map(stemAt).join(" "),
+        remedy:
+          "if this member was recovered or runs on an old disk, these files have the writes that it lacks; otherwise give each copy of the data its own backup location",
+      },
+      {
+        level: "warn",
+        message: "keeping backups that are not provably this cluster's",
+        location: "memory",
+        count: 102,
+        names: [OWN_ARCHIVE, ...minutes.slice(2).reverse().map(nameAt)].join(" "),
+        remedy:
+          "if this cluster has lost its data, restore it from them; otherwise move or delete them once no cluster needs them",
+      },
+    ]);
+  });
+});
+
+describe("a claim", () => {
+  test("labels the history, and then the backup with the promised span and its index", async () => {
+    const { keeper, store, written } = keeperOf([]);
+    expect(await keeper.claim(`${nameAt(1)}.gz`, 7)).toBe(true);
+    expect(written).toEqual([
+      OWN_HISTORY,
+      `.histories/backup-c-19700101T000100Z-${idOf("a")}-120000-0000001f1f-7`,
+    ]);
+    expect([...store.files.values()].map(({ length }) => length)).toEqual([0, 0]);
+  });
+
+  test("fails, and takes its label back, if an unlabeled backup has the name in any format", async () => {
+    const { keeper, store } = keeperOf([`${nameAt(1)}.gz`]);
+    expect(await keeper.claim(nameAt(1), 7)).toBe(false);
+    expect([...store.files.keys()]).toEqual([`${nameAt(1)}.gz`, OWN_HISTORY]);
+  });
+
+  test("is forgotten if its backup was never saved", async () => {
+    const { keeper, store } = keeperOf([]);
+    for (const minute of [1, 2]) await keeper.claim(nameAt(minute), 7);
+    store.files.set(nameAt(2), CONTENT);
+    await keeper.survey();
+    expect([...keeper.owner.written]).toEqual([stemAt(2)]);
+  });
+});
+
+describe("pruning", () => {
+  test("gives up after three backups that cannot be deleted", async () => {
+    const { keeper, store } = keeperOf(backupsAt([1, 2, 3, 4, 5, 6]));
+    const tried: string[] = [];
+    store.faultOf = (operation, name) =>
+      operation === "delete" && tried.push(name) > 0 ? "fail" : undefined;
+    expect([await keeper.prune(), tried]).toEqual([0, [4, 3, 2].map(nameAt)]);
+  });
+
+  test("warns again of a failure only after it has deleted a backup in between", async () => {
+    const { keeper, store, lines } = keeperOf(backupsAt([2, 3]));
+    const denied = Object.assign(new Error("EPERM"), {
+      code: "EPERM",
+      syscall: "unlink",
+      path: "/backups/file",
+    });
+    const prune = async (paths: readonly string[], isDenied: boolean): Promise<number> => {
+      store.files.delete(nameAt(1));
+      for (const path of paths) store.files.set(path, CONTENT);
+      store.faultOf = (operation) =>
+        isDenied && operation === "delete" ? Promise.reject(denied) : undefined;
+      await keeper.prune();
+      return lines.length;
+    };
+    const expired = backupsAt([1]);
+    expect([await prune(expired, true), await prune([], false), await prune(expired, true)]).toEqual([
+      1, 1, 1,
+    ]);
+    expect([await prune(expired, false), await prune(expired, true)]).toEqual([1, 2]);
+    expect(lines[1]).toEqual({
+      level: "warn",
+      message: "cannot delete old backups",
+      location: "memory",
+      error: "unlink /backups/file: operation not permitted",
+      remedy: "allow the member to delete them, unless a lifecycle rule or a script does that",
+    });
+  });
+
+  test("cuts the archive across its groups, up to the first group with a segment that is needed", async () => {
+    const bases = [3, 4].map((at) =>
+      basePath(OWN_ARCHIVE, { name: nameAt(at), index: at, revision: at, timeMs: at * MINUTE }),
+    );
+    const segments = [
+      segmentAt(1, 0),
+      segmentAt(2, 200),
+      segmentAt(3, 201),
+      segmentAt(4, 400),
+      segmentAt(5, 600),
+    ];
+    const { keeper, store } = keeperOf([...backupsAt([3, 4]), ...bases, ...segments]);
+    const listed: string[] = [];
+    store.faultOf = (operation, name) => void (operation === "list" && listed.push(name));
+    await keeper.prune();
+    expect(segments.filter((path) => store.files.has(path))).toEqual(segments.slice(2));
+    expect(listed).not.toContain(`${OWN_ARCHIVE}/00000002`);
+  });
 });

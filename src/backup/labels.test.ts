@@ -6,10 +6,12 @@ import {
   backupLabelPath,
   divergedLabelPath,
   historyLabelPath,
+  indexOfBackup,
   labelsOf,
   lineageOf,
   lineageOfArchive,
   lineageOfBackup,
+  NO_LABELS,
 } from "./labels.js";
 
 const [A, B] = ["a".repeat(16), "b".repeat(16)];
@@ -60,4 +62,46 @@ test("ancestors that do not fit into one name are found through the labels of th
   const paths = ids.map((id, i) => historyLabelPath(A, { ...origin, id, ancestors: ids.slice(i + 1) }));
   expect(paths[0].length).toBeLessThan(255);
   expect(lineageOf(labelsOf(paths), ids[0]).ancestors).toEqual(ids.slice(1));
+});
+
+const ONE_OF_EACH = [
+  `history-c1-${B}-restore-17-${A}`,
+  `backup-c1-20260102T030405Z-${B}-3000-1f-12`,
+  `archive-c1-000001-new-12345678-${A}`,
+  "diverged-c1-000001-new-12345678",
+];
+
+test.each(["", ".gz"])("every kind of label is parsed from its name with the suffix '%s'", (suffix) => {
+  const paths = ONE_OF_EACH.map((name) => `.histories/${name}${suffix}`);
+  const [history, backup, archive, diverged] = paths.map((path) => ({ path, clusterId: "c1" }));
+  expect(labelsOf(paths, "c1")).toEqual({
+    histories: [{ ...history, id: B, cause: "restore", createdMs: 17, ancestors: [A] }],
+    backups: [
+      { ...backup, backup: "etcd-c1-20260102T030405Z.db", id: B, spanMs: 3000, nonce: "1f", index: 12 },
+    ],
+    archives: [{ ...archive, directory: "000001-new-12345678", id: A }],
+    diverged: [{ ...diverged, name: "000001-new-12345678" }],
+  });
+});
+
+test.each([
+  ["of another cluster", ".histories/", "d"],
+  ["in another directory", "_histories/", "c1"],
+  ["with a prefix", ".histories/old-", "c1"],
+])("labels %s are ignored", (_, start, clusterId) => {
+  expect(
+    labelsOf(
+      ONE_OF_EACH.map((name) => start + name),
+      clusterId,
+    ),
+  ).toEqual(NO_LABELS);
+});
+
+test("a name that continues after the last field is no label", () => {
+  expect(labelsOf(ONE_OF_EACH.slice(0, 3).map((name) => `.histories/${name}~`))).toEqual(NO_LABELS);
+});
+
+test("the index of a backup is taken from whichever of its labels has one", () => {
+  expect(indexOfBackup(labelsOf([labelOf(B)]), BACKUP)).toBeUndefined();
+  expect(indexOfBackup(labelsOf([labelOf(B), `${labelOf(undefined)}-12`]), BACKUP)).toBe(12);
 });

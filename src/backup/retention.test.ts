@@ -2,25 +2,41 @@
 // keeper.test.ts checks the promise itself, from seeds.
 
 import { expect, test } from "vitest";
-import { backupName, madeAtOf } from "./backup-files.js";
+import { madeAtOf } from "./backup-files.js";
 import { type Turn, turnOf } from "./due.js";
-import { backupLabelPath, historyLabelPath, labelsOf, type Origin } from "./labels.js";
+import {
+  archiveLabelPath,
+  backupLabelPath,
+  divergedLabelPath,
+  historyLabelPath,
+  labelsOf,
+  type Origin,
+} from "./labels.js";
 import { type Holdings, type Owner, Ownership } from "./ownership.js";
 import { planRetention } from "./retention.js";
+import {
+  archiveOf,
+  directoryOf,
+  historyOf,
+  holdingsOf,
+  idOf,
+  labelAt,
+  MINUTE,
+  nameAt,
+  ownerOf,
+  stemAt,
+} from "./testkit.js";
 
-const MINUTE = 60_000;
 const POLICY = { keep: 3, intervalMs: 60 * MINUTE };
 
-/** A history is a letter. The member's own is "a", its parent "b", and that one's parent "c". */
-const idOf = (letter: string): string => letter.repeat(16);
-const nameAt = (minute: number): string => backupName("c", minute * MINUTE);
 const minuteOf = (name: string): number => madeAtOf(name) / MINUTE;
 
+/** A history is a letter. The member's own is "a", its parent "b", and that one's parent "c". */
 interface Location {
   /** Each is MINUTE, then the letters of its labels, then a suffix: "60a", "0", "60ab", "60a.zst". */
   readonly backups: string;
   /** By the letter that they are named after: the minutes of the bases, and of the end. An index is a minute. */
-  readonly archives?: Readonly<Record<string, { bases: number[]; end: number }>>;
+  readonly archives?: Readonly<Record<string, { bases: number[]; end?: number }>>;
   /** How the histories a and b began, and when. "none" is a cluster without an ID. */
   readonly causes?: readonly (readonly [string, number])[];
   /** What the ancestors have promised. */
@@ -59,7 +75,6 @@ function situationOf(location: Location): { holdings: Holdings; owner: Owner; no
     };
   });
   const isRecognized = ({ name }: { name: string }): boolean => /\.db(\.gz)?$/.test(name);
-  const directoryOf = (letter: string): string => `000001-new-${letter.repeat(8)}`;
   const holdings = {
     backups: files.filter(isRecognized).reverse(),
     unrecognized: files.filter((file) => !isRecognized(file)),
@@ -73,7 +88,7 @@ function situationOf(location: Location): { holdings: Holdings; owner: Owner; no
         revision: at,
         timeMs: at * MINUTE,
       })),
-      tip: { last: end, timeMs: end * MINUTE },
+      tip: end === undefined ? undefined : { last: end, timeMs: end * MINUTE },
     })),
   };
   const owner = {
@@ -151,10 +166,73 @@ const CASES: readonly [string, Location, string][] = [
   ["unlabeled backups expire if they are bases of the member's own log", { backups: "10 70 130 190a", archives: { e: HOURLY.a }, followed: "e" }, "10 e<70"],
   ["an unlabeled archive of another log stays", { backups: "10 70a 130a 190a 250a", archives: { e: { bases: [10], end: 20 } } }, "70 reports 10 e"],
   ["without an ID, a member deletes only what it wrote", { backups: "10 70 130 190 250", causes: [["none", 0]], written: [70, 130, 190, 250] }, "70 reports 10"],
+  ["without an ID, a member does not report another history's recent backups", { backups: "10d 20", causes: [["none", 0]] }, ""],
+  ["another history's backups are reported at once, in every format and by date", { backups: "10d 20d.zst 30d 40a" }, "reports 10 20 30"],
+  ["another history's directory is not reported while it has no segment", { backups: "10a", archives: { d: { bases: [] } } }, ""],
+  ["a backup that is dated a whole interval ahead is in the future", { backups: "10a 70a 130a 190a", now: 130 }, "reports 190"],
+  ["nothing expires if every backup is in the future", { backups: "9000a", now: 10 }, "reports 9000"],
+  ["a parent's backup expires as soon as the parent's span has passed", { backups: "10b 70b 80a 140a 200a 260a", causes: [[FORCED, 80]], spanMinutes: 250 }, "10 80"],
+  ["a deleted base in the future expires with one of the same index", { backups: "70a 130a 190a 250a", indexes: { 9000: 70 }, archives: { a: { bases: [70, 9000, 130, 190, 250], end: 250 } } }, "70 a<130"],
+  ["a deleted base in the future outlasts those with a lower index", { backups: "70a 130a 190a 250a", indexes: { 9000: 71 }, archives: { a: { bases: [70, 9000, 130, 190, 250], end: 250 } } }, "70 a<71"],
+  ["an expired base stays in place of a later one whose backup is missing", { backups: "10a 130a 190a 250a", archives: { a: { bases: [10, 70, 190], end: 250 } } }, "a<10"],
+  ["bases are ordered by index, however they are listed", { backups: "10a 70a 130a 190a", archives: { a: { bases: [190, 130, 70, 10], end: 190 } } }, "10 a<70"],
+  ["the bases of an idle cluster are ordered by time", { backups: "10a 70a 130a 190a", indexes: { 10: 5, 70: 5, 130: 5, 190: 5 }, archives: { a: { bases: [190, 130, 70, 10], end: 190 } } }, "10 a<5"],
+  ["the newest directory keeps its segments when its last base expires", { backups: "130a 190a 250a", archives: { a: { bases: [10], end: 20 } } }, "a<0"],
+  ["a directory without segments loses only its expired bases", { backups: "10a 70a 130a 190a", archives: { a: { bases: [10, 70, 130, 190] } } }, "10 a<0"],
+  ["an earlier directory without a base stays while it has promised points", { backups: "70a 130a 190a", archives: { e: { bases: [], end: 180 }, a: { bases: [190], end: 190 } }, followed: "e" }, ""],
+  ["an earlier directory that is empty needs no cut", { backups: "70a 130a 190a", archives: { e: { bases: [] }, a: { bases: [190], end: 190 } }, followed: "e" }, ""],
 ];
 
 test.each(CASES)("%s", (_, location, expected) => {
   expect(outcomeOf(location)).toBe(expected);
+});
+
+/** Three backups that are all kept. Anything from before minute 121 has expired. */
+const KEPT = [180, 240, 300].flatMap((at) => [nameAt(at), labelAt(at, "a")]);
+const archiveLabel = (directory: string, letter: string): string =>
+  archiveLabelPath({ clusterId: "c", directory: directoryOf(directory), id: idOf(letter) });
+
+test("an expired backup is deleted in all its formats, and then its labels", () => {
+  const files = [`${nameAt(10)}.gz`, nameAt(10), labelAt(10, "a"), labelAt(10)];
+  const holdings = holdingsOf([files[1], files[0], ...files.slice(2), ...KEPT]);
+  const { backups, labels } = planRetention(holdings, ownerOf(historyOf("a")), POLICY, 300 * MINUTE);
+  expect([backups, labels]).toEqual([[files], []]);
+});
+
+// biome-ignore format: a table, one case a line
+test.each<[string, string, boolean, string[]?]>([
+  ["an own backup that is missing and has expired", labelAt(10, "a"), true],
+  ["such a backup without a history ID", labelAt(10), true],
+  ["such a backup of another history", labelAt(10, "d"), false],
+  ["an own directory that is gone", archiveLabel("f", "a"), true],
+  ["an own directory that exists", archiveLabel("e", "a"), false],
+  ["another history's directory that is gone", archiveLabel("f", "d"), false],
+  ["a diverged backup that is gone", divergedLabelPath("c", stemAt(10)), true],
+  ["a diverged backup that exists", divergedLabelPath("c", stemAt(10)), false, [nameAt(10)]],
+  ["a diverged backup that may return", divergedLabelPath("c", stemAt(290)), false, [labelAt(290, "a")]],
+])("whether retention deletes the label of %s", (_, label, isDeleted, others = undefined) => {
+  const holdings = holdingsOf([label, ...(others ?? []), ...KEPT], [archiveOf(directoryOf("e"))]);
+  const { labels } = planRetention(holdings, ownerOf(historyOf("a")), POLICY, 300 * MINUTE);
+  expect(labels).toEqual(isDeleted ? [label] : []);
+});
+
+// The history a continues b, which continues d, which continues e.
+test.each([
+  ["nothing is left of any", [], [], "bde"],
+  ["one has a backup", [labelAt(290, "d")], [], "e"],
+  ["one has a directory", [], [archiveOf(directoryOf("d"))], "e"],
+])("the labels of the oldest ancestors without files are deleted if %s", (_, paths, directories, deleted) => {
+  const histories = [
+    historyOf("a", FORCED, "b"),
+    historyOf("b", FORCED, "d"),
+    historyOf("d", FORCED, "e"),
+    historyOf("e"),
+  ];
+  const pathOf = (letter: string): string => historyLabelPath("c", histories["abde".indexOf(letter)]);
+  const holdings = holdingsOf([...[..."abde"].map(pathOf), ...paths, ...KEPT], directories);
+  expect(planRetention(holdings, ownerOf(histories[0]), POLICY, 300 * MINUTE).labels).toEqual(
+    [...deleted].map(pathOf),
+  );
 });
 
 // A member does this on its event loop, so quadratic work would stall it once a location has grown.

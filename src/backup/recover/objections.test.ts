@@ -1,7 +1,13 @@
 // The evidence for which `etcdutl recover` does not proceed.
 
 import { expect, test } from "vitest";
-import { type BackupFacts, type Facts, objectionsTo, type PeerState } from "./objections.js";
+import {
+  type BackupFacts,
+  type Facts,
+  objectionsTo,
+  objectionsToKeeping,
+  type PeerState,
+} from "./objections.js";
 
 const member = (n: number, isLearner = false) => ({
   id: BigInt(n),
@@ -31,6 +37,9 @@ const backups = (changes: Partial<BackupFacts>) => ({
   },
 });
 
+const JOIN_IT =
+  "Add this machine to that cluster as a new member. To replace that cluster instead, stop it, and choose a --bump-revision above its revision.";
+
 test.each<[string, Partial<Facts>, string?]>([
   ["silent members", {}],
   ["a minority with the same log", voters(at(10), DOWN, DOWN, DOWN)],
@@ -46,6 +55,27 @@ test.each<[string, Partial<Facts>, string?]>([
   ["a CORRUPT alarm", { isCorrupt: true }, "CORRUPT"],
   ["backups beyond a gap", backups({ lastIndex: 11 }), "snapshot restore"],
   ["backups of an earlier recovery", backups({ hasSuccessor: true }), "was recovered or restored"],
+  ["a quorum without a leader", voters(at(10), DOWN), "are a quorum"],
+  [
+    "a mark of removal",
+    { wasRemoved: true },
+    `A cluster that has continued without this member has removed it. ${JOIN_IT}`,
+  ],
+  [
+    "a running successor",
+    voters({ state: "successor" }, DOWN),
+    `m2 runs in a cluster that was recovered or restored from this data. ${JOIN_IT}`,
+  ],
+  [
+    "a location without this cluster",
+    backups({ hasCluster: false }),
+    "The location has no backups of this cluster. Check --from, or go without it with --no-backups.",
+  ],
+  [
+    "an unidentified process, with both remedies",
+    voters({ state: "unidentified", reason: "" }, DOWN),
+    "m2 may be running, and may be part of a quorum: its address accepts connections, but it cannot be asked. Stop it, or give a valid peer certificate with --config-file, or with --cacert, --cert and --key. Use --force only if you know that it is stopped, and that a proxy or another program responds there.",
+  ],
 ])("%s", (_, changes, objection = undefined) => {
   const facts = {
     self: member(1),
@@ -56,4 +86,9 @@ test.each<[string, Partial<Facts>, string?]>([
     ...changes,
   };
   expect(objectionsTo(facts as Facts)).toEqual(objection ? [expect.stringContaining(objection)] : []);
+});
+
+test("only backups with more of the parent history speak against keeping an earlier recovery", () => {
+  const cases = [{}, backups({ hasSuccessor: true }), backups({ hasMoreOfParent: true })];
+  expect(cases.map((facts) => objectionsToKeeping(facts as Facts).length)).toEqual([0, 0, 1]);
 });

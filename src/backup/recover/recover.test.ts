@@ -5,31 +5,25 @@ import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { EMPTY_BYTES, SeededRandom, SILENT, utf8 } from "#base";
+import { SeededRandom, SILENT } from "#base";
 import { hexId } from "#cluster";
 import { defaultConfig } from "#config";
 import { compactedRevisionOf, loadDatabase, membershipIn, metaNumber, readDatabase } from "#offline";
-import { Entry, EntryType, HardState, Operation, wrapRequest } from "#proto";
+import { type Entry, HardState, Operation } from "#proto";
 import { RECOVERY_TERMS } from "#replica";
 import { type StoppedMember, withStoppedMember } from "#server";
 import { NodeDisk, openMemberDatabase } from "#storage";
 import { ManualClock } from "#testing";
 import { MemoryStore } from "../../sim/recovery/memory-store.js";
-import { segmentPath } from "../archive/names.js";
-import { encodeSegment, entryChecksum } from "../archive/segment.js";
 import { Recording } from "../replay/testkit.js";
 import { restoreSnapshot } from "../restore.js";
 import type { AskPeers } from "./ask-peers.js";
 import { listForRecovery } from "./backups.js";
 import { type RecoverOptions, type RecoverPorts, recoverMember } from "./recover.js";
+import { entryOf, put, segmentOf, UNREACHABLE } from "./testkit.js";
 
 const BUMP = 1000;
 const PORTS = { disk: new NodeDisk(), clock: new ManualClock(), logger: SILENT };
-const UNREACHABLE = {
-  peerStatus: async () => undefined,
-  members: async () => ({ ok: false }),
-  autoJoinReport: async () => ({ state: "unreachable", reason: "refused", liveness: "stopped" }),
-} as unknown as AskPeers;
 const WITH_LEADER = {
   peerStatus: async () => ({ last: 3, lastTerm: 1, hasLeader: true, isVoter: true }),
 } as unknown as AskPeers;
@@ -65,15 +59,6 @@ function withMember<T>(use: (member: StoppedMember) => Promise<T>): Promise<T> {
   return withStoppedMember({ ...PORTS, random, config: { ...defaultConfig(), dataDir }, openBackend }, use);
 }
 
-function entryOf(index: number, term: number, field: number, body: Uint8Array): Entry {
-  const data = wrapRequest(1, index, EMPTY_BYTES, field, body, 0, body.length);
-  return new Entry(term, index, EntryType.Normal, data);
-}
-
-function put(index: number, term = 2): Entry {
-  return entryOf(index, term, Operation.Put.field, Operation.Put.encode({ key: utf8(`${index}/${term}`) }));
-}
-
 function append(commit: number, ...entries: Entry[]): Promise<void> {
   return withMember(async ({ log }) => void (await log.wal.save(new HardState(5, 0n, commit), entries)));
 }
@@ -81,12 +66,8 @@ function append(commit: number, ...entries: Entry[]): Promise<void> {
 /** Returns backups with one segment, whose entries each create a revision. */
 async function archiveOf(previous: Entry, ...entries: Entry[]) {
   const clusterId = await withMember(async ({ log }) => hexId(log.clusterId));
-  const last = entries.at(-1)!;
-  const range = { sequence: 1, first: previous.index + 1, last: last.index, revision: last.index - 2 };
-  const facts = { ...range, timeMs: 0, checksum: entryChecksum(last), writer: "1" };
-  const path = segmentPath(`archive-${clusterId}/000001-new-aaaaaaaa`, facts);
-  const content = encodeSegment({ path, previous: entryChecksum(previous), entries, marks: [] });
-  return listForRecovery(new MemoryStore(new Map([[path, content]])), []);
+  const segment = segmentOf(`archive-${clusterId}/000001-new-aaaaaaaa`, previous, ...entries);
+  return listForRecovery(new MemoryStore(new Map([segment])), []);
 }
 
 function databaseIn(directory: string) {
