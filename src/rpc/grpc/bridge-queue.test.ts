@@ -40,3 +40,12 @@ test("while memory is tight, one request starts per response, and ever more if n
   expect(await startedBy(() => queue.remove(requests[7]))).toBe(0);
   expect(await startedBy(() => queue.onSweep())).toBe(2);
 });
+
+test("sweeps without queued requests do not raise the number that start while memory is tight", async () => {
+  const queue = new BridgeQueue({ isTight: true } as MemoryBudget, async () => {});
+  let started = 0;
+  queue.onSweep();
+  for (let i = 0; i < 2; i++) queue.add({ start: () => started++ });
+  await settle();
+  expect(started).toBe(1);
+});

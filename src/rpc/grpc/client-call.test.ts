@@ -278,3 +278,27 @@ test("an observer may take a message that spans frames in pieces, unless it is c
   await peer.send(head({ ...GRPC, "grpc-encoding": "gzip" }), ...split(message("abcde")), ...split(packed));
   expect([pieces, messages]).toEqual([["ab of 5", "cde of 5"], ["hi"]]);
 });
+
+test("a call may be cancelled only once, and what waits for its end is called before the observer", async () => {
+  const { peer, call, ends } = await open();
+  const endsSeen: number[] = [];
+  call.whenOver(() => endsSeen.push(ends.length));
+  call.cancel();
+  call.cancel();
+  call.whenOver(() => endsSeen.push(ends.length));
+  expect([await peer.send(), endsSeen]).toEqual([["RST_STREAM 1 CANCEL"], [0, 1]]);
+  expect(ends).toEqual([{ code: StatusCode.Canceled, message: "context canceled", unprocessed: false }]);
+});
+
+test("an observer need not take onDrain", async () => {
+  const { peer, call } = await open();
+  while (call.send(Buffer.alloc(MAX_BYTES)));
+  await peer.send(h2.windowUpdate(0, 1_000_000), h2.windowUpdate(1, 1_000_000));
+  expect(call.queuedBytes).toBe(0);
+});
+
+test("a gRPC status in headers that do not end the response is ignored", async () => {
+  const { peer, messages, ends } = await open();
+  await peer.send(head({ ...GRPC, "grpc-status": "5" }), HI, OK);
+  expect([messages, ends]).toMatchObject([["hi"], [{ code: StatusCode.OK }]]);
+});

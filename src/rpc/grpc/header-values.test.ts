@@ -20,12 +20,16 @@ test.each([
   expect(parseTimeout(text)).toBeCloseTo(ms, 6);
 });
 
-test.each(["", "m", "5", "5x", "-5m", "5.5S", "123456789m", " 5m", "5 m"])(
+test.each(["", "m", "5", "5x", "-5m", "5.5S", "123456789m", " 5m", "5 m", "5ms"])(
   "timeout %j is rejected",
   (text) => {
     expect(parseTimeout(text)).toBeUndefined();
   },
 );
+
+test("a timeout is written in milliseconds for as long as eight digits suffice", () => {
+  expect([99_999_999, 100_000_000].map(formatTimeout)).toEqual(["99999999m", "28H"]);
+});
 
 /** Where the number of digits changes. */
 const nearPowers = fc
@@ -61,6 +65,7 @@ test("an overlong status message is truncated at a character boundary", () => {
   const coded = encodeStatusMessage("ü".repeat(BUDGETS.statusMessageChars * 2));
   expect(coded.length).toBeLessThanOrEqual(BUDGETS.statusMessageChars * 9);
   expect(decodeStatusMessage(coded)).toMatch(/^ü+$/);
+  expect(encodeStatusMessage(`${"a".repeat(4095)}😀b`)).toBe(`${"a".repeat(4095)}%EF%BF%BD`);
 });
 
 test("header names and values are validated", () => {

@@ -2,21 +2,25 @@
 
 import { X509Certificate } from "node:crypto";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { type Duplex, PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
+import type { TLSSocket } from "node:tls";
 import { expect, test } from "vitest";
 import { ErrRequestMemory } from "#proto";
-import { ManualClock } from "#testing";
+import { ManualClock, turns } from "#testing";
 import * as h2 from "../../../test/compatibility/http2/raw-client.js";
 import { Authority } from "../../../test/e2e/client/certificates.js";
 import { BUDGETS } from "../budgets.js";
 import { ErrorCode, Setting } from "../http2/protocol.js";
 import { ScriptedPeer } from "../testing/scripted-peer.js";
 import { commonNameOf } from "../x509/certificate-names.js";
+import { tiedPair } from "./http-bridge.js";
 import { RpcServer } from "./server.js";
 
 const { data, END_HEADERS, END_STREAM } = h2;
 const LAST = END_HEADERS | END_STREAM;
 const BODY = Buffer.from("body");
+const NO_MEMORY = JSON.stringify({ code: 14, message: ErrRequestMemory.message });
 
 function head(changes: Record<string, string> = {}, flags = END_HEADERS): Buffer {
   const fields = {
@@ -56,6 +60,12 @@ test.each([
     [head({ "content-length": "4" }), data(1, BODY, END_STREAM)],
     "content-length 4 host member",
     "body",
+  ],
+  [
+    "an empty body of known length",
+    [head({ "content-length": "0" }), data(1, Buffer.alloc(0), END_STREAM)],
+    "content-length 0 host member",
+    "",
   ],
   ["a host beside its authority", [head({ host: "other" }, LAST)], "host member", ""],
   ["a host and no authority", [head({ ":authority": "", host: "other" }, LAST)], "host other", ""],
@@ -174,7 +184,8 @@ test("a response pauses while the client grants no window, and then arrives in f
 });
 
 test.each([
-  [1000, [`DATA 1 [${JSON.stringify({ code: 14, message: ErrRequestMemory.message })}]`]],
+  [1000, [`DATA 1 [${NO_MEMORY}]`]],
+  [NO_MEMORY.length, [`DATA 1 [${NO_MEMORY}]`]],
   [10, []],
 ])(
   "without memory, a request with a window of %i bytes gets a 503 and is freed at once",
@@ -192,3 +203,68 @@ test.each([
     expect([served, counted()]).toEqual([[], 0]);
   },
 );
+
+test("a request is rejected at its start if its connection in memory does not fit", async () => {
+  const { peer, server, served, counted } = await connect();
+  server.group.memory.resize(0, 0);
+  expect(await peer.send(head({}, LAST))).toEqual([
+    "SETTINGS",
+    "HEADERS 1 [:status=503 content-type=application/json]",
+    `DATA 1 [${NO_MEMORY}]`,
+    "DATA 1 [] END",
+  ]);
+  expect([served, counted()]).toEqual([[], 0]);
+});
+
+test("a request that has started is not rejected when memory runs out", async () => {
+  const { peer, server, served } = await connect();
+  await peer.send(head());
+  server.group.memory.resize(-1, -1);
+  expect(await peer.send(data(1, BODY, END_STREAM))).toEqual(["SETTINGS"]);
+  expect(await text(served[0].request)).toBe("body");
+});
+
+test("a request that is reset before its start never reaches the HTTP server", async () => {
+  const { peer, served, counted } = await connect();
+  expect(await peer.send(head(), data(1, BODY), h2.rstStream(1, ErrorCode.Cancel))).toEqual([]);
+  expect([served, counted()]).toEqual([[], 0]);
+});
+
+test("a body that the HTTP server does not read gets no window, and a reset frees its memory", async () => {
+  const { peer, counted } = await connect();
+  await peer.send(head());
+  const burst = Array(24).fill(data(1, Buffer.alloc(BUDGETS.frameBytes)));
+  expect(await peer.send(...burst)).toEqual([]);
+  await peer.send(h2.rstStream(1, ErrorCode.Cancel));
+  expect(counted()).toBe(0);
+});
+
+test("a response that waits for its window is sent in full, and the rest of the request is dropped", async () => {
+  const { peer, served, counted } = await connect();
+  await peer.send(h2.settings([Setting.InitialWindowSize, 0]), head());
+  served[0].response.end("ok");
+  await peer.send();
+  const before = counted();
+  expect([await peer.send(data(1, BODY, END_STREAM)), counted()]).toEqual([[], before]);
+  expect([await peer.send(h2.windowUpdate(1, 2)), counted()]).toEqual([["DATA 1 [ok]", "DATA 1 [] END"], 0]);
+});
+
+test.each<[string, (near: Duplex, far: Duplex) => unknown]>([
+  ["destroying the near end destroys both", (near) => near.destroy()],
+  ["an error at the near end destroys both", (near) => near.destroy(new Error("lost"))],
+  ["destroying the far end destroys both", (_near, far) => far.destroy()],
+  ["an error at the far end destroys both", (_near, far) => far.destroy(new Error("lost"))],
+])("in a tied pair, %s", async (_what, act) => {
+  const pair = tiedPair(new PassThrough());
+  act(...pair);
+  await turns();
+  expect(pair.map((end) => end.destroyed)).toEqual([true, true]);
+});
+
+test("the far end of a tied pair reports the real client's address and certificate, if it has one", () => {
+  const client = { remoteAddress: "192.0.2.1", remotePort: 7, encrypted: true, authorized: true };
+  const secure = Object.assign(new PassThrough(), client, { getPeerX509Certificate: () => "certificate" });
+  const [far, plain] = [secure, new PassThrough()].map((socket) => tiedPair(socket)[1] as TLSSocket);
+  expect(far).toMatchObject(client);
+  expect([far.getPeerX509Certificate(), plain.getPeerX509Certificate()]).toEqual(["certificate", undefined]);
+});

@@ -50,3 +50,19 @@ test("a compressed message waits for a turn, and the next message does not overt
   giveTurn();
   expect(seen).toEqual(["compressed 1", 2, "caught up"]);
 });
+
+test("the inbox waits for one turn at a time as a client of its own, and uses one quantum of each", () => {
+  const clock = new ManualClock();
+  const turns: unknown[] = [];
+  const dispatcher = { add: ({ account }: StreamInbox) => void turns.push(account) } as never;
+  const owner = { account: { client: "a" }, group: { clock, dispatcher }, stopped: false, touch: () => {} };
+  const inbox = new StreamInbox(owner);
+  const dispatchOpen = (): void => clock.advance(BUDGETS.dispatchQuantumMs / 2);
+  for (let i = 0; i < 3; i++) inbox.open({ ...inboxWithCall().call, dispatchOpen });
+  inbox.awaitTurn();
+  inbox.awaitTurn();
+  expect([turns, turns[0] === inbox.account]).toEqual([[{ client: "streams of a" }], true]);
+  expect([inbox.dispatchFrom(clock.now()), inbox.length]).toEqual([true, 1]);
+  owner.account = { client: "b" };
+  expect(inbox.account).toEqual({ client: "streams of b" });
+});

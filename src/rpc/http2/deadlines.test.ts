@@ -159,3 +159,27 @@ test("a firing deadline can disarm or postpone others", () => {
   expect(disarmed.firedAt).toBe(-1);
   expect(late.firedAt).toBeGreaterThanOrEqual(due + 100);
 });
+
+test("deadlines fire on time after others were disarmed from their slot, or armed for a later time", () => {
+  const clock = new ManualClock();
+  const wheel = new DeadlineWheel(clock);
+  const probes = [900, 100, 100, 100, 100].map((delayMs) => {
+    const probe = new Probe(clock);
+    wheel.arm(probe, clock.now() + delayMs);
+    return probe;
+  });
+  for (const i of [1, 4]) wheel.disarm(probes[i]);
+  const setTimer = vi.spyOn(clock, "setTimer");
+  clock.advance(1000);
+  expect(probes.map(({ firedAt }) => firedAt)).toEqual([1900, -1, 1100, 1100, -1]);
+  expect(setTimer.mock.calls.map(([delayMs]) => delayMs)).toEqual([800]);
+});
+
+test("a wheel that has been idle for several revolutions sets its timer for the new deadline", () => {
+  const clock = new ManualClock();
+  const wheel = new DeadlineWheel(clock);
+  clock.advance(60_000);
+  const setTimer = vi.spyOn(clock, "setTimer");
+  for (const delayMs of [100, 100, 200]) wheel.arm(new Probe(clock), clock.now() + delayMs);
+  expect(setTimer.mock.calls.map(([delayMs]) => delayMs)).toEqual([100]);
+});

@@ -1,7 +1,9 @@
-// Tests when the dispatcher lets a client with long handlers rest.
+// Tests which calls the dispatcher serves on arrival, how long its turns are, and when it lets a client with long
+// handlers rest.
 
 import { expect, test } from "vitest";
-import { ManualClock } from "#testing";
+import type { Account } from "#fairness";
+import { ManualClock, turns } from "#testing";
 import { Dispatcher } from "./dispatcher.js";
 
 /** Its time passes only inside handlers, and while nothing but timers is left to run. */
@@ -110,4 +112,85 @@ test("a turn after a long iteration serves more calls", () => {
     return served;
   };
   expect([0, 8, 1000].map(servedAfter)).toEqual([2, 10, 22]);
+});
+
+/** `arrive` returns whether the calls were handled at once. */
+function arrivals() {
+  const clock = new BusyClock();
+  const dispatcher = new Dispatcher(clock, () => {});
+  const arrive = (account: Account, ms: number): boolean => {
+    let isServed = false;
+    const dispatchFrom = (): boolean => {
+      clock.workedMs += ms;
+      isServed = true;
+      return false;
+    };
+    const waiting = { account, dispatchFrom, awaitTurn: () => dispatcher.add(waiting) };
+    dispatcher.serveOnArrival(waiting);
+    return isServed;
+  };
+  return { arrive, clock, dispatcher };
+}
+
+test("a busy client is served on arrival for half a millisecond, and then one turn is scheduled", () => {
+  const { arrive, clock } = arrivals();
+  const busy = { client: "busy" };
+  const steps = [1, 2, 3].map(() => [arrive(busy, 0.25), clock.next.length]);
+  expect(steps).toEqual([
+    [true, 0],
+    [true, 1],
+    [false, 1],
+  ]);
+});
+
+test("light clients are served on arrival for two milliseconds", () => {
+  const { arrive } = arrivals();
+  expect([..."abcde"].map((client) => arrive({ client }, 0.5))).toEqual([true, true, true, true, false]);
+});
+
+test("while a connection waits, a busy client is not served on arrival, but a light one is", () => {
+  const { arrive, dispatcher } = arrivals();
+  const busy = { client: "busy" };
+  arrive(busy, 0.25);
+  dispatcher.add({ account: { client: "waiting" }, dispatchFrom: () => false, awaitTurn() {} });
+  expect([arrive(busy, 0), arrive({ client: "light" }, 0)]).toEqual([false, true]);
+});
+
+test("work outside a handler is charged in advance, and takes turns like calls", async () => {
+  const { clock, dispatcher } = arrivals();
+  const account = { client: "busy" };
+  const done: number[] = [];
+  for (const n of [1, 2]) void dispatcher.turnFor(account, 0.5).then(() => done.push(n));
+  await turns(1);
+  expect(done).toEqual([1]);
+  clock.next.shift()?.();
+  await turns(1);
+  expect([done, clock.next]).toEqual([[1, 2], []]);
+});
+
+test.each([
+  [3, 3],
+  [20, 8],
+])(
+  "while %i connections wait, a new TLS connection lengthens the next turn to %i quanta",
+  (count, quanta) => {
+    const { clock, dispatcher } = arrivals();
+    const dispatchFrom = (): boolean => ++clock.workedMs > 0;
+    for (let i = 0; i < count; i++)
+      dispatcher.add({ account: { client: "a" }, dispatchFrom, awaitTurn() {} });
+    dispatcher.onConnected();
+    clock.next.shift()?.();
+    expect(clock.workedMs).toBe(quanta);
+  },
+);
+
+test("a client with long handlers does not escape its rest by using a new connection for each", () => {
+  const { arrive, clock } = arrivals();
+  const restsAfterCall = (): boolean => {
+    arrive({ client: "light" }, 0);
+    arrive({ client: "heavy" }, 5);
+    while (clock.next.length > 0) clock.next.shift()?.();
+    return clock.pending > 0;
+  };
+  expect([restsAfterCall(), restsAfterCall()]).toEqual([false, true]);
 });

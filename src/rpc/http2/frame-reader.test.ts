@@ -154,3 +154,37 @@ test.each([1, 30])(
     await listener.close();
   },
 );
+
+test.each([0, 5, 9, 100])(
+  "the largest frame and an empty one are passed on at once (chunks cut at %i)",
+  (at) => {
+    const collector = new Collector();
+    const reader = new FrameReader(collector, false);
+    const bytes = Buffer.concat([data(1, Buffer.alloc(16_384)), data(3, Buffer.alloc(0))]);
+    for (const chunk of [bytes.subarray(0, at), bytes.subarray(at)]) reader.feed(chunk);
+    expect([collector.unreadable, collector.held.map(({ view }) => view.length)]).toEqual(["", [16_384, 0]]);
+  },
+);
+
+test.each([
+  [0x1f, "frame-size"],
+  [0x20, "text"],
+  [0x7e, "text"],
+  [0x7f, "frame-size"],
+])("an oversized frame of the type %i is reported as %s", (type, reason) => {
+  const collector = new Collector();
+  new FrameReader(collector, false).feed(frame(type, 0, 1, Buffer.alloc(0), 16_385));
+  expect(collector.unreadable).toBe(reason);
+});
+
+test.each([
+  ["DATA on a server", true, data],
+  ["a GOAWAY on a client", false, (id: number, payload: Buffer) => frame(GOAWAY, 0, id, payload)],
+])("%s that spans chunks is not overwritten by the next such frame", (_what, isServer, make) => {
+  const collector = new Collector();
+  const reader = new FrameReader(collector, isServer);
+  if (isServer) reader.feed(PREFACE);
+  const bytes = Buffer.concat([make(1, Buffer.from("first")), make(3, Buffer.from("other"))]);
+  for (const chunk of [bytes.subarray(0, 10), bytes.subarray(10, -1)]) reader.feed(chunk);
+  expect(collector.held.map(({ view }) => view.toString())).toEqual(["first"]);
+});

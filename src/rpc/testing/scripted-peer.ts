@@ -13,12 +13,17 @@ import { errorName, Flag, FRAME_HEADER_BYTES, FrameType, PREFACE } from "../http
 
 /** Longer DATA is described by its size. */
 const SHOWN_BYTES = 200;
-const EMPTY_SETTINGS = Buffer.of(0, 0, 0, FrameType.Settings, 0, 0, 0, 0, 0);
+export const EMPTY_SETTINGS = Buffer.of(0, 0, 0, FrameType.Settings, 0, 0, 0, 0, 0);
 
 export class ScriptedPeer {
   /** The socket for the connection under test. */
   readonly socket: Socket;
-  private output = Buffer.alloc(0);
+  /** The latest value of each setting that the other end has announced. */
+  readonly settings: Record<number, number> = {};
+  private readonly output: Buffer[] = [];
+  private isReading = true;
+  /** Accepts the write that waits while the peer is not reading. */
+  private acceptWrite: (() => void) | undefined = undefined;
   private readonly decoder = new HpackDecoder();
 
   /** @param properties what the socket reports, such as `remoteAddress` */
@@ -26,8 +31,12 @@ export class ScriptedPeer {
     const socket = new Duplex({
       read: () => {},
       write: (chunk: Buffer, _encoding, done) => {
-        this.output = Buffer.concat([this.output, chunk]);
-        done();
+        this.acceptWrite = () => {
+          this.acceptWrite = undefined;
+          this.output.push(Buffer.from(chunk));
+          done();
+        };
+        if (this.isReading) this.acceptWrite();
       },
     });
     this.socket = Object.assign(socket, { setNoDelay: () => socket }, properties) as unknown as Socket;
@@ -49,8 +58,7 @@ export class ScriptedPeer {
   async send(...frames: Buffer[]): Promise<string[]> {
     if (frames.length > 0) this.socket.push(Buffer.concat(frames));
     await turns();
-    let rest = this.output;
-    this.output = Buffer.alloc(0);
+    let rest = Buffer.concat(this.output.splice(0));
     if (rest.subarray(0, PREFACE.length).equals(PREFACE)) rest = rest.subarray(PREFACE.length);
     const lines: string[] = [];
     while (rest.length > 0) {
@@ -61,6 +69,20 @@ export class ScriptedPeer {
       rest = rest.subarray(end);
     }
     return lines;
+  }
+
+  /** From now on the output piles up in the socket, as when the kernel's buffers are full. */
+  stopReading(): void {
+    this.isReading = false;
+  }
+
+  readOneWrite(): void {
+    this.acceptWrite?.();
+  }
+
+  startReading(): void {
+    this.isReading = true;
+    this.readOneWrite();
   }
 
   private describe(type: number, flags: number, id: number, payload: Buffer): string {
@@ -78,6 +100,8 @@ export class ScriptedPeer {
       case FrameType.RstStream:
         return `RST_STREAM ${id} ${errorName(payload.readUInt32BE(0))}`;
       case FrameType.Settings:
+        for (let at = 0; at < payload.length; at += 6)
+          this.settings[payload.readUInt16BE(at)] = payload.readUInt32BE(at + 2);
         return `SETTINGS${ack}`;
       case FrameType.Ping:
         return `PING${ack} [${payload}]`;
