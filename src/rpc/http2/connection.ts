@@ -351,6 +351,8 @@ export abstract class Http2Connection {
   private onSocketDrain(): void {
     this.out.blocked = false;
     if (this.stopped) return;
+    // A socket whose kernel has accepted everything drains within the same turn, which may be spent.
+    if (this.unspentAtFlush) return this.touch();
     this.resumeSending();
     this.flush();
   }
