@@ -80,3 +80,106 @@ test("hashes of similar keys are spread over all bits", () => {
   expect(low.size).toBeGreaterThan(11_300);
   expect(high.size).toBeGreaterThan(11_300);
 });
+
+test.each([
+  ["abc", 0xb3dd93fa],
+  ["abcd", 0x7b0d19da],
+  ["/registry/pods", 0x05c01165],
+])(
+  "the hash of %s, which a saved index holds, is fixed and ignores the bytes around the key",
+  (key, hash) => {
+    expect(hashBytes(utf8(key))).toBe(hash);
+    expect(hashBytes(utf8(`..${key}..`), 2, 2 + key.length)).toBe(hash);
+  },
+);
+
+/** The number of keys that fill a segment of 16 Ki slots. */
+const SEGMENT_KEYS = 10_240;
+
+/** A table whose keys are numbers, with hashes that the test chooses. */
+class NumberTable {
+  readonly entries = new KeyEntries();
+  table = new KeyTable(this.entries);
+  readonly keys: { hash: number; ref: number }[] = [];
+  private readonly word = new Uint32Array(1);
+  private readonly key = new Uint8Array(this.word.buffer);
+
+  add(count: number, hashOf: (n: number) => number): this {
+    for (let n = 0; n < count; n++) {
+      this.word[0] = this.keys.length;
+      const added = { hash: hashOf(n) >>> 0, ref: this.entries.create(this.key) };
+      this.table.insert(added.hash, added.ref);
+      this.keys.push(added);
+    }
+    return this;
+  }
+
+  remove(n: number): void {
+    this.table.remove(this.keys[n].hash, this.keys[n].ref);
+  }
+
+  find(n: number, hash = this.keys[n].hash): number {
+    this.word[0] = n;
+    return this.table.find(this.key, hash);
+  }
+
+  /** Returns the keys that a lookup does not find. */
+  missing(): number[] {
+    return [...this.keys.keys()].filter((n) => this.find(n) !== this.keys[n].ref);
+  }
+
+  /** Returns the number of slots in each saved segment. */
+  segments(): number[] {
+    return [...this.table.save()].flatMap((view) => (view instanceof Uint32Array ? [view.length / 2] : []));
+  }
+
+  reload(): void {
+    const saved = Array.from(this.table.save(), ({ buffer }) => buffer.slice(0) as ArrayBuffer);
+    this.table = new KeyTable(this.entries);
+    this.table.load(new Pieces(saved));
+  }
+}
+
+const spread = (n: number): number => Math.imul(n, 0x9e3779b1);
+
+test.each([
+  [40, [64]],
+  [41, [128]],
+  [SEGMENT_KEYS, [16_384]],
+  [SEGMENT_KEYS + 1, [16_384, 16_384]],
+])("a segment that is five eighths full doubles, or splits at 16 Ki slots: %i keys", (count, segments) => {
+  const table = new NumberTable().add(count, spread);
+  expect([table.segments(), table.missing()]).toEqual([segments, []]);
+});
+
+test("only the full segment splits, also after the table was saved and loaded", () => {
+  const table = new NumberTable().add(SEGMENT_KEYS + 1, (n) => spread(n) | 0xc000_0000);
+  // The hashes of the four segments begin with the bits 0, 10, 110 and 111.
+  expect(table.segments()).toHaveLength(4);
+  table.reload();
+  table.add(SEGMENT_KEYS + 1, (n) => spread(n) & 0x7fff_ffff);
+  expect([table.segments().length, table.missing()]).toEqual([5, []]);
+});
+
+test("removed keys leave room for as many new ones", () => {
+  const table = new NumberTable().add(40, spread);
+  for (let n = 0; n < 40; n++) table.remove(n);
+  expect(table.add(40, spread).segments()).toEqual([64]);
+});
+
+test("removing a key leaves the others of its probe sequence reachable, also across the end of the segment", () => {
+  const homes = [61, 61, 63, 62, 0, 61, 3, 2, 5];
+  for (const removed of homes.keys()) {
+    const table = new NumberTable().add(homes.length, (n) => homes[n]);
+    table.remove(removed);
+    expect(table.missing()).toEqual([removed]);
+  }
+});
+
+test.each([
+  [128, [], 0],
+  [129, [128], UNSETTLED],
+])("a key is left out after 128 probes, which a grown segment remembers: %i keys", (count, missing, miss) => {
+  const table = new NumberTable().add(count, () => 0).add(200, (n) => 128 + n);
+  expect([table.segments(), table.missing(), table.find(-1, 0)]).toEqual([[1024], missing, miss]);
+});

@@ -1,4 +1,4 @@
-// Tests how much memory the older revisions of one key take, and how much an append copies.
+// Tests the lookup and compaction of the older revisions of one key, and how much memory they take.
 
 import { expect, test } from "vitest";
 import { Slabs } from "../slabs.js";
@@ -25,4 +25,115 @@ test("a long history grows in blocks of at most 256 KiB, and frees all of them",
   expect(memory.bytesUsed).toBeLessThan(count * CELL_BYTES + BLOCK_BYTES_MAX / 2);
   history.drop(list);
   expect(memory.bytesUsed).toBe(0);
+});
+
+/** The number of revisions in a block of the largest size. */
+const BLOCK_CELLS = 16_382;
+
+/** The history of a key that changes at each revision from 11 on. It was created at 5, and has version 3. */
+class Life {
+  readonly memory = new Slabs();
+  private readonly history = new KeyHistory(this.memory);
+  private readonly revisions: KeyRevision[] = [];
+  private list = 0;
+  private oldest = 11;
+
+  /** @param changes a `p` for each put, and a `d` for each delete */
+  constructor(changes: string) {
+    this.add(changes);
+  }
+
+  get last(): number {
+    return 10 + this.revisions.length;
+  }
+
+  add(changes: string): void {
+    for (const change of changes) {
+      const before = this.revisions.at(-1) ?? { created: 5, version: 3 };
+      const [main, tombstone] = [this.last + 1, change === "d"];
+      const created = tombstone ? 0 : before.created || main;
+      const revision = {
+        main,
+        sub: main % 3,
+        tombstone,
+        created,
+        version: tombstone ? 0 : before.version + 1,
+      };
+      this.list = this.history.push(this.list, revision);
+      this.revisions.push(revision);
+    }
+  }
+
+  compact(revision: number): void {
+    this.list = this.history.dropBefore(this.list, revision);
+    const isDeleted = this.revisions[revision - 11]?.tombstone;
+    this.oldest = Math.max(this.oldest, isDeleted ? revision + 1 : revision);
+  }
+
+  /** Checks that lookups from this revision on find what was added, unless that has been compacted. */
+  check(from: number): void {
+    const mains = Array.from({ length: this.last + 1 - from }, (_, i) => from + i);
+    const into = new KeyRevision();
+    const found = mains.map((main) => (this.history.find(this.list, main, into) ? { ...into } : undefined));
+    const expected = mains.map((main) => (main < this.oldest ? undefined : this.revisions[main - 11]));
+    expect(JSON.stringify(found)).toBe(JSON.stringify(expected));
+  }
+}
+
+test("compactions and later changes preserve the version and create revision of each remaining revision", () => {
+  for (let revision = 10; revision <= 24; revision++) {
+    const life = new Life("pppdppppdpdppp");
+    life.check(10);
+    for (const next of [revision, revision - 1, revision + 1, revision + 9]) {
+      life.compact(next);
+      life.check(10);
+      life.add("ppdpppppp");
+      life.check(10);
+    }
+  }
+});
+
+test("a history that ends with a compacted tombstone takes no memory", () => {
+  const life = new Life("ppd");
+  life.compact(13);
+  expect(life.memory.bytesUsed).toBe(0);
+  life.add("p");
+  life.check(10);
+});
+
+test.each([
+  [7, 512],
+  [6, 128],
+  [3, 128],
+  [2, 64],
+  [1, 48],
+])("a block shrinks once three quarters are compacted: %i of 30 revisions take %i bytes", (kept, bytes) => {
+  const life = new Life("p".repeat(30));
+  life.compact(life.last + 1 - kept);
+  expect(life.memory.bytesUsed).toBe(bytes);
+  life.check(10);
+});
+
+test.each([
+  [14, 512],
+  [15, 1024],
+])(
+  "a full block grows unless most of it is compacted: %i of 30 revisions lead to %i bytes",
+  (kept, bytes) => {
+    const life = new Life("p".repeat(30));
+    life.compact(life.last + 1 - kept);
+    life.add("p");
+    expect(life.memory.bytesUsed).toBe(bytes);
+  },
+);
+
+test.each([
+  ["inside the older block keeps both", "p", -3, BLOCK_BYTES_MAX + 512],
+  ["at a tombstone that ends the older block frees that", "d", 0, 512],
+  ["at the start of the newer block frees the older one", "p", 1, 512],
+])("with two blocks, a compaction %s", (_title, lastOfOlder, offset, bytes) => {
+  const life = new Life(`${"p".repeat(BLOCK_CELLS - 1)}${lastOfOlder}pppdpppppp`);
+  life.compact(10 + BLOCK_CELLS + offset);
+  life.check(BLOCK_CELLS);
+  expect(life.memory.bytesUsed).toBe(bytes);
 });

@@ -6,6 +6,7 @@ import { EMPTY_BYTES, printable, type Random, runSteps, SeededRandom, utf8 } fro
 import { seeds } from "#testing";
 import { describeKey } from "../testing/describe-key.js";
 import { NaiveIndex } from "../testing/naive-index.js";
+import { deleteAll, indexOf, keyOf, numbers, putAll } from "../testing/numbered-keys.js";
 import { KeyCompaction } from "./compaction.js";
 import { KeyCursor } from "./cursor.js";
 import { hashBytes } from "./hash.js";
@@ -429,4 +430,77 @@ test("revisions of a key must ascend", () => {
   expect(() => index.put(key, index.find(key), 4, 9, 0n)).toThrow("goes backwards");
   index.tombstone(index.find(key), 5, 2);
   expect(() => index.tombstone(index.find(key), 6, 0)).toThrow("does not exist");
+});
+
+test("a lookup reports a recreated key as a new generation, and a brief one only where its record is", () => {
+  const index = putAll(deleteAll(putAll(indexOf([1]), [1], 3), [1], 4), [1], 5);
+  index.put(keyOf(1), index.find(keyOf(1)), 6, 2, 0n);
+  const found = new KeyRevision();
+  const at = (key: number, revision: number) =>
+    index.get(keyOf(key), revision, found) && `${found.main}.${found.sub} ${found.created} v${found.version}`;
+  expect(numbers(1, 7).map((revision) => at(1, revision))).toEqual([
+    false,
+    "2.0 2 v1",
+    "3.0 2 v2",
+    false,
+    "5.0 5 v1",
+    "6.2 5 v2",
+  ]);
+  expect(at(2, 6)).toBe(false);
+  const brief = Object.assign(new KeyRevision(), { tombstone: true });
+  expect(index.resolve(index.find(keyOf(1)), 6, brief, true)).toBe(true);
+  expect({ ...brief }).toEqual({ main: 6, sub: 2, tombstone: false, created: 0, version: 0 });
+});
+
+test("a put gives a lease to a key that had none, and takes it away again", () => {
+  const index = indexOf([1]);
+  const ref = index.find(keyOf(1));
+  const leases = [7n, 0n].map((lease, i) => {
+    index.put(keyOf(1), ref, 3 + i, 0, lease);
+    return index.leaseOf(ref);
+  });
+  expect(leases).toEqual([7n, 0n]);
+});
+
+test("a key takes 48 bytes, and a compaction frees its older revisions", () => {
+  const index = indexOf([1, 2]);
+  expect(index.bytes).toBe(2 * 48);
+  // An update adds 32 bytes of details, and 48 for the first older revision.
+  expect(putAll(index, [1], 3).bytes).toBe(2 * 48 + 32 + 48);
+  new KeyCompaction(index, 3).step(10);
+  expect(index.bytes).toBe(2 * 48 + 32);
+});
+
+test.each([
+  [3, false],
+  [4, true],
+])("an index is sparse once most of its memory is free: %i of 16 keys are removed", (removed, isSparse) => {
+  // Each key has 24 bytes, and a delete adds 80 until the compaction.
+  const index = deleteAll(indexOf(numbers(0, 16)), numbers(0, removed), 3);
+  new KeyCompaction(index, 3).step(100);
+  expect(index.isSparse).toBe(isSparse);
+});
+
+test("a restore finds the keys that the hash table has left out, and counts them once", () => {
+  const keys = collidingKeys(131);
+  const index = new KeyIndex();
+  index.beginRestore();
+  for (const [sub, key] of keys.entries()) index.restore(key, 0, 8, 2, sub, false, 2, 1, 0n);
+  index.restore(Uint8Array.of(9, ...keys[130], 9), 1, 9, 3, 0, true, 0, 0, 0n);
+  runSteps(index.endRestore());
+  expect(keys.map((key) => describeKey(index, index.find(key))).slice(127)).toEqual([
+    "2.127",
+    "2.128",
+    "2.129",
+    "2.130 3.0t",
+  ]);
+  expect([index.keys, index.liveKeys, count(index, EMPTY_BYTES, undefined, 3)]).toEqual([131, 130, 130]);
+});
+
+test("a panic about the revisions of a key names them", () => {
+  const index = deleteAll(indexOf([1]), [1], 5);
+  expect(() => putAll(index, [1], 4)).toThrow(
+    expect.objectContaining({ fields: { main: 4, sub: 0, oldMain: 5, oldSub: 0 } }),
+  );
+  expect(() => deleteAll(index, [1], 6)).toThrow(expect.objectContaining({ fields: { main: 6, sub: 0 } }));
 });

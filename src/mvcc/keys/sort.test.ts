@@ -64,3 +64,24 @@ describe("sorting keys", () => {
     check(distinct(Array.from({ length: 20_000 }, (_, n) => `k${Math.imul(n, 2_654_435_761)}`)));
   });
 });
+
+describe("the steps of a sort", () => {
+  /** Sorts keys of two bytes from descending order, and returns how often the sort has paused. */
+  function pausesOf(count: number): number {
+    const entries = new KeyEntries();
+    const rising = Uint32Array.from({ length: count }, (_, n) => entries.create(Uint8Array.of(n >> 8, n)));
+    const refs = rising.toReversed();
+    const pauses = [...sortRefs(entries, refs)].length;
+    expect(refs.every((ref, n) => ref === rising[n])).toBe(true);
+    return pauses;
+  }
+
+  // These keys are distributed twice, and a distribution passes over its keys four times.
+  test.each([
+    [2047, 0],
+    [2048, 1],
+    [5000, 2],
+  ])("pass over about 16 Ki keys each: %i keys take %i pauses", (count, pauses) => {
+    expect(pausesOf(count)).toBe(pauses);
+  });
+});
