@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { runSteps, utf8, WireWriter } from "#base";
 import { Compare, CompareTarget, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from "#proto";
+import { isFlat } from "./estimate.js";
 import {
   DELETE_COST,
   DELETED_KEY_BYTES,
@@ -14,8 +15,10 @@ import {
 } from "./limits.js";
 import { Store } from "./store.js";
 import { TestBackend } from "./testing/memory-backend.js";
+import { parseDelete } from "./testing/requests.js";
 import { TestLeases } from "./testing/session.js";
 import { sparseStore } from "./testing/sparse-store.js";
+import { storeAfter, TEN_PUTS, txnOf } from "./testing/stores.js";
 
 const KEYS = 2000;
 const LIST = Object.assign(new RangeRequest(), { key: utf8("k"), rangeEnd: utf8("l") });
@@ -247,3 +250,141 @@ function storeWithLargeValue(hasMemoryLimit = false) {
   store.applyPut(Object.assign(putOf("k"), { value: new Uint8Array(100_000) }), undefined);
   return store;
 }
+
+/** Estimates a transaction on ten keys, each of which takes 22 bytes in a response. */
+function estimateOf(request: string, limits: Partial<WriteLimits> = {}, countedBytes?: number) {
+  const { store } = storeAfter(TEN_PUTS, { limits: { ...writeLimits(), ...limits } });
+  return store.estimate(txnOf(request), countedBytes);
+}
+
+test.each([
+  ["unknown", 0, 0, 0],
+  ["put k0", 16, 0, 0],
+  ["put k0 ignore_value; put k1; put k2 prev", 48, 44, 22],
+  ["get k l", 100, 220, 220],
+  ["get k l count", 10, 0, 0],
+  ["get k l keys", 100, 180, 180],
+  ["get k l limit=3", 37, 66, 66],
+  ["get k l limit=3 sort=mod", 100, 66, 66],
+  ["get k l limit=3 minmod=10", 100, 44, 44],
+  ["get k l limit=3 sort=value", 100, 286, 66],
+  ["del k l", 210, 0, 0],
+  ["del k l prev", 300, 220, 220],
+  ["if k l version > 0", 10, 0, 0],
+  ["if k l value = x", 100, 220, 0],
+])(
+  "`%s` costs %i visits and %i stored bytes, of which %i are returned",
+  (request, cost, bytes, responseBytes) => {
+    expect(estimateOf(request)).toMatchObject({ cost, bytes, responseBytes, rejection: undefined });
+  },
+);
+
+test("a counted size replaces the samples of the response, but not those of comparisons", () => {
+  const estimate = estimateOf("if k l value = x; get k l; put k0 prev ignore_value", {}, 1000);
+  expect(estimate).toMatchObject({ bytes: 220 + 22 + 1000, responseBytes: 1000, isGuess: false });
+});
+
+test.each([
+  ["a sampled range is", "get k l; put k0 ignore_value", true],
+  ["a key whose record was not read is", "get k0", true],
+  ["a key whose record was read is not", "get k0; put k1 ignore_value", false],
+  ["a request that visits as many keys as allowed is", "get k l; get k l", true],
+  ["a request that visits too many is not", "get k l; get k l; get k0 k1 count", false],
+])("the size of %s a guess", (_title, request, isGuess) => {
+  expect(estimateOf(request, { keys: 0 }).isGuess).toBe(isGuess);
+});
+
+test.each([
+  ["get k l; get k l", { keys: 0 }, 200, 440, undefined],
+  ["get k l; get k l; get k0 k1; get k l", { keys: 0 }, 210, 440, "TooManyOps"],
+  ["get k l", { responseBytes: 220 }, 100, 220, undefined],
+  ["get k l; get k0 k1; get k l", { responseBytes: 220 }, 110, 242, "MessageTooLarge"],
+  ["get k l", { responseBytes: 44 }, 100, 66, "MessageTooLarge"],
+])("`%s` may reach %j, and the walk ends just beyond it", (request, limits, cost, responseBytes, error) => {
+  const estimate = estimateOf(request, limits);
+  expect([estimate.cost, estimate.responseBytes, estimate.rejection?.name]).toEqual([
+    cost,
+    responseBytes,
+    error,
+  ]);
+});
+
+test.each([
+  ["get k0; get k1", 200, 0],
+  ["get k0; get k1", 199, 44],
+  ["get k0", 1, 0],
+])(
+  "the records of `%s` are read only if several values could exceed %i bytes",
+  (request, unreadBytes, bytes) => {
+    expect(estimateOf(request, { valueBytes: 100, unreadBytes }).responseBytes).toBe(bytes);
+  },
+);
+
+test.each([
+  [220, 0],
+  [219, 220],
+])("if a value may have %i bytes, a response of 220 claims %i", (valueBytes, memoryBytes) => {
+  expect(estimateOf("get k l", { valueBytes }).memoryBytes).toBe(memoryBytes);
+});
+
+test("a delete of all keys claims the memory of all their tombstones", () => {
+  const { store } = storeAfter(Array.from({ length: 10 }, (_, i) => `put ${i}`));
+  // Repeated deletes are bounded by the size of the index, in which each of these keys has 48 bytes.
+  expect(store.estimate(txnOf("del 0 *; del 0 *; del 0 *")).memoryBytes).toBe(10 * (100 + 3 * 48));
+});
+
+test.each([
+  [200, false],
+  [199, true],
+])(
+  "two kept values of up to 100 bytes need a member that has caught up if they can exceed %i: %s",
+  (max, needs) => {
+    const request = "put k0 ignore_value; put k1 ignore_value";
+    expect(estimateOf(request, { valueBytes: 100, unreadBytes: max }).needsCatchUp).toBe(needs);
+  },
+);
+
+const putsOf = (count: number): string =>
+  Array.from({ length: count }, (_, i) => `put k${100 + i}`).join("; ");
+
+test.each([
+  ["a leaf of deleted keys as one key", "get k l count", 127 + 1 + 46],
+  ["such a leaf in full at a past revision", "get k l count rev=2", 300],
+  ["the keys after deleted ones", "get k344 l count", 10 + 46],
+  ["nothing at a compacted revision", "get k l count rev=1", 0],
+])("a count is charged for %s", (_title, request, cost) => {
+  const { store } = storeAfter([putsOf(300), "del k227 k354", "compact 2"]);
+  expect(store.estimate(txnOf(request)).cost).toBe(cost);
+});
+
+test("each range takes half of the remaining samples", () => {
+  const { store, backend } = storeAfter([putsOf(256)]);
+  const reads = vi.spyOn(backend, "readRevision");
+  store.estimate(txnOf("get k l; get k l; get k l"));
+  expect(reads).toHaveBeenCalledTimes(64 + 32 + 16);
+});
+
+test("samples begin at the first key, and the keys between them count as the smaller of the last two", () => {
+  const { store } = storeAfter([putsOf(16), `put k100 ${"v".repeat(100)}`], {
+    limits: { ...writeLimits(), samples: 16 },
+  });
+  // Every second key is read. The one after the first sample has only that to go by, and counts as empty.
+  expect(store.estimate(txnOf("get k l")).responseBytes).toBe(116 + 14 * 14);
+});
+
+test.each([
+  ["if a version > 0; get a; put b prev; del c prev; else get a", true],
+  ["if a version > 0; if a b version > 0", false],
+  ["get a; get a b", false],
+  ["else get a; del a b", false],
+  ["put a ignore_value", false],
+  ["txn", false],
+  ["unknown", false],
+])("a transaction is flat only with single keys and no kept value: `%s`", (request, flat) => {
+  expect(isFlat(txnOf(request))).toBe(flat);
+});
+
+test("a delete is flat unless it returns the previous values of a range", () => {
+  const deletes = ["a b", "a prev", "a b prev"].map((words) => parseDelete(words.split(" ")));
+  expect(deletes.map(isFlat)).toEqual([true, true, false]);
+});

@@ -4,6 +4,7 @@
 import { expect, test, vi } from "vitest";
 import { runSteps, SeededRandom, utf8, WireWriter } from "#base";
 import { DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from "#proto";
+import { GrowingClaim, UNLIMITED_MEMORY } from "./free-memory.js";
 import { writeLimits } from "./limits.js";
 import { Store } from "./store.js";
 import { TestMemory } from "./testing/memory.js";
@@ -158,4 +159,34 @@ test("the largest put and its previous value are sent even if no memory is free"
     expect(stream.next(new WireWriter(16))).toBe(true);
     expect(hub.eventsTotal).toBe(i + 1);
   }
+});
+
+test("a claim asks for memory only beyond its first bytes, and then for a MiB more than it uses", () => {
+  const memory = new TestMemory(BYTES);
+  const claim = new GrowingClaim(memory, 100);
+  const granted = [100, 5, 1 << 20, 1].map((bytes) => {
+    claim.use(bytes);
+    expect(claim.renew()).toBe("granted");
+    return memory.grantedBytes;
+  });
+  expect(granted).toEqual([0, (1 << 20) + 5, (1 << 20) + 5, (2 << 20) + 6]);
+});
+
+test.each([
+  ["a denial holds until the claim is reset", 0, "denied", "denied"],
+  ["a claim that has met garbage is tried again", 1, "unmeasured", "granted"],
+])("%s", (_title, garbageBytes, first, second) => {
+  const memory = new TestMemory(0, garbageBytes);
+  const claim = new GrowingClaim(memory, 0);
+  claim.use(1);
+  expect(claim.renew()).toBe(first);
+  memory.freeBytes = BYTES;
+  expect(claim.renew()).toBe(second);
+  claim.reset();
+  claim.use(1);
+  expect(claim.renew()).toBe("granted");
+});
+
+test("without a limit, every claim is granted", () => {
+  expect(UNLIMITED_MEMORY.claim(2 ** 50)).toBe("granted");
 });

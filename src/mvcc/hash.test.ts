@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { utf8 } from "#base";
-import { ErrCompacted, PutRequest } from "#proto";
+import { ErrCompacted, ErrFutureRev, PutRequest } from "#proto";
 import { RevisionHasher } from "./hash.js";
 import { Store } from "./store.js";
 import { TestBackend } from "./testing/memory-backend.js";
@@ -62,4 +62,23 @@ test("a compaction deletes nothing until an earlier hash has finished", () => {
   expect(revisionsAfterCompacting()).toEqual([2, 3, 4]);
   expect([hash.step(100), hash.result?.hash]).toEqual([true, expected]);
   expect(revisionsAfterCompacting()).toEqual([4]);
+});
+
+test("a rejected hash has no result, also after a step", () => {
+  const hash = storeAfter(["put a 1"]).store.hashKv(3);
+  expect([hash.step(100), hash.error, hash.result]).toEqual([true, ErrFutureRev, undefined]);
+});
+
+test("a step hashes no more records than its budget", () => {
+  const hash = storeAfter(["put a 1", "put b 1", "put c 1"]).store.hashKv(0);
+  expect([1, 1, 1, 1].map((records) => hash.step(records))).toEqual([false, false, false, true]);
+});
+
+test("the hash of the current revision is computed, even after a compaction at revision 0", () => {
+  const { store, backend } = storeAfter(["put a 1"]);
+  store.compact(0);
+  for (let i = 0; i < 3; i++) store.compactionStep(100);
+  const hash = store.hashKv(0);
+  hash.step(100);
+  expect(hash.result).toEqual({ hash: hashOf(backend, [2]), revision: 2, compactRevision: 0 });
 });

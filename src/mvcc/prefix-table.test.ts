@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { utf8 } from "#base";
-import { PREFIX_BYTES_MAX } from "./limits.js";
+import { PREFIX_BYTES_MAX, PREFIXES_MAX } from "./limits.js";
 import { type PrefixCounter, PrefixTable } from "./prefix-table.js";
 
 const tableOf = (pattern: string): PrefixTable => new PrefixTable({ pattern: utf8(pattern), limitBytes: 1 });
@@ -44,4 +44,38 @@ test("removing counters leaves the others intact, also those in the same bucket"
   expect(keys.map((key) => counterOf(table, key)?.bytes)).toEqual(keys.map((_, i) => (i % 3 === 0 ? 0 : 5)));
   expect(removed.filter((counter) => counterOf(table, counter.prefix) === counter)).toEqual([]);
   expect(table.counters.size).toBe(keys.length - removed.length);
+});
+
+test("a counter is kept while it has stored bytes or bytes in flight", () => {
+  const table = tableOf("*/");
+  const counter = counterOf(table, "a/")!;
+  const states = [
+    [0, 5],
+    [5, 0],
+    [0, -5],
+    [-5, 0],
+  ].map(([bytes, inFlight]) => {
+    table.add(counter, bytes, inFlight);
+    return `${counter.bytes}+${counter.inFlight} ${counterOf(table, "a/") === counter ? "kept" : "dropped"}`;
+  });
+  expect(states).toEqual(["0+5 kept", "5+5 kept", "5+0 kept", "0+0 dropped"]);
+});
+
+test("the same prefix has the same counter wherever its key starts in a buffer", () => {
+  const table = tableOf("*/");
+  table.restore("a/", 5);
+  expect(counterOf(table, "a/b")?.bytes).toBe(5);
+});
+
+test("new prefixes share a counter while the table is full, and for as long as that counter is in use", () => {
+  const table = tableOf("*/");
+  for (let i = 1; i < PREFIXES_MAX; i++) table.restore(`${i}/`, 1);
+  const last = counterOf(table, "last/")!;
+  table.add(last, 1);
+  expect([last.prefix, counterOf(table, "new/")?.prefix]).toEqual(["last/", "*/(others)"]);
+  table.add(table.others, 1);
+  table.add(last, -1);
+  expect(counterOf(table, "new/")?.prefix).toBe("*/(others)");
+  table.add(table.others, -1);
+  expect(counterOf(table, "new/")?.prefix).toBe("new/");
 });

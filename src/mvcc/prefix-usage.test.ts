@@ -83,6 +83,8 @@ test.each([
   [["/*/"], [], 0],
   [[], ["/*/"], 1],
   [["/a/"], ["/*/"], 1],
+  [["/*/", "/*/*/"], ["/*/"], 1],
+  [["/a/", "/*/"], ["/b/", "/*/"], 1],
 ])("an index saved with %j and opened with %j is rebuilt %i times", (before, after, walks) => {
   const backend = new TestBackend();
   const store = open(before, backend);
@@ -91,4 +93,36 @@ test.each([
   const walk = vi.spyOn(backend, "walkRevisions");
   expect(useOf(open(after, backend, saved(store)))).toEqual(recounted);
   expect(walk).toHaveBeenCalledTimes(walks);
+});
+
+test("a put is charged its record and 256 bytes, and a tombstone nothing, also after a restart", () => {
+  const backend = new TestBackend();
+  const store = open(["*/"], backend);
+  put(store, "a/1");
+  store.applyDeleteKeys([latin1Bytes("a/1")]);
+  expect([useOf(store), useOf(open(["*/"], backend))]).toEqual([{ "a/": 11 + 256 }, { "a/": 11 + 256 }]);
+});
+
+test.each([
+  ["a/b/c", ["a/", "a/b/"]],
+  ["a/b", ["a/"]],
+  ["a", []],
+])("the counters that a put of %s would raise are %j, whichever key came before", (key, prefixes) => {
+  const store = open(["*/", "*/*/"]);
+  put(store, "x/y/z");
+  expect(store.prefixUsage?.countersOf(latin1Bytes(key)).map(({ prefix }) => prefix)).toEqual(prefixes);
+});
+
+test("a key that is only the beginning of the quota prefix is charged, whatever follows it in its buffer", () => {
+  const counters = open(["*/"]).prefixUsage?.countersOf(latin1Bytes("..etcd-ts/quota/a"), 2, 10);
+  expect(counters?.map(({ prefix }) => prefix)).toEqual(["etcd-ts/"]);
+});
+
+test("a counter that has only bytes in flight is not saved", () => {
+  const backend = new TestBackend();
+  const store = open(["*/"], backend);
+  const [counter] = store.prefixUsage!.countersOf(latin1Bytes("a/1"));
+  counter.table.add(counter, 0, 100);
+  const [loaded] = open(["*/"], backend, saved(store)).prefixUsage!.countersOf(latin1Bytes("a/1"));
+  expect(loaded.table.counters.size).toBe(0);
 });

@@ -1,12 +1,15 @@
 // Tests which requests RangeStream supports, and the size of its messages. testdata/stream.txt has their content.
 
+import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { utf8, WireWriter } from "#base";
-import { PutRequest, RangeRequest, SortOrder, SortTarget } from "#proto";
+import { ErrCompacted, PutRequest, RangeRequest, rpcpb, SortOrder, SortTarget } from "#proto";
 import { rangeStreamRejection } from "./range-stream.js";
 import { Store } from "./store.js";
 import { TestBackend } from "./testing/memory-backend.js";
+import { parseRange } from "./testing/requests.js";
 import { TestLeases } from "./testing/session.js";
+import { storeAfter, TEN_PUTS } from "./testing/stores.js";
 
 const SORT = "RangeStream does not support custom sort orders";
 
@@ -40,3 +43,52 @@ test("what the writer holds already, such as a header, does not count towards a 
   expect(sizesAfter(0).length).toBeGreaterThan(3);
   expect(sizesAfter(400)).toEqual(sizesAfter(0));
 });
+
+/** One revision that puts the keys from k100 on. Each takes 14 bytes in a message. */
+const putsOf = (count: number): string =>
+  Array.from({ length: count }, (_, i) => `put k${100 + i}`).join("; ");
+
+/** Returns the number of keys that each step writes, and the total that the last one reports. */
+function stepsOf(writes: string[], request: string, chunkBytes: number, budget?: number): string {
+  const out = new WireWriter();
+  const stream = storeAfter(writes).store.openRangeStream(parseRange(request.split(" ")), chunkBytes, out);
+  const keys: number[] = [];
+  for (; ; out.reset()) {
+    const isLast = stream.step(budget);
+    const { kvs, count } = fromBinary(rpcpb.RangeResponseSchema, out.view());
+    keys.push(kvs.length);
+    if (isLast) return `${keys.join(" ")} of ${count}`;
+  }
+}
+
+test.each([
+  ["doubles while messages are below half of the target size", "k l", 281, "10 20 20 10 of 60"],
+  ["stays the same from half of the target size on", "k l", 280, "10 10 10 10 10 10 of 60"],
+  ["ends with the key that exceeds the target size", "k k112", 70, "6 6 of 12"],
+  ["is not limited for a negative limit", "k l limit=-1", 1000, "60 of 60"],
+])("the number of keys in a message %s", (_title, request, chunkBytes, steps) => {
+  expect(stepsOf([putsOf(60)], request, chunkBytes)).toBe(steps);
+});
+
+test.each([
+  ["ten deleted keys for each unit", "k k130", ["del k100 k110", "del k111 k120"], 1, "1 10 of 11"],
+  ["the rest after its limit", "k l limit=1", [], 1, "1 0 0 0 of 300"],
+  ["whole leaves as one key each", "k l count", [], 2, "0 0 of 300"],
+  ["a leaf of deleted keys as a tenth of a key", "k l count", ["del k227 k354"], 2, "0 0 of 173"],
+  ["on after a leaf without a match", "k200 l count", ["del k200 k227"], 100, "0 of 173"],
+])("within its budget, a step counts %s", (_title, request, deletes, budget, steps) => {
+  expect(stepsOf([putsOf(300), ...deletes], request, 1000, budget)).toBe(steps);
+});
+
+test.each([
+  [11, undefined, 222],
+  [10, ErrCompacted, 0],
+])(
+  "a stream at revision %i fails only below the compaction revision, and then writes nothing",
+  (at, error, bytes) => {
+    const { store } = storeAfter([...TEN_PUTS, "compact 11"]);
+    const out = new WireWriter();
+    const stream = store.openRangeStream(parseRange(["k", "l", `rev=${at}`]), 1000, out);
+    expect([stream.step(), stream.error, out.length]).toEqual([true, error, bytes]);
+  },
+);
