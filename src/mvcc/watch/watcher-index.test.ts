@@ -96,3 +96,24 @@ test("a key stays watched when another key with the same hash loses its watcher"
     expect(found(index, keys[id])).toEqual([]);
   }
 });
+
+test.each(["", "z"])("a key or range is forgotten with its last watcher (range end: '%s')", (end) => {
+  const index = new WatcherIndex(random);
+  const [first, second] = [1, 2].map((id) => watcherOf(id, Buffer.from("k"), Buffer.from(end)));
+  index.place(first, "synced");
+  const range = first.group?.range;
+  index.remove(first);
+  expect([first.synced, index.groupsOf(Buffer.from("k"), true)]).toEqual([false, []]);
+  index.place(second, "synced");
+  expect(second.group?.range).not.toBe(range);
+  expect(() => index.remove(first)).toThrow(
+    expect.objectContaining({ message: "watcher is in no index", fields: { id: 1n } }),
+  );
+});
+
+test("a range whose watchers all lag has no group of synced ones", () => {
+  const index = new WatcherIndex(random);
+  const watcher = watcherOf(1, Buffer.from("k"), Buffer.from("z"));
+  for (const kind of ["synced", "lagging"] as const) index.place(watcher, kind);
+  expect([true, false].map((synced) => index.groupsOf(Buffer.from("k"), synced).length)).toEqual([0, 1]);
+});
