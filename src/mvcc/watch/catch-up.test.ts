@@ -1,8 +1,9 @@
 // Tests that the work of one catch-up slice is bounded, however many watchers a record has.
 
-import { expect, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { SeededRandom, utf8 } from "#base";
 import { TestMemory } from "../testing/memory.js";
+import { manyKeys, pullAll, specOf, TestHub } from "../testing/test-hub.js";
 import { WatchHub } from "./hub.js";
 import { CATCH_UP_BYTES, CATCH_UP_RECORDS, CATCH_UP_REVISIONS, CATCH_UP_VISITS } from "./limits.js";
 import { WatchStream } from "./stream.js";
@@ -188,4 +189,206 @@ test("a new watcher does not wait for the rest of a large revision whose watcher
   const stream = new WatchStream(hub, () => {}, 0);
   stream.create({ key: utf8("k"), rangeEnd: utf8("l"), startRevision: 3, watchId: 0n, ...FLAGS });
   expect(hub.syncStep(stream, 10)).toBe(false);
+});
+
+/** Returns a hub in which each of these lists of keys was put in one revision. */
+function hubAfter(revisions: readonly Iterable<string>[], options = {}, valueBytes = 0): TestHub {
+  const kit = new TestHub(options);
+  for (const keys of revisions) kit.put(keys, valueBytes);
+  return kit;
+}
+
+/** Catches up, and returns the number of steps. */
+function stepsOf({ hub }: TestHub, stream: WatchStream, records?: number): number {
+  let steps = 1;
+  while (hub.syncStep(stream, records) && steps < 100) steps++;
+  return steps;
+}
+
+const FROM_2 = { startRevision: 2 };
+
+test("a stream is announced once when it begins to catch up, and not for a compacted watcher", () => {
+  const kit = hubAfter(["k", "k"]);
+  kit.store.compact(3);
+  const stream = Object.assign(kit.watch("k"), { onCatchingUp: vi.fn() });
+  const announced = [2, 3, 3].map((startRevision) => {
+    stream.create(specOf("k", { startRevision }));
+    return stream.onCatchingUp.mock.calls.length;
+  });
+  expect(announced).toEqual([0, 1, 1]);
+});
+
+test("a stream that fills up is paused, and its other watchers keep their place", () => {
+  const kit = hubAfter(["k"], { queueResponsesMax: 2 });
+  const stream = kit.watch("k", FROM_2, 3);
+  const reads = vi.spyOn(kit.store, "readEventsFrom");
+  expect([stepsOf(kit, stream), stepsOf(kit, stream), reads.mock.calls.length]).toEqual([1, 1, 1]);
+  expect([stream.queued, kit.hub.slowWatchers, kit.read(stream)]).toEqual([2, 1, ["2", "2", "2"]]);
+});
+
+test("a stream that a slice has filled exactly is paused before the next one", () => {
+  const kit = hubAfter(["k", "k"], { queueResponsesMax: 1 });
+  const stream = kit.watch("k", FROM_2);
+  expect([kit.hub.syncStep(stream, 1), kit.hub.slowWatchers]).toEqual([false, 1]);
+});
+
+test("every second slice of a stream serves the oldest cursor that is not compacted", () => {
+  const kit = hubAfter(Array(9).fill("k"));
+  const [compacted, oldest, own] = [2, 3, 7].map((startRevision) => kit.watch("k", { startRevision }));
+  kit.store.compact(3);
+  for (let i = 0; i < 3; i++) kit.hub.syncStep(own, 1);
+  expect([compacted, oldest, own].map(pullAll)).toEqual([[], ["3"], ["7", "8"]]);
+});
+
+test("watchers that get the same events from history share a response, and count as not idle", () => {
+  const kit = hubAfter(["k", "k"]);
+  const streams = ["k", "k-l"].map((keys) => kit.watch(keys, { ...FROM_2, progressNotify: true }));
+  kit.hub.syncStep(streams[0]);
+  kit.hub.tick(2000);
+  expect([streams[0].queuedBytes, streams[0].proportionalBytes]).toEqual([94, 47]);
+  expect(streams.map(pullAll)).toEqual([["2 3"], ["2 3"]]);
+});
+
+test.each([
+  [true, 300, ["2 3 ...", "4"]],
+  [true, 301, ["2 3", "4"]],
+  [false, 300, ["2 3", "4"]],
+])(
+  "a batch is left to fragments only if those fit into a response of 300 bytes: %s, %i",
+  (fragment, fragmentBytes, responses) => {
+    const kit = hubAfter(["k", "k", "k"], { queueBytesMax: 800, fragmentBytes }, 100);
+    expect(kit.read(kit.watch("k", { ...FROM_2, fragment }))).toEqual(responses);
+  },
+);
+
+describe("a slice", () => {
+  test("ends with the record that uses up half of a queue's bytes", () => {
+    const kit = hubAfter(["z", "z", "k"], { queueBytesMax: 4 * 11 });
+    expect(stepsOf(kit, kit.watch("k", FROM_2))).toBe(2);
+  });
+
+  test("ends with the revision whose previous values exceed half of a queue's bytes", () => {
+    const kit = hubAfter(["abc"], { queueBytesMax: 2 * 111 }, 100);
+    for (const key of "abc") kit.delete(key);
+    const stream = kit.watch("a-z", { startRevision: 3, prevKv: true });
+    kit.hub.syncStep(stream);
+    expect(pullAll(stream)).toEqual(["3", "4"]);
+  });
+
+  test.each([
+    ["visits of watchers", 1],
+    ["matches with ranges", 500],
+  ])("ends with the revision that exceeds its %s", (_title, ranges) => {
+    const kit = hubAfter(Array(90).fill("k"));
+    const stream = kit.watch("k-l", FROM_2, 501 - ranges);
+    for (let i = 1; i < ranges; i++) stream.create(specOf(`k-l${i}`, FROM_2));
+    kit.hub.syncStep(stream, 10_000);
+    expect(stream.pendingEvents).toBe(CATCH_UP_VISITS + 500);
+  });
+
+  test("counts only revisions with events toward its limit on revisions", () => {
+    const kit = hubAfter(["k", ...Array(CATCH_UP_REVISIONS + 1).fill("z")]);
+    expect(stepsOf(kit, kit.watch("k", FROM_2), 2 * CATCH_UP_REVISIONS)).toBe(1);
+  });
+
+  test("does not read a revision that the hub has not seen yet", () => {
+    const kit = hubAfter(["k"]);
+    kit.batch("k");
+    expect(kit.read(kit.watch("k", FROM_2))).toEqual(["2"]);
+  });
+
+  test("leaves a large revision to the next one if it has earlier events", () => {
+    const kit = hubAfter(["k", manyKeys(30)]);
+    const stream = kit.watch("k-l", FROM_2);
+    kit.hub.syncStep(stream, 10);
+    expect([pullAll(stream), kit.read(stream)]).toEqual([["2"], ["3x30"]]);
+  });
+});
+
+describe("a large revision", () => {
+  test.each([
+    ["twice a slice's records to read, and then to route", 101, 1, 10, 11],
+    ["a record for each 16 ranges that it matches", 20, 16, 10, 2],
+  ])("takes a step for %s", (_title, events, ranges, records, steps) => {
+    const kit = hubAfter([manyKeys(events)]);
+    const [stream] = Array.from({ length: ranges }, (_, i) => kit.watch(`k-l${i}`, FROM_2));
+    expect(stepsOf(kit, stream, records)).toBe(steps);
+  });
+
+  test("takes a step for twice a slice's visits of watchers", () => {
+    const kit = hubAfter([manyKeys(322)]);
+    expect(stepsOf(kit, kit.watch("k-l", FROM_2, 500))).toBe(2);
+  });
+
+  test("takes a step for twice a slice's bytes of previous values", () => {
+    const kit = hubAfter(["abcdefgh"], { queueBytesMax: 2 * 111 }, 100);
+    kit.delete("abcdefgh");
+    expect(stepsOf(kit, kit.watch("a-z", { startRevision: 3, prevKv: true }))).toBe(3);
+  });
+
+  test.each([
+    ["goes on after a compaction at its revision", 2, 9, ["2x100"]],
+    ["is abandoned after a compaction beyond it", 3, 1, ["compacted 3"]],
+  ])("%s", (_title, compacted, steps, responses) => {
+    const kit = hubAfter([manyKeys(100), "z"]);
+    const [first, second] = [kit.watch("k-l", FROM_2), kit.watch("z", { startRevision: 3 })];
+    kit.hub.syncStep(first, 10);
+    kit.store.compact(compacted);
+    expect(stepsOf(kit, compacted === 2 ? first : second, 10)).toBe(steps);
+    expect(kit.read(first)).toEqual(responses);
+  });
+
+  test("goes on where it was when another stream is paused", () => {
+    const kit = hubAfter([manyKeys(100)]);
+    const [reading, blocked] = [kit.watch("k-l", FROM_2), kit.watch("k-m", FROM_2)];
+    for (let i = 0; i < 6; i++) kit.hub.syncStep(reading, 10);
+    blocked.refuse("unread");
+    blocked.blockedSinceMs = 0;
+    kit.hub.releaseUnread();
+    pullAll(blocked);
+    expect([stepsOf(kit, reading, 10), kit.read(reading), kit.read(blocked)]).toEqual([
+      3,
+      ["2x100"],
+      ["2x100"],
+    ]);
+  });
+});
+
+describe.each([
+  ["events", 20, 1, false],
+  ["matches", 4, 100, false],
+  ["previous values", 4, 1, true],
+])("a revision whose %s need a claim", (_title, events, ranges, prevKv) => {
+  /** Revision 3 is small, and revision 4 deletes the keys of revision 2. Each range has three watchers. */
+  function lagging(memory: TestMemory) {
+    const onTooLarge = vi.fn();
+    const kit = hubAfter([manyKeys(events), "k"], { memory, unclaimedBytes: 1000, onTooLarge }, 600);
+    kit.delete(manyKeys(events));
+    const spec = { startRevision: 3, prevKv };
+    const [stream] = Array.from({ length: ranges }, (_, i) => kit.watch(`k-l${i}`, spec, 3));
+    return { kit, stream, onTooLarge };
+  }
+
+  test("waits for a collection", () => {
+    const memory = new TestMemory(8 << 20, 8 << 20);
+    const { kit, stream } = lagging(memory);
+    expect(stepsOf(kit, stream)).toBe(100);
+    memory.collect();
+    expect(kit.read(stream).filter((response) => response.endsWith(`4x${events}`))).toHaveLength(3);
+  });
+
+  test("cancels its watchers after their earlier events if that is denied, but no others, and is reported once", () => {
+    const { kit, stream, onTooLarge } = lagging(new TestMemory(0));
+    const unaffected = kit.watch("k-l0", { startRevision: 3, noDelete: true });
+    expect(kit.read(stream)).toEqual(["3", "3", "3", "compacted 5", "compacted 5", "compacted 5"]);
+    expect([kit.read(unaffected), onTooLarge.mock.calls]).toEqual([["3"], [[4]]]);
+  });
+});
+
+test("a watcher gets a revision whole and once, although another one is canceled in the middle of it", () => {
+  const kit = hubAfter(["abcd", "x"], { memory: new TestMemory(0), unclaimedBytes: 1000 }, 600);
+  kit.delete("abcd");
+  const streams = [kit.watch("a-z", { startRevision: 3, prevKv: true })];
+  for (const keys of ["a-z", "a-e"]) streams.push(kit.watch(keys, { startRevision: 3 }));
+  expect(streams.map((stream) => kit.read(stream))).toEqual([["3", "compacted 5"], ["3", "4x4"], ["4x4"]]);
 });

@@ -304,6 +304,10 @@ export class CatchUp {
       while (eventsClaim.renew() === "unmeasured" || prevClaim.renew() === "unmeasured") yield;
       const lacksAll = eventsClaim.renew() === "denied";
       const lacksPrev = prevClaim.renew() === "denied";
+      if ((lacksAll || lacksPrev) && this.endsSliceBefore(event.revision)) {
+        this.takeBack(event.revision);
+        break;
+      }
       for (const group of this.commonGroups ?? this.index.groupsOf(event.key, false)) {
         const touched = this.touched.length;
         visits += group.watchers.length;
@@ -319,6 +323,14 @@ export class CatchUp {
     }
     events.length = 0;
     this.commonGroups = undefined;
+  }
+
+  /** Removes the newest revision from the watchers' lists, because it has been routed only in part. */
+  private takeBack(revision: number): void {
+    for (const watcher of this.touched) {
+      while (watcher.pending?.at(-1)?.revision === revision) watcher.pending.pop();
+      if (watcher.pending?.length === 0) watcher.pending = undefined;
+    }
   }
 
   private concerns(revision: number, isDelete: boolean, watcher: Watcher): boolean {
