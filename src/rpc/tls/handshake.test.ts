@@ -15,7 +15,7 @@ test.each<[string, (client: Duplex, server: Duplex) => void, RegExp]>([
   const [client, server] = duplexPair();
   const { cert, key } = issue();
   const outcomes: string[] = [];
-  beginHandshake(server as Socket, new TlsRules({ cert, key }), ["h2"], {
+  beginHandshake(server as Socket, new TlsRules({ cert, key, selfSigned: true }), ["h2"], {
     onSecure: () => outcomes.push("secure"),
     onFailure: (text) => outcomes.push(text),
   });

@@ -53,7 +53,7 @@ function verdictOf(server: TlsSettings, client: TlsSettings): Promise<string | u
 
 // biome-ignore format: a table, one case a line
 test.each<[string, TlsSettings, TlsSettings]>([
-  ["the server asks for no certificate", { ca: undefined, clientCertAuth: false }, foreign],
+  ["the server asks for no certificate", { ca: undefined, clientCertAuth: false, selfSigned: true }, foreign],
   ["both sides trust only the intermediate CA", { ...lower, ca: middle.cert }, { ...lower, ca: middle.cert }],
   ["only Go's rules accept the client's chain", {}, forAnyUsage],
   ["only Go's rules accept the server's chain", forAnyUsage, {}],

@@ -11,7 +11,7 @@ const { cert, key, certificate } = issue({ issuer: root, extensions: [names([[Na
 const GARBAGE = Buffer.from("garbage");
 const MISMATCH = "tls: private key does not match public key";
 
-const rules = (settings: TlsSettings = {}) => new TlsRules({ cert, key, ...settings });
+const rules = (settings: TlsSettings = {}) => new TlsRules({ cert, key, ca: root.cert, ...settings });
 const socketFrom = (remoteAddress?: string) =>
   ({ remoteAddress, getPeerX509Certificate: () => certificate }) as TLSSocket;
 
@@ -37,12 +37,12 @@ test("the error for both kinds of allowed names lists them", () => {
 
 test.each([undefined, root.cert])("Node's server requires a certificate only if there is a CA (%#)", (ca) => {
   const isRequired = ca !== undefined;
-  const { options } = rules({ ca });
+  const { options } = rules({ ca, selfSigned: true });
   expect(options).toMatchObject({ cert, key, ca, requestCert: isRequired, rejectUnauthorized: isRequired });
 });
 
 test("outgoing connections review a server by Go's rules only if they verify it against a CA file", () => {
-  const reviews = [{ ca: root.cert }, {}, { ca: root.cert, selfSigned: true }].map((settings) =>
+  const reviews = [{}, { ca: undefined }, { selfSigned: true }].map((settings) =>
     rules(settings)
       .clientOptions.authorities?.()
       .map(({ subject }) => subject),

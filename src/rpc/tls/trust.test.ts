@@ -1,8 +1,9 @@
 // Tests how a CA file is read, and which names identify a server.
 
 import { expect, test } from "vitest";
+import { systemAuthorities } from "../x509/system-authorities.js";
 import { issue, NameTag, names } from "../x509/testkit.js";
-import { authoritiesIn, serverNameFault } from "./trust.js";
+import { authoritiesIn, serverNameFault, trustOptions } from "./trust.js";
 
 test("a CA file may have text between its certificates, and OpenSSL's older labels", () => {
   const [a, b] = [issue({ name: "a" }), issue({ name: "b" })];
@@ -26,4 +27,9 @@ test.each([
     issue({ name: "common.test", extensions }).certificate.toLegacyObject(),
   );
   expect(fault).toEqual(code && expect.objectContaining({ code }));
+});
+
+test("every given CA is a trust anchor, and without any the system's are", () => {
+  expect(trustOptions("given")).toEqual({ ca: "given", allowPartialTrustChain: true });
+  expect(trustOptions(undefined).ca).toBe(systemAuthorities());
 });

@@ -220,6 +220,7 @@ test("a defragmentation truncates the file to about the pages in use", async () 
   for (const main of range(1, 381)) backend.deleteRevision(main, 0);
   await backend.defragment();
   expect((await disk.stat("/db"))?.size).toBeLessThanOrEqual(backend.sizeInUse() + 5 * 4096);
+  expect((await disk.stat("/db"))?.size).toBe(backend.sizeOnDisk());
 });
 
 test("with unsafeNoFsync, a commit in this thread neither blocks nor calls fsync", async () => {

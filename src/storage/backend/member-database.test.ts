@@ -21,7 +21,7 @@ import { readMemoryJournal } from "../legacy/memory-journal.js";
 import { BUCKET_NAMES, CorruptBackendError } from "./backend.js";
 import { BboltBackend } from "./bbolt-backend.js";
 import { openDatabaseFile } from "./inspect.js";
-import { openMemberDatabase } from "./member-database.js";
+import { databasePaths, openMemberDatabase } from "./member-database.js";
 import { type DatabaseChanges, rewriteDatabase } from "./rewrite.js";
 
 const APPLIED_INDEX = utf8("consistent_index");
@@ -45,6 +45,10 @@ async function rewrite(from: string, to: string, changes?: DatabaseChanges): Pro
   await rewriteDatabase(new NodeDisk(), source.records(), to, changes);
   source.close();
 }
+
+test("the database has etcd's name, and that of an earlier release lies beside it", () => {
+  expect(databasePaths("member/snap")).toEqual({ bbolt: "member/snap/db", lmdb: "member/snap/db.lmdb" });
+});
 
 test("a corrupt database is rejected and left alone", async () => {
   const damaged = new Uint8Array(20_000).fill(7);

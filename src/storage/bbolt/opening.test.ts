@@ -132,3 +132,11 @@ test("the content ID is the current meta page, but only if that has a page table
   expect(await idOf(own)).toEqual(new Uint8Array(own.subarray(PAGE, 2 * PAGE)));
   expect([await idOf(ETCD), await idOf(new Uint8Array(100))]).toEqual([undefined, undefined]);
 });
+
+test("a leaf that follows a damaged page of the table does not excuse the damage", async () => {
+  const disk = new FaultyDisk();
+  // The new root and the part of the table fill the two free pages before the leaf.
+  await openImage(disk, imageOf(leafOf(bucketOf("a", 5)), leafOf(), leafOf(), leafOf()));
+  disk.corrupt("/db", 4 * PAGE + 100, 1);
+  await expect(tableOf(await contentOf(disk, "/db"))).rejects.toMatchObject({ offset: 4 * PAGE });
+});

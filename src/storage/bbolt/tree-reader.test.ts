@@ -38,14 +38,14 @@ async function filled(disk = new FaultyDisk()) {
 }
 
 /** A bucket "b" with a branch of 8 pages, which is followed by 200 leaves with one record each. */
+const SEQUENTIAL = imageOf(
+  leafOf(bucketOf("b", 3)),
+  branchOf(...range(0, 200).map((i) => [keyOf(i), 11 + i] as const)),
+  ...range(0, 200).map((i) => leafOf([keyOf(i), "v"])),
+);
+
 async function sequential(): Promise<{ disk: FaultyDisk; reader: TreeReader }> {
-  const branch = branchOf(...range(0, 200).map((i) => [keyOf(i), 11 + i] as const));
-  const image = imageOf(
-    leafOf(bucketOf("b", 3)),
-    branch,
-    ...range(0, 200).map((i) => leafOf([keyOf(i), "v"])),
-  );
-  const disk = await store(new FaultyDisk(), "/db", image);
+  const disk = await store(new FaultyDisk(), "/db", SEQUENTIAL);
   return { disk, reader: (await readUntrusted(disk, "/db")).reader };
 }
 
