@@ -172,3 +172,32 @@ test("a call of a method that cleans up frees its memory at once if its handler 
   await peer.send(open("Lock"), ...plain(10), h2.rstStream(1, ErrorCode.Cancel));
   expect(counted()).toEqual({ serving: 0, waiting: 0 });
 });
+
+test("a complete large request that has to wait for the serving class is dispatched when that has room", async () => {
+  const { held, memory, peer } = await start();
+  memory.resize(-1, MIB);
+  await peer.send(open("Hold"), ...plain(20_000));
+  expect(held).toEqual([]);
+  memory.resize(MIB, MIB);
+  await peer.send();
+  expect(held).toHaveLength(1);
+});
+
+test("a small request that gets its memory is queued behind any number of others", async () => {
+  const { held, peer } = await start();
+  await peer.send(...Array.from({ length: 20 }, (_, i) => h2.call(2 * i + 1, "x", "/t.S/Hold")));
+  expect(held).toHaveLength(20);
+});
+
+test.each([
+  ["fails after 40 s while memory is tight", true, 1],
+  ["does not fail while the server is not reading it", false, 0],
+])("a silent message %s", async (_what, isRead, count) => {
+  const { clock, connection, memory, peer, rejections } = await start();
+  memory.resize(MIB, 2 * MIB);
+  memory.waiting.bytes += MIB + 1;
+  await peer.send(open("Hold"), ...begin(20_000, 100));
+  connection.out.blocked = !isRead;
+  clock.advance(41_000);
+  expect(rejections(await peer.send())).toBe(count);
+});

@@ -132,6 +132,7 @@ test.each<[string, Buffer[], StatusCode, string, string]>([
     "CANCEL",
   ],
   ["trailers that do not end it", [HEAD, head({ "grpc-status": "0" })], ...MALFORMED],
+  ["headers without an HTTP status, twice", [head({ a: "b" }), head({ a: "b" })], ...MALFORMED],
   ["DATA before its headers", [HI], ...MALFORMED],
   ["a body beyond its length", [head({ ...GRPC, "content-length": "6" }), HI], ...MALFORMED],
   ["an HTTP status of four digits", [head({ ":status": "2000" })], ...MALFORMED],

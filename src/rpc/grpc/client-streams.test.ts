@@ -92,7 +92,8 @@ test("a connection in the background keeps the process alive only while a call i
   connection.moveToBackground();
   expect(events).toEqual([]);
   first.cancel();
-  const calls = [await open(), await open()];
+  const calls = [await open(), await open(), await open()];
+  calls[2].cancel();
   calls[0].cancel();
   expect(events).toEqual(["unref", "ref"]);
   calls[1].cancel();

@@ -119,3 +119,15 @@ test("a full queue pauses the socket, unless the responses need the client's WIN
   expect(await peer.send()).toEqual(["HEADERS 3 [:status=200 content-type=application/grpc]"]);
   expect(peer.socket.isPaused()).toBe(false);
 });
+
+test("waiting messages of streams get a turn of their own, which a chunk without them does not ask for", async () => {
+  const { connection, server } = await scriptedServer();
+  const clients: string[] = [];
+  server.group.dispatcher.add = ({ account }) => void clients.push(account.client);
+  connection.onData(filler(16_384));
+  expect(clients).toEqual([]);
+  connection.onData(Buffer.concat([hold(1), filler(16_384)]));
+  expect(clients).toEqual(["address=local"]);
+  connection.onData(chat(3));
+  expect(clients).toEqual(["address=local", "streams of address=local"]);
+});

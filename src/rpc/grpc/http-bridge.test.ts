@@ -12,6 +12,7 @@ import * as h2 from "../../../test/compatibility/http2/raw-client.js";
 import { Authority } from "../../../test/e2e/client/certificates.js";
 import { BUDGETS } from "../budgets.js";
 import { ErrorCode, Setting } from "../http2/protocol.js";
+import { recordedLog } from "../testing/scripted-connections.js";
 import { ScriptedPeer } from "../testing/scripted-peer.js";
 import { commonNameOf } from "../x509/certificate-names.js";
 import { tiedPair } from "./http-bridge.js";
@@ -35,7 +36,8 @@ function head(changes: Record<string, string> = {}, flags = END_HEADERS): Buffer
 
 async function connect(socketProperties: object = {}) {
   const clock = new ManualClock();
-  const server = new RpcServer({ clock });
+  const { log, logger } = recordedLog();
+  const server = new RpcServer({ clock, logger });
   const served: { request: IncomingMessage; response: ServerResponse }[] = [];
   const http = createServer((request, response) => {
     response.sendDate = false;
@@ -44,7 +46,7 @@ async function connect(socketProperties: object = {}) {
   const peer = await new ScriptedPeer(socketProperties).connect(server, http);
   /** The memory that is counted for requests and their headers. */
   const counted = (): number => server.group.memory.waiting.bytes + server.group.headBytes;
-  return { peer, clock, server, served, counted };
+  return { peer, clock, server, served, counted, log };
 }
 
 test.each([
@@ -205,7 +207,7 @@ test.each([
 );
 
 test("a request is rejected at its start if its connection in memory does not fit", async () => {
-  const { peer, server, served, counted } = await connect();
+  const { peer, server, served, counted, log } = await connect();
   server.group.memory.resize(0, 0);
   expect(await peer.send(head({}, LAST))).toEqual([
     "SETTINGS",
@@ -214,6 +216,9 @@ test("a request is rejected at its start if its connection in memory does not fi
     "DATA 1 [] END",
   ]);
   expect([served, counted()]).toEqual([[], 0]);
+  expect(log.map(([, fields]) => fields)).toMatchObject([
+    { client: "address=local", resource: "request memory" },
+  ]);
 });
 
 test("a request that has started is not rejected when memory runs out", async () => {
@@ -267,4 +272,21 @@ test("the far end of a tied pair reports the real client's address and certifica
   const [far, plain] = [secure, new PassThrough()].map((socket) => tiedPair(socket)[1] as TLSSocket);
   expect(far).toMatchObject(client);
   expect([far.getPeerX509Certificate(), plain.getPeerX509Certificate()]).toEqual(["certificate", undefined]);
+});
+
+test("padding alone, which the HTTP server never sees, frees its window at once", async () => {
+  const { peer } = await connect();
+  await peer.send(head());
+  const padding = data(1, Buffer.alloc(256, 255), h2.PADDED);
+  expect(await peer.send(...Array(32).fill(padding))).toEqual(["WINDOW_UPDATE 1 8192"]);
+});
+
+test("the rest of a request that arrives after its response is not counted as memory", async () => {
+  const { peer, served, counted } = await connect();
+  await peer.send(head());
+  served[0].response.end();
+  await peer.send();
+  const before = counted();
+  peer.socket.emit("data", data(1, BODY));
+  expect(counted()).toBe(before);
 });

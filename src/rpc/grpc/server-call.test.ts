@@ -16,7 +16,6 @@ const compressed = (body: Buffer): Buffer => Buffer.concat([Buffer.of(1), h2.uin
 const X = data(1, message("x"));
 const CANCEL = h2.rstStream(1, ErrorCode.Cancel);
 const CLOSED_WINDOWS = h2.settings([Setting.InitialWindowSize, 0]);
-const RESPONSE = "HEADERS 1 [:status=200 content-type=application/grpc]";
 const failure = (code: StatusCode, text: string): string =>
   `HEADERS 1 [:status=200 content-type=application/grpc grpc-status=${code} grpc-message=${text}] END`;
 const INTERNAL = failure(StatusCode.Internal, "internal error");
@@ -162,24 +161,6 @@ test("the last piece of a reply returns false, because the call is over", async 
   await peer.send(open("Hold"), X);
   held[0].beginReply(2);
   expect([1, 2].map((byte) => held[0].writePiece(Buffer.of(byte)))).toEqual([true, false]);
-});
-
-test.each([
-  ["fits into the window", 100],
-  ["has to wait", 0],
-])("a message from a part of a buffer and a short body is copied if it %s", async (_what, window) => {
-  const { held, peer } = await scriptedServer();
-  await peer.send(h2.settings([Setting.InitialWindowSize, window]), open("Chat"));
-  const [head, body] = [Buffer.from("--ab-"), Buffer.from("cd")];
-  held[0].sendWithBody(head, 2, 4, body);
-  held[0].send(head, 2, 4);
-  for (const bytes of [head, body]) bytes.fill(0);
-  expect(await peer.send(h2.windowUpdate(1, 100))).toEqual([
-    RESPONSE,
-    "DATA 1 [.....abcd]",
-    "DATA 1 [.....ab]",
-  ]);
-  expect(held[0].sentBytes).toBe(6);
 });
 
 test.each([

@@ -149,11 +149,11 @@ describe("frames that carry no work", () => {
 
   test("a client may reset each stream once that the server has closed first", async () => {
     const { connection, peer } = await scriptedServer();
-    await peer.send(h2.call(1, "x", "/t.S/Echo"), hold(3), cancel(3), h2.settingsAck);
+    await peer.send(h2.call(1, "x", "/t.S/Echo"), hold(3), cancel(3), hold(5), cancel(5));
     connection.chargeIdleFrame(0);
     leaveTokens(connection.abuse.idleFrames, 0);
     expect(await peer.send(cancel(1))).toEqual([]);
-    expect(await peer.send(cancel(3))).toEqual([TOO_MANY]);
+    expect(await peer.send(cancel(3))).toEqual(["GOAWAY 5 ENHANCE_YOUR_CALM [too many frames without work]"]);
   });
 });
 
@@ -310,6 +310,14 @@ describe("closing", () => {
     expect(events).toEqual(["closed"]);
   });
 
+  test("a closed connection drops the input that its socket has buffered", async () => {
+    const { connection, peer } = await scriptedServer();
+    const unread = [bytes(1), bytes(1)];
+    peer.socket.read = () => unread.pop() ?? null;
+    connection.destroy("closed");
+    expect(unread).toEqual([]);
+  });
+
   test("only the first reason to close a connection is sent and logged", async () => {
     const { connection, log, peer } = await scriptedServer();
     connection.connectionError(ErrorCode.InternalError, "first");
@@ -350,7 +358,10 @@ describe("closing", () => {
     clock.advance(30_000);
     peer.stopReading();
     await peer.send(h2.ping());
-    clock.advance(20_000);
+    clock.advance(10_000);
+    // More output is no progress.
+    await peer.send(h2.ping());
+    clock.advance(10_000);
     expect(log).toEqual([]);
     clock.advance(1000);
     expect([log, peer.socket.destroyed]).toEqual([

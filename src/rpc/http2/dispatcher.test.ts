@@ -194,3 +194,22 @@ test("a client with long handlers does not escape its rest by using a new connec
   };
   expect([restsAfterCall(), restsAfterCall()]).toEqual([false, true]);
 });
+
+test("the CPU time is read only for a client whose last handler was long", () => {
+  const { arrive, clock } = arrivals();
+  let reads = 0;
+  const cpuMs = (): number => {
+    reads++;
+    return clock.workedMs;
+  };
+  Object.assign(clock, { cpuMs });
+  const account = { client: "a" };
+  const readsFor = (ms: number): number => {
+    reads = 0;
+    arrive(account, ms);
+    while (clock.next.length > 0) clock.next.shift()?.();
+    return reads;
+  };
+  // It is read before such a handler, and again afterwards if that was long too.
+  expect([1, 5, 1, 5].map(readsFor)).toEqual([0, 0, 1, 2]);
+});

@@ -19,7 +19,7 @@ test.each([
   ["an index that is cut short", hex("ff")],
   ["a name index that is cut short", hex("0f")],
   ["a name index of more than five further bytes", hex("0f 8080808080 00")],
-  ["a name index above 2^28", hex("0f ffffffff7f 00")],
+  ["a name index above 2^28", hex("0f ffffff7f 00")],
   ["no name", hex("00")],
   ["no value", hex("01")],
   ["a length that is cut short", hex("01 7f")],
