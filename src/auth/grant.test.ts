@@ -28,10 +28,21 @@ test.each([
   ["bbbbbbbbbbbbbccddeffghhijja", "26 12 10 3 4 5 6 7 8 9 1 11 0 2 14 13 16 15 17 19 18 20 22 21 23 24 25"],
   ["bbbbbbcccccb", "0 1 2 3 4 5 11 6 7 8 9 10"],
   ["bbbbbbbcccccb", "6 1 2 3 4 5 0 12 7 8 9 10 11"],
+  ["cdefghijkllmnnoopqqrsstuuvwwxyyyyyyyyyyyyyyyyyz", "0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31 32 33 34 35 36 37 38 39 40 41 42 43 44 45 46"],
+  ["cdeffffffffffffffffffghijklmmnnoopqqe", "0 1 2 36 18 13 6 7 8 9 10 11 12 3 14 15 16 17 4 19 20 5 21 22 23 24 25 26 27 28 29 30 31 32 33 34 35"],
+  ["cccccdeffgghhhiiiiiiiiijjjjjjkkkllllllllllllllli", "0 1 2 3 4 5 6 7 8 9 10 12 11 13 14 15 16 17 18 19 20 21 22 47 24 25 26 27 28 23 29 30 31 35 40 33 36 37 38 39 34 41 42 43 44 45 46 32"],
+  ["bbbbbbbccccccccccccddddefghhijklmnopqrrstuuuuuue", "0 1 2 3 4 5 6 12 8 9 10 11 7 13 14 15 16 17 18 20 19 21 22 23 47 24 25 27 26 28 29 30 31 32 33 34 35 36 38 37 39 40 41 42 43 44 45 46"],
+  ["bbbbbbbbbbbbbbbbbbbbbbcdeeffggghhhija", "36 18 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 0 17 1 20 21 19 22 23 24 25 26 27 28 30 29 32 31 33 34 35"],
 ])("granting the last of %s gives Go's order", (keys, order) => {
   const permissions = permissionsOf(keys);
   const granted = withPermission(permissions.slice(0, -1), permissions.at(-1)!);
   expect(granted.map(({ rangeEnd }) => utf8Text(rangeEnd)).join(" ")).toBe(order);
+});
+
+test("granting a range again changes its type in place", () => {
+  const [a, b, c] = permissionsOf("abc");
+  const changed = { ...b, type: 2 };
+  expect(withPermission([a, b, c], changed)).toEqual([a, changed, c]);
 });
 
 // No list is known that has enough unbalanced partitions to get there through a grant.

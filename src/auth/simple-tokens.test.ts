@@ -29,6 +29,7 @@ test("every use extends a token's life, but it changes its place only once per s
     expect(tokens.identify(busy, 1, nowMs)?.user).toBe("busy");
     return tokens.save(nowMs).map(({ user }) => user);
   };
+  expect(orderAfterUse(800)).toEqual(["busy", "idle"]);
   expect(orderAfterUse(900)).toEqual(["busy", "idle"]);
   expect(orderAfterUse(1900)).toEqual(["idle", "busy"]);
   expect(tokens.identify(busy, 1, 2901)).toBeUndefined();
@@ -61,4 +62,22 @@ test.each([
   const token = String(before.issue(LOGIN, 100));
   after.restore(before.save(400), 5000);
   expect(after.identify(token, 1, nowMs)?.user).toBe(user);
+});
+
+/** Logs in once for each letter, as the user of that name, and returns the users of the remaining tokens. */
+function remainingAfter(users: string, tokensMax: number): string {
+  const tokens = new SimpleTokens(() => 0, 0, tokensMax);
+  for (const [index, user] of [...users].entries()) tokens.issue({ ...LOGIN, user, index }, 0);
+  return tokens.save(0).reduce((text, { user }) => text + user, "");
+}
+
+test.each([
+  ["none at the limit", { a: 100 }, { a: 100 }],
+  ["down to 98 % of the limit once it is exceeded", { a: 101 }, { a: 98 }],
+  ["none of a user with exactly an equal share", { a: 49, b: 52 }, { a: 49, b: 49 }],
+  ["those of a user only until it has an equal share", { a: 50, b: 51 }, { a: 49, b: 49 }],
+])("of the tokens, a member evicts %s", (_, logins, remaining) => {
+  const lettersOf = (counts: Record<string, number>): string =>
+    Object.entries(counts).reduce((text, [user, count]) => text + user.repeat(count), "");
+  expect(remainingAfter(lettersOf(logins), 100)).toBe(lettersOf(remaining));
 });
