@@ -147,3 +147,69 @@ test.each<[string, () => unknown]>([
   expect(message).toContain(reason);
   expect(String(message).toUpperCase()).not.toContain(PRIVATE.slice(-20));
 });
+
+test.each([
+  [{}, ""],
+  [{ backupCompression: "gzip" as const }, ".gz"],
+  [{ backupRecipients: [PUBLIC] }, ".age"],
+])("the settings %j give files the suffix %j", (settings, suffix) => {
+  expect(encodingOf(settings).suffix).toBe(suffix);
+});
+
+test("an unknown compression is rejected", () => {
+  expect(() => encodingOf({ backupCompression: "zstd" as "gzip" })).toThrow(
+    '--backup-compression must be none or gzip, not "zstd"',
+  );
+});
+
+test("compression uses the fastest level, which the XFL byte of RFC 1952 shows", async () => {
+  const file = await buffer(encodingOf({ backupCompression: "gzip" }).encode([Buffer.from("content")]));
+  expect(file[8]).toBe(4);
+});
+
+const MISTYPED = "is a mistyped or incomplete public key: copy it again";
+
+test.each([
+  [
+    "a plugin's key",
+    `age1yubikey1${"q".repeat(59)}`,
+    'is the key of an age plugin, which is not supported: create a key with "age-keygen"',
+  ],
+  ["a key of the usual length with a stray 1", `age1yubikey1${"q".repeat(50)}`, MISTYPED],
+  ["a key that is too long", `${PUBLIC}q`, MISTYPED],
+  ["a truncated post-quantum key", `age1pq1${"q".repeat(100)}`, MISTYPED],
+  [
+    "a key with text before it",
+    `key=age1yubikey1${"q".repeat(59)}`,
+    "is not an age public key, which starts with age1; a file of keys belongs in --backup-recipients-file",
+  ],
+])("%s is reported with its place and its problem", (_, key, problem) => {
+  expect(() => loadRecipients([PUBLIC, key], "")).toThrow(`entry 2 of --backup-recipients ${problem}`);
+  const file = fileWith(`# the team\n${key}\n`);
+  expect(() => loadRecipients([], file)).toThrow(`line 2 of --backup-recipients-file ${file} ${problem}`);
+});
+
+test("only a public key in place of the file of recipients gets a hint to the other flag", () => {
+  expect(() => loadRecipients([], PUBLIC)).toThrow(/directory; give a key itself to --backup-recipients$/);
+  expect(() => loadRecipients([], join(root, "missing"))).toThrow(/no such file or directory$/);
+});
+
+test("an identity file may contain the messages of age-keygen, and comments that mention age", async () => {
+  const messages = `age-keygen: warning: the file is readable\n  Public key: ${PUBLIC}\n`;
+  const file = fileWith(`${messages}# see age-encryption.org/v1\n${PRIVATE}\n`);
+  expect(await loadIdentities([file])).toHaveLength(1);
+});
+
+test.each(["ssh-ed25519 AAAA", `${PRIVATE} Public key:`, `${PRIVATE} age-keygen: warning: late`])(
+  "any other text in an identity file is rejected (%#)",
+  async (line) => {
+    const file = fileWith(line);
+    await expect(loadIdentities([file])).rejects.toThrow(
+      `line 1 of the identity file ${file} is not an age private key (AGE-SECRET-KEY-1...); SSH keys and plugins are not supported`,
+    );
+  },
+);
+
+test("the error for an unreadable identity file has the system's error as its cause", async () => {
+  await expect(loadIdentities([join(root, "missing")])).rejects.toMatchObject({ cause: { code: "ENOENT" } });
+});

@@ -1,9 +1,21 @@
-import { chmodSync, chownSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { type FileHandle, open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { DirectoryStore } from "./directory-store.js";
 import { shareWithGroup } from "./group-access.js";
+import { descriptorsIn } from "./testkit.js";
 
 let root: string;
 beforeEach(() => {
@@ -62,3 +74,39 @@ test.runIf(process.getuid?.() === 0)(
     expect([statSync(join(root, "file")).gid, modeOf("file")]).toEqual([4000, "640"]);
   },
 );
+
+test.each([
+  ["that has the group and the mode is left alone", 0o770, 0, []],
+  ["of another group is given the shared one", 0o770, 1, ["chown"]],
+  ["that is open to all users keeps its group", 0o777, 1, []],
+])("a subdirectory %s", async (_, mode, gidOffset, expected) => {
+  const path = join(root, "a");
+  mkdirSync(path);
+  for (const directory of [root, path]) chmodSync(directory, mode);
+  const handle = await open(path);
+  const prototype: FileHandle = Object.getPrototypeOf(handle);
+  await handle.close();
+  // Only root could really give the subdirectory any other group.
+  const found = Object.assign(statSync(path), { gid: statSync(root).gid + gidOffset });
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(prototype, "stat").mockResolvedValue(found);
+  const calls: string[] = [];
+  for (const name of ["chown", "chmod"] as const)
+    vi.spyOn(prototype, name).mockImplementation(async () => void calls.push(name));
+  await shareWithGroup(root, path);
+  expect(calls).toEqual(expected);
+});
+
+test("a path that another member has removed is skipped, but an unexpected error is passed on", async () => {
+  chmodSync(root, 0o770);
+  writeFileSync(join(root, "file"), "");
+  await shareWithGroup(root, join(root, "removed"));
+  await expect(shareWithGroup(root, join(root, "file/below"))).rejects.toMatchObject({ code: "ENOTDIR" });
+});
+
+test.runIf(process.platform === "linux")("sharing a file leaves no descriptor open", async () => {
+  chmodSync(root, 0o770);
+  writeFileSync(join(root, "file"), "");
+  await shareWithGroup(root, join(root, "file"));
+  expect(descriptorsIn(realpathSync(root))).toBe(0);
+});

@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { ManualClock } from "#testing";
 import { SILENCE_MS } from "./deadlines.js";
-import { ReloadingClient } from "./s3-client.js";
+import { parseBucketUrl, ReloadingClient } from "./s3-client.js";
 
 afterEach(() => vi.unstubAllEnvs());
 
@@ -139,4 +139,15 @@ test("AWS_S3_STRICT forbids the other style", async () => {
   vi.stubEnv("AWS_S3_STRICT", "true");
   await expect(send()).rejects.toThrow("virtual failed");
   expect(styles).toEqual(["virtual"]);
+});
+
+test.each([
+  ["s3://bucket", { Bucket: "bucket", prefix: "" }],
+  ["s3://bucket//", { Bucket: "bucket", prefix: "" }],
+  ["s3://bucket/a/b", { Bucket: "bucket", prefix: "a/b/" }],
+  ["s3://bucket/a//", { Bucket: "bucket", prefix: "a/" }],
+  ["s3://", undefined],
+  ["/mnt/s3://bucket", undefined],
+])("the location %s is parsed as %j", (url, expected) => {
+  expect(parseBucketUrl(url)).toEqual(expected);
 });

@@ -5,6 +5,7 @@ import { createServer as createHttpServer, type Server } from "node:http";
 import { createServer as createHttpsServer, get } from "node:https";
 import { type AddressInfo, connect } from "node:net";
 import { pipeline } from "node:stream";
+import type { TLSSocket } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ManualClock } from "#testing";
 import { Authority } from "../../../test/e2e/client/certificates.js";
@@ -14,8 +15,8 @@ import type { Settings } from "./s3-settings.js";
 const authority = await Authority.create();
 const identity = await authority.issue({ ips: ["127.0.0.1"] });
 
-async function portOf(server: Server): Promise<number> {
-  await once(server.listen(0, "127.0.0.1"), "listening");
+async function portOf(server: Server, host = "127.0.0.1"): Promise<number> {
+  await once(server.listen(0, host), "listening");
   onTestFinished(() => void server.close());
   return (server.address() as AddressInfo).port;
 }
@@ -70,4 +71,17 @@ test.each(["http", "https"])("a proxy with an %s URL gets the target and the log
   connections.trust(authority.cert);
   expect(await request()).toBe(200);
   expect(asked).toEqual([`127.0.0.1:${port}`, `Basic ${btoa("me:p@ss")}`]);
+});
+
+test.each([
+  ["localhost", "localhost"],
+  ["127.0.0.1", false],
+])("the handshake with the host %s has the server name %s", async (host, servername) => {
+  const server = createHttpsServer(await authority.issue({ dns: ["localhost"], ips: ["127.0.0.1"] }));
+  const connections = new S3Connections("only", {}, new ManualClock());
+  onTestFinished(() => connections.close());
+  connections.trust(authority.cert);
+  get({ host, port: await portOf(server, host), agent: connections.agents.httpsAgent }).on("error", () => {});
+  const [{ socket }] = await once(server, "request");
+  expect((socket as TLSSocket).servername).toBe(servername);
 });

@@ -1,5 +1,13 @@
 import { expect, test } from "vitest";
-import { proxyFor, type S3Settings, type Settings, s3Settings } from "./s3-settings.js";
+import {
+  describeWay,
+  isStrict,
+  proxyFor,
+  type S3Settings,
+  type Settings,
+  s3Settings,
+  waysOf,
+} from "./s3-settings.js";
 
 const OWN = { AWS_ENDPOINT_URL: "http://127.0.0.1:9000" };
 
@@ -15,6 +23,8 @@ test.each<[Settings, Settings, Partial<S3Settings>]>([
   [{ AWS_S3_ADDRESSING_STYLE: "path" }, { "s3.addressing_style": "virtual" }, { forcePathStyle: true }],
   [{ AWS_CA_BUNDLE: "" }, { ca_bundle: "ca.pem" }, { caBundle: "ca.pem" }],
   [{ HOME: "/home/a" }, { ca_bundle: "~/ca.pem" }, { caBundle: "/home/a/ca.pem" }],
+  [{}, { ca_bundle: "~/ca.pem" }, { caBundle: "~/ca.pem" }],
+  [{ HOME: "/home/a" }, { ca_bundle: "/old~/ca.pem" }, { caBundle: "/old~/ca.pem" }],
 ])("the variables %j and the profile %j give %j", (env, profile, expected) => {
   expect(s3Settings(env, profile)).toMatchObject(expected);
 });
@@ -31,8 +41,38 @@ test.each([
   ["10.0.0.0/16,10.0.0.0/99,x/8", "10.1.2.3", true],
   ["x/8", "example.com", true],
   ["[::1]:443", "::1", false],
+  ["", "example.com.", true],
+  ["0.0.0.0/0", "10.1.2.3", false],
+  ["10.1.2.3/32", "10.1.2.3", false],
+  ["10.0.0.0/-1,10.0.0.0/8.5,::/0", "10.1.2.3", true],
+  ["fd00::/64", "fd00::1", false],
+  ["fd00::/64", "fd00:1::1", true],
+  ["fd00::1:443", "fd00::1:443", false],
 ])("with NO_PROXY=%s, whether %s is reached through the proxy is %s", (NO_PROXY, host, isProxied) => {
   const env = { https_proxy: "", HTTPS_PROXY: "secure", HTTP_PROXY: "plain", NO_PROXY };
   expect(proxyFor(env, true, host, 443)).toBe(isProxied ? "secure" : undefined);
   expect(proxyFor(env, false, host, 443)).toBe(isProxied ? "plain" : undefined);
 });
+
+test("AWS_S3_STRICT is off only if it is unset or clearly says so", () => {
+  const values = [undefined, "", "false", "0", "No", "OFF", "true", "ture", "not", "10"];
+  expect(values.filter((AWS_S3_STRICT) => isStrict({ AWS_S3_STRICT }))).toEqual([
+    "true",
+    "ture",
+    "not",
+    "10",
+  ]);
+});
+
+test.each<[Settings, Settings, string[]]>([
+  [{}, {}, ["region unset, virtual style"]],
+  [OWN, { region: "b" }, ["region b, path style", "region us-east-1, path style"]],
+  [{}, { endpoint_url: "own" }, ["region us-east-1, virtual style"]],
+])(
+  "the variables %j and the profile %j give the ways %j, with and then without the proxy",
+  (env, profile, ways) => {
+    const direct = ways.map((way) => `${way}, bypassing the proxy`);
+    expect(waysOf(env, profile).map(describeWay)).toEqual([...ways, ...direct]);
+    expect(waysOf({ ...env, AWS_S3_STRICT: "true" }, profile).map(describeWay)).toEqual([ways[0]]);
+  },
+);

@@ -1,9 +1,11 @@
-// A fake of the S3 SDK, whose bucket is in memory. test/ecosystem/applications/s3 tests the real SDK against
-// a server.
+// Test helpers, mainly a fake of the S3 SDK whose bucket is in memory. test/ecosystem/applications/s3 tests the
+// real SDK against a server.
 
 import { createHash } from "node:crypto";
 import { once } from "node:events";
+import { readdirSync, readlinkSync } from "node:fs";
 import { Readable } from "node:stream";
+import { ifReadable } from "#base";
 import type { S3Fields, S3Library } from "./s3-client.js";
 
 /** A bucket in memory that lists two objects at a time. */
@@ -117,4 +119,12 @@ export class FakeBucket {
 
 export function httpError(httpStatusCode: number, message: string): Error {
   return Object.assign(new Error(message), { $metadata: { httpStatusCode } });
+}
+
+/** Counts this process's open files in a directory. It needs Linux, and a path without symlinks. */
+export function descriptorsIn(directory: string): number {
+  const paths = readdirSync("/proc/self/fd").map((fd) =>
+    ifReadable(() => readlinkSync(`/proc/self/fd/${fd}`)),
+  );
+  return paths.filter((path) => path?.startsWith(`${directory}/`)).length;
 }
