@@ -41,3 +41,15 @@ test("entries without data fill it too", () => {
   recent.add(entries(1001, 1001));
   expect(recent.read(1000, 1001, 1)).toEqual([]);
 });
+
+test("an entry counts as 160 bytes and its data, until it is dropped", () => {
+  const recent = new RecentEntries(3 * 161);
+  const cached = (bytesMax: number) => recent.read(2, 9, bytesMax).map(({ index }) => index);
+  recent.add(entries(1, 3));
+  recent.dropBefore(2);
+  recent.add(entries(4, 4));
+  recent.add([]);
+  expect([cached(161), cached(162), cached(1e6)]).toEqual([[2], [2, 3], [2, 3, 4]]);
+  recent.add(entries(5, 5));
+  expect(cached(1e6)).toEqual([]);
+});

@@ -1,5 +1,6 @@
 // Test helpers: members that share a Raft log in an array, and archive it to a store in memory on a manual
-// clock. The log has one revision for each entry that is not empty.
+// clock. The log has one revision for each entry that is not empty. `FakeLog` is the log of a single member,
+// for tests that set up the archive themselves.
 
 import { type Logger, SILENT, utf8 } from "#base";
 import { Entry, EntryType, Operation } from "#proto";
@@ -12,7 +13,8 @@ import { Archiver } from "./archiver.js";
 import { catalogOf, chainFrom, type History } from "./catalog.js";
 import { listLocation } from "./listing.js";
 import type { MemberLog } from "./member-log.js";
-import { checkContinues, decodeSegment, type Segment } from "./segment.js";
+import { type SegmentFacts, type SegmentFile, segmentPath } from "./names.js";
+import { checkContinues, decodeSegment, entryChecksum, type Segment } from "./segment.js";
 
 export const STEP_MS = 100;
 const EPOCH_MS = 1_800_000_000_000;
@@ -176,5 +178,92 @@ export class FakeMember {
         return other.isUp && !other.isPartitioned && !this.isPartitioned ? other.announced : undefined;
       },
     };
+  }
+}
+
+/** The first directory of a `FakeLog`'s history. */
+export const DIRECTORY = "archive-c/000001-new-aaaaaaaa";
+
+/** By default, member 2 has written it at the time at which a `ManualClock` starts. */
+export function segmentOf(
+  first: number,
+  last: number,
+  facts: Partial<SegmentFacts> = {},
+  directory = DIRECTORY,
+): SegmentFile {
+  const defaults = { sequence: 1, revision: last, timeMs: 1000, checksum: "0".repeat(16), writer: "2" };
+  const all = { ...defaults, first, last, ...facts };
+  return { ...all, path: segmentPath(directory, all), bytes: 0 };
+}
+
+/** Returns a store with an empty file at each of these paths. */
+export function storeOf(...files: readonly { readonly path: string }[]): MemoryStore {
+  return new MemoryStore(new Map(files.map(({ path }) => [path, new Uint8Array(0)])));
+}
+
+/** The log of member 1, which applies each entry when it is committed, and reads one at a time. */
+export class FakeLog implements MemberLog {
+  readonly clusterId = "c";
+  readonly memberId = "1";
+  readonly clock = new ManualClock();
+  readonly entries: Entry[] = [];
+  readonly timeline: Timeline = new Timeline(
+    () => ({ index: this.entries.length, revision: this.revision }),
+    this.clock,
+    () => this.isBehind,
+  );
+  revision = 0;
+  origin: Origin | null = { id: "a".repeat(16), ancestors: [], cause: "bootstrap", createdMs: 0 };
+  isOnlyMember = true;
+  isBehind = false;
+  hasStopped = false;
+  /** The indexes of the entries that can no longer be read. */
+  purged: number[] = [];
+  /** The indexes that were asked for. */
+  readonly reads: number[] = [];
+  keptFrom: number | undefined;
+  /** The last announcement of each member. */
+  readonly announcements = new Map<string, string>();
+
+  constructor(count = 0) {
+    for (let i = 0; i < count; i++) this.commit();
+  }
+
+  /** Commits an entry of this size. Unless it is empty, it has a revision. */
+  commit(bytes = 1): void {
+    this.append(bytes, Number(bytes > 0));
+  }
+
+  /** Like `segmentOf`, for a segment of this log. */
+  segment(
+    first: number,
+    last: number,
+    facts: Partial<SegmentFacts> = {},
+    directory = DIRECTORY,
+  ): SegmentFile {
+    return segmentOf(first, last, { checksum: entryChecksum(this.entries[last - 1]), ...facts }, directory);
+  }
+
+  history = (): Origin | null => this.origin;
+  isStopped = (): boolean => this.hasStopped;
+  place = (): ReturnType<MemberLog["place"]> => ({ rank: 0, isOnlyMember: this.isOnlyMember });
+  confirm = async (): Promise<boolean> => true;
+  proposeNothing = (): void => this.append(1, 0);
+  announce = (file: string): void => void this.announcements.set(this.memberId, file);
+  announcementOf = async (memberId: string): Promise<string | undefined> => this.announcements.get(memberId);
+
+  async read(from: number): Promise<Entry[]> {
+    this.reads.push(from);
+    return this.purged.includes(from) ? [] : this.entries.slice(from - 1, from);
+  }
+
+  keepFrom(index: number | undefined): void {
+    this.keptFrom = index;
+  }
+
+  private append(bytes: number, revisions: number): void {
+    this.entries.push(new Entry(1, this.entries.length + 1, EntryType.Normal, new Uint8Array(bytes)));
+    this.revision += revisions;
+    this.timeline.mark();
   }
 }
