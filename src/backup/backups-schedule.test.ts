@@ -25,8 +25,13 @@ const ARCHIVE = "archive-c/000001-new-aaaaaaaa";
 class Clock extends ManualClock {
   /** How far the wall clock has been set forward. */
   stepMs = 0;
-  private readonly startMs = this.now();
+  private readonly startMs = 1_000_000;
   private deadlines: number[] = [];
+
+  constructor() {
+    super();
+    this.advance(this.startMs - this.now());
+  }
 
   get seconds(): number {
     return (this.now() - this.startMs) / 1000;
@@ -500,7 +505,7 @@ describe("with --backup-continuous", () => {
       if (second !== 10) continue;
       for (const name of member.files.keys()) if (name.startsWith(ARCHIVE)) member.files.delete(name);
     }
-    expect([member.saved.length, bases().length]).toEqual([2, 1]);
+    expect([member.saved.length, bases()]).toEqual([2, [expect.stringContaining(ARCHIVE)]]);
   });
 
   test("a shutdown archives the last writes, and leaves no timer", async () => {

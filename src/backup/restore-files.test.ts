@@ -2,7 +2,7 @@
 // etcd's documentation, so their IDs are the ones that the Go etcd prints. restore.test.ts restores from a location.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { beforeEach, expect, test } from "vitest";
 import { EMPTY_BYTES, utf8, utf8Text } from "#base";
@@ -11,8 +11,17 @@ import { compactedRevisionOf, metaNumber, OfflineError, readDatabase } from "#of
 import { type BucketName, EntryType, messageBytes, rpcpb, withStandbyMark } from "#proto";
 import { ownerOf } from "#server";
 import { CommittedReader, type DatabaseChanges, metadataOfWal, NodeDisk, validSnapshots } from "#storage";
+import { segmentPath } from "./archive/names.js";
 import { checkRevision, type RestoreOptions, restoreBackup } from "./restore.js";
-import { databaseWith, nameAt, recordingLogger, testDirectory, withHash } from "./testkit.js";
+import {
+  databaseWith,
+  nameAt,
+  openFilesIn,
+  recordingLogger,
+  testDirectory,
+  useSmallWal,
+  withHash,
+} from "./testkit.js";
 
 const CLUSTER_ID = 0xef37ad9dc622a7c4n;
 const IDS = [0x8211f1d0f64f3269n, 0x91bc3c398fb3c146n, 0xfd422379fda50e48n];
@@ -33,6 +42,7 @@ beforeEach(() => {
   root = testDirectory();
   [dataDir, snapshotPath] = [join(root, "data"), join(root, "snapshot.db")];
   logger = recordingLogger();
+  useSmallWal();
 });
 
 /** Restores a snapshot at revision 2. @param content its further entries, or the whole file */
@@ -198,6 +208,28 @@ test("a bump warns of a later backup beside the file that it cannot read", async
     { message: expect.stringContaining(`is not checked against ${nameAt(2)}`) },
   ]);
   expect(readdirSync(root).sort()).toEqual(["data", `${nameAt(1)}.gz`, nameAt(2)]);
+});
+
+test("a bump only warns of higher revisions if the other members of this restore may have served them", async () => {
+  const facts = {
+    sequence: 0,
+    first: 5,
+    last: 5,
+    revision: 500,
+    timeMs: 300_000,
+    checksum: "0".repeat(16),
+    writer: "1",
+  };
+  const segment = join(root, segmentPath("archive-ef37ad9dc622a7c4/000001-new-00000001", facts));
+  mkdirSync(dirname(segment), { recursive: true });
+  writeFileSync(segment, "");
+  await restore({ snapshotPath: join(root, nameAt(1)), bumpRevision: 100 });
+  expect(warnings()).toMatchObject([{ message: expect.stringContaining("unless this member joins others") }]);
+});
+
+test.runIf(process.platform === "linux")("a restore leaves no file open", async () => {
+  await restore();
+  expect(openFilesIn(root)).toEqual([]);
 });
 
 // biome-ignore format: a table, one case a line

@@ -13,6 +13,7 @@ import { historyOfDatabase } from "#server";
 import { type DatabaseChanges, NodeDisk, openDatabaseFile, rewriteDatabase } from "#storage";
 import { Recording } from "./replay/testkit.js";
 import { type RestoreOptions, restoreBackup } from "./restore.js";
+import { useSmallWal } from "./testkit.js";
 import { verifyLocation } from "./verify.js";
 
 const [URL_1, URL_2] = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
@@ -26,6 +27,7 @@ let warnings: string[];
 beforeEach(async () => {
   root = mkdtempSync(join(tmpdir(), "restore-"));
   warnings = [];
+  useSmallWal();
   recording = await Recording.open(join(root, "backups"), 1);
   recording.apply(Operation.LeaseGrant, { ID: 1n, TTL: 600n });
   recording.apply(Operation.Put, { key: utf8("a") });

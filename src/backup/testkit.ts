@@ -2,14 +2,14 @@
 // a number of minutes since 1970, and a history is a hexadecimal letter.
 
 import { createHash } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readlinkSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { onTestFinished } from "vitest";
+import { onTestFinished, vi } from "vitest";
 import { type Logger, SILENT } from "#base";
 import type { History } from "#cluster";
 import type { DatabaseSnapshot } from "#proto";
-import { type DatabaseChanges, MemoryDisk, revisionKey, rewriteDatabase } from "#storage";
+import { type DatabaseChanges, MemoryDisk, revisionKey, rewriteDatabase, Wal } from "#storage";
 import { backupName, backupOf, stemOf } from "./backup-files.js";
 import { backupLabelPath, labelsOf } from "./labels.js";
 import type { ArchiveDirectory, Holdings, Owner } from "./ownership.js";
@@ -73,6 +73,31 @@ export function testDirectory(): string {
   const root = mkdtempSync(join(tmpdir(), "etcd-backup-test-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
   return root;
+}
+
+/** Returns the files in a directory that this process has open. It needs Linux. */
+export function openFilesIn(directory: string): string[] {
+  const targetOf = (fd: string): string => {
+    try {
+      return readlinkSync(`/proc/self/fd/${fd}`);
+    } catch {
+      return ""; // It has been closed since the listing.
+    }
+  };
+  return readdirSync("/proc/self/fd")
+    .map(targetOf)
+    .filter((path) => path.startsWith(realpathSync(directory)));
+}
+
+/** Until the test ends, a new WAL gets small segments. Filling one of the usual size is most of a restore's time. */
+export function useSmallWal(): void {
+  const { create } = Wal;
+  const spy = vi
+    .spyOn(Wal, "create")
+    .mockImplementation((disk, directory, metadata) =>
+      create(disk, directory, metadata, { segmentBytes: 8192 }),
+    );
+  onTestFinished(() => spy.mockRestore());
 }
 
 export function imageOf(text = "database"): DatabaseSnapshot {

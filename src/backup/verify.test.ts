@@ -9,7 +9,7 @@ import { utf8 } from "#base";
 import { Operation } from "#proto";
 import { Recording } from "./replay/testkit.js";
 import { DirectoryStore } from "./store/directory-store.js";
-import { databaseWith, nameAt, testDirectory, withHash } from "./testkit.js";
+import { databaseWith, nameAt, testDirectory, useSmallWal, withHash } from "./testkit.js";
 import { verifyLocation, verifySnapshot } from "./verify.js";
 
 let location: string;
@@ -18,6 +18,7 @@ let temporary: string;
 beforeEach(() => {
   [location, temporary] = [testDirectory(), testDirectory()];
   vi.stubEnv("TMPDIR", temporary);
+  useSmallWal();
 });
 
 afterEach(() => void vi.unstubAllEnvs());
@@ -84,7 +85,7 @@ test("a backup with a correct SHA-256 is a problem if no member could start from
 });
 
 test("each base is checked against its own backup", async () => {
-  const { backups } = await record("sbs");
+  const { backups } = await record("sb");
   save(backups[1], readFileSync(join(location, backups[0])));
   expect(await problemsOf()).toEqual([
     expect.stringContaining(`${backups[1]} does not belong to its archive`),
@@ -157,4 +158,10 @@ test("a verification starts again if all its backups are deleted, and gives up a
   await expect(verify(...Array(5).fill(replace))).rejects.toThrow(
     `the backups in ${location} were deleted before they could be verified: raise --backup-keep, or verify a copy`,
   );
+});
+
+test("a verification removes its temporary copies", async () => {
+  save(`${nameAt(1)}.gz`, gzipSync("corrupt"));
+  expect(await problemsOf()).toHaveLength(1);
+  expect(readdirSync(temporary)).toEqual([]);
 });

@@ -39,9 +39,13 @@ beforeEach(() => {
   };
 });
 
-/** @param step "+2" adds member 2, "~2" adds it as a learner, "-2" removes it, and "k" creates a key */
+/** A request of the v2 API: its ID, the method PUT, the path of the key /k, and a value. */
+const V2_PUT = Buffer.from("\x08\x01\x12\x03PUT\x1a\x04/1/k\x22\x01v");
+
+/** @param step "+2" adds member 2, "~2" adds it as a learner, "-2" removes it, and "k" or "v2" creates a key */
 function entryFor(step: string, index: number, term = 2): Entry {
   if (step === "k") return put(index, term);
+  if (step === "v2") return new Entry(term, index, EntryType.Normal, V2_PUT);
   const [type, id] = [{ "+": AddNode, "~": AddLearnerNode }[step[0]] ?? RemoveNode, BigInt(step[1])];
   const member = {
     id,
@@ -89,7 +93,7 @@ const label = (history: Parameters<typeof historyLabelPath>[1]): [string, Uint8A
 test.each([
   ["a member whose removal is committed is not asked", "+1 +2 +3 -3", [2n]],
   ["a member whose removal is not known to be committed is asked", "+1 +2 +3 | -3", [2n, 3n]],
-  ["a member that the uncommitted entries add and remove is asked", "+1 +2 | +3 k -3", [2n, 3n]],
+  ["a member that the uncommitted entries add and remove is asked", "+1 +2 | +3 -3", [2n, 3n]],
 ])("%s", async (_, log, ids) => {
   await memberWith(log);
   expect((await recover({ isDryRun: true })).facts.peers.map(({ member }) => member.id)).toEqual(ids);
@@ -194,4 +198,10 @@ test("a copy of the database that cannot be opened is removed", async () => {
   });
   await expect(recover()).rejects.toThrow("it failed");
   expect(await disk.list("/data/member/snap")).toEqual(["db"]);
+});
+
+test("data with keys of the v2 API is recovered only if the operator gives them up", async () => {
+  await memberWith("+1 +2 v2");
+  await expect(recover()).rejects.toThrow('contains keys of the v2 API ("/k")');
+  expect((await recover({ discardV2Keys: true })).outcome).toBe("recovered");
 });

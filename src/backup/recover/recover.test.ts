@@ -17,13 +17,14 @@ import { ManualClock } from "#testing";
 import { MemoryStore } from "../../sim/recovery/memory-store.js";
 import { Recording } from "../replay/testkit.js";
 import { restoreSnapshot } from "../restore.js";
+import { useSmallWal } from "../testkit.js";
 import type { AskPeers } from "./ask-peers.js";
 import { listForRecovery } from "./backups.js";
 import { type RecoverOptions, type RecoverPorts, recoverMember } from "./recover.js";
 import { entryOf, put, segmentOf, UNREACHABLE } from "./testkit.js";
 
 const BUMP = 1000;
-const PORTS = { disk: new NodeDisk(), clock: new ManualClock(), logger: SILENT };
+const PORTS = { disk: new NodeDisk(), clock: new ManualClock(), logger: SILENT, walSegmentBytes: 8192 };
 const WITH_LEADER = {
   peerStatus: async () => ({ last: 3, lastTerm: 1, hasLeader: true, isVoter: true }),
 } as unknown as AskPeers;
@@ -37,6 +38,7 @@ beforeEach(async () => {
   root = mkdtempSync(join(tmpdir(), "recover-"));
   dataDir = join(root, "data");
   random = new SeededRandom(1);
+  useSmallWal();
   const recording = await Recording.open(root, 1);
   await recording.begin();
   const initialCluster = [1, 2, 3].map((n) => `m${n}=http://127.0.0.1:${n}`).join();
