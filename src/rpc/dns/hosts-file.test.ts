@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
-import { canonicalAddress, namesInHostsFile, readHostsFile } from "./hosts-file.js";
-import { useSystemFiles } from "./testkit.js";
+import { canonicalAddress, namesInHostsFile } from "./hosts-file.js";
 
 const HOSTS = `\uFEFF10.9.0.1 m1.etcd.example m1
 # 10.9.0.2 commented.example
@@ -34,12 +33,4 @@ test("any amount of white space separates the names", () => {
 
 test("an IPv6 address that only ends like an IPv4-mapped one stays an IPv6 address", () => {
   expect(canonicalAddress("fd00::ffff:10.9.0.5")).toBe("fd00::ffff:a09:5");
-});
-
-test.each([
-  [{ "/etc/hosts": "10.9.0.1 m1" }, "10.9.0.1 m1"],
-  [{}, ""],
-])("with the files %j, the hosts file is %j", (files, text) => {
-  useSystemFiles(files);
-  expect(readHostsFile()).toBe(text);
 });

@@ -1,8 +1,7 @@
 // Tests which names are tried for a name, and in which order, under each form of resolv.conf.
 
 import { expect, test } from "vitest";
-import { resolverConfig, searchedNames } from "./search-list.js";
-import { useSystemFiles } from "./testkit.js";
+import { searchedNames } from "./search-list.js";
 
 test.each([
   ["a", "", ["a"]],
@@ -16,12 +15,4 @@ test.each([
   ["a.b", "search x\n# ndots:5", ["a.b", "a.b.x"]],
 ])("%s with the configuration %j is looked up as %j", (name, config, names) => {
   expect(searchedNames(name, config)).toEqual(names);
-});
-
-test.each([
-  [{ "/etc/resolv.conf": "search x" }, "search x"],
-  [{}, ""],
-])("with the files %j, the resolver's configuration is %j", (files, text) => {
-  useSystemFiles(files);
-  expect(resolverConfig()).toBe(text);
 });

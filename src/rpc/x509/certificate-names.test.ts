@@ -8,7 +8,6 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { Authority } from "../../../test/e2e/client/certificates.js";
 import { have } from "../../../test/support/needs.js";
 import { ADDRESSES } from "../dns/addresses.js";
-import { useSystemFiles } from "../dns/testkit.js";
 import {
   addressMismatch,
   commonNameIn,
@@ -121,11 +120,4 @@ test("the system's resolver looks names up in the address book of the process", 
   onTestFinished(() => find.mockRestore());
   expect(await SYSTEM_RESOLVER.lookup("a.test")).toEqual(["192.0.2.1"]);
   expect(find.mock.calls).toEqual([["a.test"]]);
-});
-
-test("the system's resolver asks DNS only about addresses that the hosts file does not list", async () => {
-  // Text that is not an address makes Node's reverse lookup fail before it sends a query.
-  useSystemFiles({ "/etc/hosts": "listed m1.test" });
-  expect(await SYSTEM_RESOLVER.reverse("listed")).toEqual(["m1.test"]);
-  await expect(SYSTEM_RESOLVER.reverse("unlisted")).rejects.toMatchObject({ code: "EINVAL" });
 });

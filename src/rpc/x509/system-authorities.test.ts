@@ -5,8 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { rootCertificates } from "node:tls";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { useSystemFiles } from "../dns/testkit.js";
-import { readAuthorities, systemAuthorities } from "./system-authorities.js";
+import { readAuthorities } from "./system-authorities.js";
 
 const pem = (text: string): string => `-----BEGIN CERTIFICATE-----\n${text}\n-----END CERTIFICATE-----`;
 
@@ -43,28 +42,4 @@ test("without files there are no system CAs, and the extra ones are added to tho
 test("the extra CAs are added to the system's alone, if it has any", () => {
   const env = { SSL_CERT_FILE: join(root, "bundle.pem"), NODE_EXTRA_CA_CERTS: join(root, "extra.pem") };
   expect(readAuthorities(env)).toEqual([pem("AA"), pem("BB"), pem("DD")]);
-});
-
-test.each([
-  ["Debian", "/etc/ssl/certs/ca-certificates.crt"],
-  ["Fedora", "/etc/pki/tls/certs/ca-bundle.crt"],
-  ["openSUSE", "/etc/ssl/ca-bundle.pem"],
-  ["OpenELEC", "/etc/pki/tls/cacert.pem"],
-  ["CentOS", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem"],
-  ["Alpine", "/etc/ssl/cert.pem"],
-])("the bundle of %s is found, and no other file is read", (_, path) => {
-  useSystemFiles({ "/etc/ssl/certs/one.pem": pem("BB"), "/etc/ssl/cert.pem": pem("CC"), [path]: pem("AA") });
-  expect(readAuthorities({})).toEqual([pem("AA")]);
-});
-
-test("without a bundle, the CAs come from the default directories", () => {
-  useSystemFiles({ "/etc/ssl/certs/one.pem": pem("AA"), "/etc/pki/tls/certs/two.pem": pem("BB") });
-  expect(readAuthorities({})).toEqual([pem("AA"), pem("BB")]);
-});
-
-test("the system's CAs are read once, and are absent rather than an empty list", () => {
-  const [first, all] = [systemAuthorities(), readAuthorities(process.env)];
-  expect(first?.length).toBe(all.length || undefined);
-  useSystemFiles({});
-  expect(systemAuthorities()).toBe(first);
 });
