@@ -3,18 +3,20 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { basePath } from "../archive/names.js";
 import { backupName } from "../backup-files.js";
 import { backupLabelPath, historyLabelPath } from "../labels.js";
+import { loadIdentities } from "../store/index.js";
 import { checkBump } from "./check-bump.js";
 import {
   addNames,
+  NO_HASH_TEXT,
   newDirectory,
   orMessage,
+  overwrite,
   record,
-  SPOILED_TEXT,
-  spoil,
   stripHash,
 } from "./testing/locations.js";
 import {
@@ -227,7 +229,7 @@ test("a later backup that cannot be verified gives way to the one before it", as
   const file = stripHash(location, backups[2]);
   expect(await outcomeOf(join(location, backups[0]), { revision: 2, bumpRevision: 1 })).toEqual([
     expect.stringContaining("clients have seen revision 4:"),
-    `--bump-revision is not checked against ${backups[2]}: cannot use the backup ${file}: ${SPOILED_TEXT}`,
+    `--bump-revision is not checked against ${backups[2]}: cannot use the backup ${file}: ${NO_HASH_TEXT}`,
   ]);
 });
 
@@ -236,7 +238,7 @@ test("a restore to an earlier revision of a backup must pass that backup's own l
   const [file, request] = [join(location, backups[1]), { revision: 2, bumpRevision: 1, isRewound: true }];
   expect(await outcomeOf(file, request)).toEqual([expect.stringContaining("clients have seen revision 4:")]);
   // An older backup is no evidence, even if the file cannot be read again.
-  for (const name of backups) spoil(location, name);
+  for (const name of backups) overwrite(location, name);
   expect(await outcomeOf(file, request)).toEqual([1, expect.stringContaining(`against ${backups[1]}:`)]);
 });
 
@@ -246,5 +248,16 @@ test("the age of a full backup does not show that the other members have stopped
   expect(await outcomeOf(join(location, backups[0]), request)).toEqual([
     1,
     expect.stringContaining("unless this member joins others"),
+  ]);
+});
+
+test("later backups that are encrypted are read with the private keys of the restore", async () => {
+  const identity = await generateIdentity();
+  const recipient = await identityToRecipient(identity);
+  const { location } = await record("put put lone", { recipient });
+  const identities = await loadIdentities([overwrite(location, "key", identity)]);
+  const request = { revision: 1, bumpRevision: 1, identities };
+  expect(await outcomeOf(overwrite(location, backupAt(0)), request)).toEqual([
+    expect.stringContaining("clients have seen revision 3:"),
   ]);
 });

@@ -1,5 +1,5 @@
 // Tests the database, the history and the arguments that a restore gets for a point. The scripts are those of
-// `record`, whose first full backup has index 7.
+// `newRecording`, whose first full backup has index 7.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,16 +13,16 @@ import { withDatabaseAt } from "./database-at.js";
 import {
   addNames,
   compress,
+  NO_HASH_TEXT,
   newDirectory,
+  newRecording,
   orMessage,
+  overwrite,
   record,
-  SPOILED_TEXT,
   secondAt,
-  spoil,
   stripHash,
 } from "./testing/locations.js";
 import { A, archive, B, backupAt, ID_A, ID_B, ID_C, labeled, origin } from "./testing/names.js";
-import { Recording } from "./testkit.js";
 import type { RestorePoint } from "./types.js";
 
 type Request = Parameters<typeof withDatabaseAt>[0];
@@ -97,7 +97,7 @@ test.each<[RestorePoint, string[]]>([
 });
 
 test("an earlier revision of a file gets its revoked leases back for a minute, with a warning", async () => {
-  const recording = await record("put");
+  const recording = await newRecording("put");
   recording.apply(Operation.LeaseGrant, { ID: 1n, TTL: 600n });
   recording.apply(Operation.Put, { key: utf8("k"), lease: 1n });
   recording.apply(Operation.LeaseRevoke, { ID: 1n });
@@ -118,8 +118,8 @@ test("an earlier revision of a file gets its revoked leases back for a minute, w
 test("the SHA-256 of a file is required, unless its check is skipped", async () => {
   const { location, backups } = await record("put lone");
   const file = stripHash(location, backups[0]);
-  await expect(restore(file)).rejects.toThrow(SPOILED_TEXT);
-  spoil(location, backups[0], Buffer.concat([readFileSync(file), Buffer.alloc(32)]));
+  await expect(restore(file)).rejects.toThrow(NO_HASH_TEXT);
+  overwrite(location, backups[0], Buffer.concat([readFileSync(file), Buffer.alloc(32)]));
   expect((await restore(file, { skipHashCheck: true })).point.revision).toBe(2);
 });
 
@@ -130,9 +130,9 @@ test("a revision in a gap is not restored, although a later backup has its keys"
 
 test("a corrupt backup is reported with the last point before it", async () => {
   const { location, backups } = await record("begin put lost base");
-  spoil(location, backups[1]);
+  overwrite(location, backups[1]);
   await expect(restore(location)).rejects.toThrow(
-    `${SPOILED_TEXT}. The last point before it that can be restored is revision 1 at ${secondAt(1)}`,
+    `${NO_HASH_TEXT}. The last point before it that can be restored is revision 1 at ${secondAt(1)}`,
   );
 });
 
@@ -146,22 +146,20 @@ test("a time in the future is not reported as that of the state", async () => {
   });
 });
 
-const FIRST_BACKUP = "etcd-c-19700101T000001Z.db";
+const FIRST_BACKUP = "etcd-c-19700101T000002Z.db";
 const RESTORED = { id: ID_A, cause: "restore", ancestors: [ID_B], createdMs: 500 };
 const CREATED = historyLabelPath("c", RESTORED);
 
 // biome-ignore format: a table, one case a line
-test.each<[string, string | undefined, string[], object | undefined]>([
+test.each<[string, string, string[], object | undefined]>([
   ["that of the archive, if the database has its parent's", ID_B, [origin(ID_B, "bootstrap", [], "b"), CREATED], RESTORED],
   ["none, if the database has it already", ID_A, [CREATED], undefined],
-  ["that of the backup, as an upgrade if no label has its origin", undefined, [origin(ID_B, "bootstrap"), labeled(FIRST_BACKUP, ID_C)[1]], { id: ID_C, cause: "upgrade", ancestors: [], createdMs: 0 }],
+  ["that of the backup, as an upgrade if no label has its origin", ID_B, [origin(ID_B, "bootstrap"), labeled(FIRST_BACKUP, ID_C)[1]], { id: ID_C, cause: "upgrade", ancestors: [], createdMs: 0 }],
   ["none, if no label has one", ID_B, [], undefined],
 ])("the history that a restore is told is %s", async (_, carried, labels, expected) => {
-  const recording = await Recording.open(newDirectory(), 1, { clusterId: "c", history: A, startMs: 0 });
-  if (carried !== undefined) recording.carry(carried);
-  await recording.begin();
-  addNames(recording.location, ...labels);
-  expect((await restore(recording.location)).used?.history).toEqual(expected);
+  const { location } = await record("put begin", { carried });
+  addNames(location, ...labels);
+  expect((await restore(location)).used?.history).toEqual(expected);
 });
 
 // biome-ignore format: a table, one case a line

@@ -11,7 +11,7 @@ import { FullBackup } from "./full-backup.js";
 import { RelevantKeys } from "./relevant-keys.js";
 import { Replayer } from "./replayer.js";
 import { Scratch } from "./scratch.js";
-import { newDirectory, record, spoil } from "./testing/locations.js";
+import { HAS_PROC, newDirectory, openFilesIn, overwrite, record } from "./testing/locations.js";
 import { Recording } from "./testkit.js";
 
 let root: string;
@@ -107,7 +107,7 @@ test("no log contradicts a backup that does not record its term", async () => {
 });
 
 test("the decoded copy of a compressed backup exists until it is discarded", async () => {
-  const file = spoil(newDirectory(), "backup.db.gz", gzipSync(readFileSync(backup.path)));
+  const file = overwrite(newDirectory(), "backup.db.gz", gzipSync(readFileSync(backup.path)));
   const opened = await FullBackup.open(file, scratch, [], "required");
   expect([opened.source, existsSync(opened.path)]).toEqual([file, true]);
   opened.discard();
@@ -119,18 +119,23 @@ test("a decoded copy that is no database is deleted, and the error names only th
   const parent = newDirectory();
   const own = new Scratch(parent);
   onTestFinished(own.close);
-  const file = spoil(newDirectory(), "backup.db.gz", gzipSync("no database"));
-  const message = await FullBackup.open(file, own, [], "ignored").then(String, String);
-  expect(message).toContain(`cannot use the backup ${file}: `);
-  expect(message).not.toContain(parent);
+  const file = overwrite(newDirectory(), "backup.db.gz", gzipSync("no database"));
+  await expect(FullBackup.open(file, own, [], "ignored")).rejects.toThrow(
+    `cannot use the backup ${file}: database image ${file} is damaged at byte 0: no valid meta page`,
+  );
   expect(readdirSync(parent, { recursive: true })).toHaveLength(1);
 });
 
 test("the error for a wrong SHA-256 does not list the bytes of the hashes", async () => {
-  const file = spoil(newDirectory(), "backup.db", readFileSync(backup.path).fill(1, 100, 200));
+  const file = overwrite(newDirectory(), "backup.db", readFileSync(backup.path).fill(1, 100, 200));
   await expect(FullBackup.open(file, scratch, [], "required")).rejects.toMatchObject({
     message: `cannot use the backup ${file}: it is corrupt, because its SHA-256 does not match`,
   });
+});
+
+test.runIf(HAS_PROC)("no file stays open after a copy", async () => {
+  await backup.copyTo(scratch.path(), 5, undefined);
+  expect(openFilesIn(root)).toEqual([]);
 });
 
 test("a missing file is reported with the code of the system's error", async () => {

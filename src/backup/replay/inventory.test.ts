@@ -138,8 +138,8 @@ test.each<[string, string[], string]>([
 
 test("only the lost backups after the start of their own directory's first span are missing", async () => {
   const own = archive(A, [5, [9, 9, 8], 9, 30, 100], "10-100");
-  const other = archive(B, [200, 300], "201-300");
-  const kept = [backupAt(9), backupAt(200), backupAt(300)];
+  const other = archive(B, [150, 200], "201-300");
+  const kept = [backupAt(9), backupAt(200)];
   const names = [...own, ...other].filter((name) => name.startsWith("archive-") || kept.includes(name));
   expect(missingFiles(await inventoryOfNames(...names))).toEqual([
     `the full backup ${backupAt(30)}, to which ${own[8]} refers, is missing`,
@@ -159,6 +159,7 @@ test.each<[string, string[], string[]]>([
   ["it is empty, and another has gone as far", [...IDLE, ...archive(B, [10])], [NO_BASE]],
   ["it is empty, and only another cluster has gone further", [...IDLE, ...archive(B, [20], "", "d")], [NO_BASE]],
   ["its last empty segment is the latest file", [...archive(A, [], "11-10 11-10-10-11 11-10-10-30"), ...archive(B, [20])], [NO_BASE]],
+  ["it has only an unknown file", [`archive-c/${A}/notes.txt`, ...archive(B, [20])], [NO_BASE]],
   ["it has entries", [...archive(A, [], "6-10 11-10"), ...archive(B, [20])], [NO_BASE]],
   ["another has gone further, and has lost its oldest backup", [...IDLE, ...archive(B, [15, 20]).slice(1)], []],
   ["it has lost its backups", [...IDLE, ...LOST, ...archive(B, [15, 20]).slice(1)], [lostText(backupAt(10), "is missing")]],

@@ -1,5 +1,5 @@
 // Tests what a reader says about small locations: their points, their parts, and how far their changes reach
-// back. The scripts are those of `record`, in which each put takes a second.
+// back. The scripts are those of `newRecording`, in which each put takes a second.
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -10,16 +10,15 @@ import { type BackupReader, openBackups } from "./reader.js";
 import {
   addNames,
   KEYS,
+  NO_HASH_TEXT,
   newDirectory,
   orMessage,
+  overwrite,
   record,
-  SPOILED_TEXT,
   secondAt,
-  spoil,
   stripHash,
 } from "./testing/locations.js";
 import { A, archive, B, backupAt, C, ID_A, ID_B, ID_C, labeled, MINUTE, origin } from "./testing/names.js";
-import { Recording } from "./testkit.js";
 import type { Beginning, RestorePoint } from "./types.js";
 
 async function open(...args: Parameters<typeof openBackups>): Promise<BackupReader> {
@@ -37,8 +36,7 @@ async function changesOf(reader: BackupReader, from?: RestorePoint, to?: Restore
 }
 
 test("a point is resolved to its revision, its time and its files", async () => {
-  const recording = await record("begin put segment");
-  recording.label(ID_A, "bootstrap");
+  const recording = await record("begin put segment", { label: [ID_A, "bootstrap"] });
   const reader = await open(recording.location);
   const expected = { revision: 2, timeMs: 2000, history: A, historyId: ID_A, backup: recording.backups[0] };
   expect(await reader.resolve("newest")).toEqual(expected);
@@ -56,9 +54,7 @@ test("a revision in a gap is read from the next backup", async () => {
 });
 
 test("a single file needs no SHA-256, has its own history ID, and is its own only part", async () => {
-  const recording = await Recording.open(newDirectory(), 1);
-  recording.carry(ID_B);
-  await recording.begin();
+  const recording = await record("begin", { carried: ID_B });
   const reader = await open(stripHash(recording.location, recording.backups[0]));
   expect(await reader.historyIdAt("newest")).toBe(ID_B);
   expect(await reader.hasCopiesAt("newest")).toBe(false);
@@ -71,6 +67,12 @@ test("a view of a directory has only that directory", async () => {
   const { location } = await record("begin put segment");
   addNames(location, ...archive(B, [100]));
   expect(await (await open(location)).within(A).resolve("newest")).toMatchObject({ revision: 2, history: A });
+});
+
+test("a view of a backup beside an archive has nothing of that archive", async () => {
+  const { location, backups } = await record("begin put segment put lone");
+  const view = (await open(location)).within(backups[1]);
+  expect(await view.resolve({ revision: 2 })).toEqual({ revision: 2, backup: backups[1] });
 });
 
 test("a view of a backup has the whole span that it begins, or else only its own revisions", async () => {
@@ -111,7 +113,7 @@ test("a point reaches the revisions of its own span without a backup, and earlie
     true,
     false,
   ]);
-  spoil(location, backups[1]);
+  overwrite(location, backups[1]);
   expect(await (await open(location)).reaches(4, { revision: 4 })).toBe(true);
 });
 
@@ -120,8 +122,11 @@ function namesOf(parts: Beginning["earlier"]): string[] {
 }
 
 test("the beginning lists what precedes it, and what related clusters had saved before they ended", async () => {
-  const recording = await record("put compact begin", { history: C, startMs: 100 * MINUTE - 3000 });
-  recording.label(ID_C, "restore", ID_A);
+  const recording = await record("put compact begin", {
+    history: C,
+    startMs: 100 * MINUTE - 3000,
+    label: [ID_C, "restore", ID_A],
+  });
   addNames(
     recording.location,
     ...[...archive(A, [10, 40], "11-20 41-50"), origin(ID_A, "bootstrap"), backupAt(5)],
@@ -138,10 +143,11 @@ test("the beginning lists what precedes it, and what related clusters had saved 
   ]);
 });
 
-test("the beginning of a backup without an archive lists only the backups before it", async () => {
+test("the beginning of a backup without an archive lists only what precedes it", async () => {
   const { location, backups } = await record("put lone put lone put lone");
+  addNames(location, ...archive(A, [0]));
   const { earlier } = await (await open(location)).beginning({ timeMs: 2000 });
-  expect(namesOf(earlier)).toEqual([backups[0]]);
+  expect(namesOf(earlier)).toEqual(["span 0", backups[0]]);
 });
 
 // The first backup has compacted revision 2 and ends at 4. The second ends at 6.
@@ -165,7 +171,7 @@ test.each<[string, string, RestorePoint | undefined, RestorePoint | undefined, s
 
 test("the changes after a base need no older backup", async () => {
   const { location, backups } = await record(TWO_BASES);
-  spoil(location, backups[0]);
+  overwrite(location, backups[0]);
   expect(await changesOf(await open(location), { revision: 6 })).toBe("7@8");
 });
 
@@ -188,10 +194,10 @@ test.each<[string, string[], string]>([
 
 test("keys and changes both report a corrupt backup with the last point before it", async () => {
   const { location, backups } = await record("begin put lost base");
-  const file = spoil(location, backups[1]);
+  const file = overwrite(location, backups[1]);
   const reader = await open(location);
   const expected =
-    `cannot use the backup ${file}: ${SPOILED_TEXT}. The last point before it that can be restored is ` +
+    `cannot use the backup ${file}: ${NO_HASH_TEXT}. The last point before it that can be restored is ` +
     `revision 1 at ${secondAt(1)}: ask for that revision, with --history ${A}`;
   expect(await orMessage(reader.keysAt(KEYS, "newest").next())).toBe(expected);
   expect(await orMessage(changesOf(reader))).toBe(expected);

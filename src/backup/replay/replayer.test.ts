@@ -1,9 +1,12 @@
 // Tests how entries are applied to a temporary database, and how its keys and changes are read back.
 
-import { expect, test } from "vitest";
+import { join } from "node:path";
+import { expect, test, vi } from "vitest";
 import { EMPTY_BYTES, utf8, utf8Text } from "#base";
 import { Entry, EntryType, encodeCaller, Operation } from "#proto";
+import { RelevantKeys } from "./relevant-keys.js";
 import { Replayer } from "./replayer.js";
+import { HAS_PROC, KEYS, newDirectory, openFilesIn } from "./testing/locations.js";
 import { addition, election, entryOf, newBackend } from "./testing/segments.js";
 
 const put = (key: string, bytes = 0, lease = 0n): Entry =>
@@ -101,4 +104,14 @@ test("only the leases that keys refer to and that do not exist are granted again
   leases.revoke(2n);
   expect(replayer.grantMissingLeases(60)).toBe(1);
   expect(leases.list().map((id) => leases.lookup(id)?.ttl)).toEqual([600, 60]);
+});
+
+test.runIf(HAS_PROC)("a database is closed again if its state cannot be loaded", async () => {
+  const directory = newDirectory();
+  const relevant = new RelevantKeys(KEYS);
+  vi.spyOn(relevant, "filter").mockImplementation(() => {
+    throw new Error("unreadable");
+  });
+  await expect(Replayer.open(join(directory, "db"), relevant)).rejects.toThrow("unreadable");
+  expect(openFilesIn(directory)).toEqual([]);
 });

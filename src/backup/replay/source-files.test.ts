@@ -1,4 +1,4 @@
-// Tests how a `BackupSource` opens, checks, keeps and removes files. The scripts are those of `record`, whose
+// Tests how a `BackupSource` opens, checks, keeps and removes files. The scripts are those of `newRecording`, whose
 // first full backup has index 7.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -16,13 +16,14 @@ import {
   compress,
   MISNAMED,
   MISNAMED_TEXT,
+  NO_HASH_TEXT,
   newDirectory,
+  newRecording,
   openSource,
   orMessage,
+  overwrite,
   record,
-  SPOILED_TEXT,
   secondAt,
-  spoil,
   stripHash,
 } from "./testing/locations.js";
 import { A } from "./testing/names.js";
@@ -32,7 +33,7 @@ const INSTEAD = "The archive is replayed on an older backup instead";
 
 test("of all local paths, only a directory is a location", async () => {
   const directory = newDirectory();
-  const paths = [directory, spoil(directory, "file"), join(directory, "missing")];
+  const paths = [directory, overwrite(directory, "file"), join(directory, "missing")];
   expect(await Promise.all(paths.map((path) => isLocation(path)))).toEqual([true, false, false]);
   await expect(openSource(paths[2])).rejects.toMatchObject({ code: "ENOENT" });
 });
@@ -55,7 +56,7 @@ test("the store is closed if a location has no backups", async () => {
 
 test("labels that cannot be listed cause a warning, and no warning is repeated", async () => {
   const { location } = await record("begin");
-  spoil(location, LABELS_DIRECTORY);
+  overwrite(location, LABELS_DIRECTORY);
   const { source, warnings } = await openSource(location);
   source.warn(warnings[0]);
   expect(warnings).toEqual([expect.stringContaining("their labels cannot be listed")]);
@@ -80,7 +81,7 @@ test.each([
 test("the private keys decrypt both the full backups and the segments", async () => {
   const identity = await generateIdentity();
   const { location } = await record("begin put segment", { recipient: await identityToRecipient(identity) });
-  const identities = await loadIdentities([spoil(location, "key", identity)]);
+  const identities = await loadIdentities([overwrite(location, "key", identity)]);
   const { source } = await openSource(location, { identities });
   const route = await source.routeTo("newest");
   expect([(await source.startOf(route)).revision, route.revision]).toEqual([1, 2]);
@@ -91,7 +92,7 @@ test("a SHA-256 can be optional for a single file, but not for a scheduled backu
   const file = stripHash(location, backups[0]);
   expect(await (await openSource(file)).source.routeTo("newest")).toMatchObject({ revision: 2 });
   await expect((await openSource(location)).source.routeTo("newest")).rejects.toMatchObject({
-    message: `cannot use the backup ${file}: ${SPOILED_TEXT}`,
+    message: `cannot use the backup ${file}: ${NO_HASH_TEXT}`,
   });
 });
 
@@ -108,15 +109,15 @@ test("only the decoded copy of the last full backup is kept, until the source is
 });
 
 test.each([
-  ["is corrupt is not read again", "corrupt", expect.stringContaining(SPOILED_TEXT)],
+  ["is corrupt is not read again", "corrupt", expect.stringContaining(NO_HASH_TEXT)],
   ["has failed for another reason is read again", MISNAMED, expect.objectContaining({ revision: 2 })],
 ])("a full backup that %s", async (_, content, expected) => {
   const { location, backups } = await record("put lone");
   const original = readFileSync(join(location, backups[0]));
   const { source } = await openSource(location);
-  spoil(location, backups[0], content);
+  overwrite(location, backups[0], content);
   await expect(source.fullBackup(backups[0])).rejects.toThrow();
-  spoil(location, backups[0], original);
+  overwrite(location, backups[0], original);
   expect(await orMessage(source.fullBackup(backups[0]))).toEqual(expected);
 });
 
@@ -141,18 +142,18 @@ test.each<[RestorePoint, number]>([
   [{ revision: 2 }, 1],
 ])("the route to %j moves from its corrupt backup to the nearest older one", async (point, corrupt) => {
   const { location, backups } = await record("begin put segment base put segment base");
-  const file = spoil(location, backups[corrupt]);
+  const file = overwrite(location, backups[corrupt]);
   const { source, warnings } = await openSource(location);
   expect((await source.intact(await source.routeTo(point))).backup).toBe(backups[corrupt - 1]);
-  expect(warnings).toEqual([`cannot use the backup ${file}: ${SPOILED_TEXT}. ${INSTEAD}`]);
+  expect(warnings).toEqual([`cannot use the backup ${file}: ${NO_HASH_TEXT}. ${INSTEAD}`]);
 });
 
 test.each([
-  ["a gap lies between them", "begin put lost base", "corrupt", SPOILED_TEXT],
+  ["a gap lies between them", "begin put lost base", "corrupt", NO_HASH_TEXT],
   ["the newer one is not known to be corrupt", "begin put segment base", MISNAMED, MISNAMED_TEXT],
 ])("a route does not move to an older backup if %s", async (_, script, content, expected) => {
   const { location, backups } = await record(script);
-  spoil(location, backups[1], content);
+  overwrite(location, backups[1], content);
   const { source } = await openSource(location);
   await expect(source.intact(await source.routeTo("newest"))).rejects.toThrow(expected);
 });
@@ -173,7 +174,7 @@ test("only the first segment is compared with a backup, and only a corrupt one i
   const { source } = await openSource(location);
   const route = await source.routeTo("newest");
   expect(await source.intact(route)).toBe(route);
-  const first = spoil(location, segments[0]);
+  const first = overwrite(location, segments[0]);
   expect(await (await openSource(location)).source.intact(route)).toBe(route);
   const { source: failing } = await openSource(location);
   rmSync(first);
@@ -192,7 +193,7 @@ test("an error is explained only if it concerns one file of a location", async (
     message: `corrupt. The last point before it that can be restored is revision 2 at ${secondAt(1)}: name the file ${file}`,
   });
   source.releaseBackup();
-  spoil(location, backups[0], MISNAMED);
+  overwrite(location, backups[0], MISNAMED);
   expect(await source.explained(corrupt, backups[0])).toMatchObject({
     message: `corrupt. The search for an earlier point failed too: cannot read ${file}: ${MISNAMED_TEXT}`,
   });
@@ -202,7 +203,7 @@ test.each<[string, boolean, RestorePoint]>([
   ["is its last entry", false, "newest"],
   ["comes after its last mark", true, { revision: 4 }],
 ])("a replay for a range has the key of a deletion outside of it that %s", async (_, putsMore, point) => {
-  const recording = await record("put put begin");
+  const recording = await newRecording("put put begin");
   recording.apply(Operation.DeleteRange, { key: utf8("/a/2") });
   if (putsMore) recording.apply(Operation.Put, { key: utf8("/more") });
   recording.mark();

@@ -1,5 +1,5 @@
 // Tests how a `BackupSource` reaches the points that the names of an archive's files do not show. The scripts are
-// those of `record`, in which each put takes a second.
+// those of `newRecording`, in which each put takes a second.
 
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -10,15 +10,15 @@ import {
   addNames,
   MISNAMED,
   MISNAMED_TEXT,
+  NO_HASH_TEXT,
   openSource,
   orMessage,
+  overwrite,
   record,
-  SPOILED_TEXT,
+  type ScriptOptions,
   secondAt,
-  spoil,
 } from "./testing/locations.js";
 import { A, archive, B, backupAt, ID_A, ID_B } from "./testing/names.js";
-import type { Recording } from "./testkit.js";
 import type { RestorePoint } from "./types.js";
 
 const LATER_MS = 100_000;
@@ -89,7 +89,7 @@ test.each<[string, string, number, string]>([
 
 test("if the last segment is corrupt, a later time is rejected by its name, with a warning", async () => {
   const { location, segments } = await record("begin put segment");
-  spoil(location, segments[0]);
+  overwrite(location, segments[0]);
   expect(await outcomeAt(location, { timeMs: 9000 })).toEqual([
     expect.stringContaining(`${NEAREST} ${inA(2, 2)}`),
     expect.stringContaining(
@@ -105,7 +105,7 @@ const IN_ARCHIVE = expect.objectContaining({
 
 // biome-ignore format: a table, one case a line
 test.each<[string, string, string[], unknown]>([
-  ["is searched in a backlog, whose name may understate it", "begin put put backlog", [], IN_ARCHIVE],
+  ["is searched in a backlog, whose name may understate it", "begin put put backlog", [backupAt(9)], IN_ARCHIVE],
   ["is rejected if the last entry has a mark", "begin put segment", [], expect.stringContaining("it is after the newest state")],
   ["is not searched if there are several directories", "begin put put backlog", archive(B, [[1, 1, 9]]), expect.stringContaining("does not have revision 3")],
   ["is ambiguous if another cluster ran at the same time", "begin put put backlog", [backupAt(0, "d"), backupAt(9, "d")], expect.stringContaining("revision 3 is ambiguous")],
@@ -131,7 +131,7 @@ test("the backup after a gap serves the keys of a revision in that gap, but no r
 
 test("a base that ends before a revision is not opened for it", async () => {
   const { location, backups } = await record("begin");
-  spoil(location, backups[0]);
+  overwrite(location, backups[0]);
   expect(await outcomeAt(location, { revision: 2 })).toEqual([
     expect.stringContaining("it is after the newest state"),
   ]);
@@ -139,9 +139,9 @@ test("a base that ends before a revision is not opened for it", async () => {
 
 test("the newest corrupt backup causes a warning if another has the revision, and otherwise an error", async () => {
   const { location, backups } = await record("put lone put compact lone put lone");
-  spoil(location, backups[0]);
-  const newest = spoil(location, backups[2]);
-  const fault = `cannot use the backup ${newest}: ${SPOILED_TEXT}`;
+  overwrite(location, backups[0]);
+  const newest = overwrite(location, backups[2]);
+  const fault = `cannot use the backup ${newest}: ${NO_HASH_TEXT}`;
   expect(await outcomeAt(location, { revision: 3 })).toEqual([
     alone(backups[1], 3, 3000),
     `${fault}. Another backup has this revision`,
@@ -153,61 +153,53 @@ test("the newest corrupt backup causes a warning if another has the revision, an
 
 test("the backups before one that reaches back to a revision are not opened", async () => {
   const { location, backups } = await record("put lone put compact lone");
-  spoil(location, backups[0]);
+  overwrite(location, backups[0]);
   expect(await outcomeAt(location, { revision: 3 })).toEqual([alone(backups[1], 3, 3000)]);
 });
 
 test("an older backup does not replace one that is not known to be corrupt", async () => {
   const { location, backups } = await record("put lone put lone");
-  const file = spoil(location, backups[1], MISNAMED);
+  const file = overwrite(location, backups[1], MISNAMED);
   expect(await outcomeAt(location, { revision: 2 })).toEqual([`cannot read ${file}: ${MISNAMED_TEXT}`]);
 });
 
-type Labeling = (earlier: Recording, later: Recording) => void;
+type Label = ScriptOptions["label"];
 
-const restore: Labeling = (earlier, later) => {
-  earlier.label(ID_A, "bootstrap");
-  later.label(ID_B, "restore", ID_A);
-};
-const rollBack: Labeling = (...both) => {
-  for (const one of both) one.label(ID_A, "bootstrap");
-};
+const FIRST: Label = [ID_A, "bootstrap"];
+const RESTORED: Label = [ID_B, "restore", ID_A];
 const RUNNING = { running: { clusterId: "c", historyIds: [ID_B, ID_A] } };
 const AMBIGUOUS = expect.stringMatching(/^revision 2 is ambiguous, because \S+ has it for several/);
 const IN_LATER = alone("etcd-c-19700101T000141Z.db", 2, LATER_MS + 1000);
 
 // biome-ignore format: a table, one case a line
-test.each<[string, Labeling, SourceOptions, unknown]>([
-  ["ambiguous after a restore", restore, {}, AMBIGUOUS],
-  ["ambiguous after a disk was rolled back", rollBack, {}, AMBIGUOUS],
-  ["ambiguous after a new cluster has started empty", (_, later) => later.label(ID_B, "bootstrap"), {}, AMBIGUOUS],
-  ["that of the later one after an upgrade", (_, later) => later.label(ID_B, "upgrade"), {}, IN_LATER],
-  ["that of the later one for a running cluster", rollBack, { running: { clusterId: "c", historyIds: [ID_A] } }, IN_LATER],
-])("a revision that two full backups have is %s", async (_, label, options, expected) => {
-  const earlier = await record("put put lone");
-  label(earlier, await record("put lone", { location: earlier.location, startMs: LATER_MS }));
-  expect(await outcomeAt(earlier.location, { revision: 2 }, options)).toEqual([expected]);
+test.each<[string, Label, Label, SourceOptions, unknown]>([
+  ["ambiguous after a restore", FIRST, RESTORED, {}, AMBIGUOUS],
+  ["ambiguous after a disk was rolled back", FIRST, FIRST, {}, AMBIGUOUS],
+  ["ambiguous after a new cluster has started empty", undefined, [ID_B, "bootstrap"], {}, AMBIGUOUS],
+  ["that of the later one after an upgrade", undefined, [ID_B, "upgrade"], {}, IN_LATER],
+  ["that of the later one for a running cluster", FIRST, FIRST, { running: { clusterId: "c", historyIds: [ID_A] } }, IN_LATER],
+])("a revision that two full backups have is %s", async (_, earlier, later, options, expected) => {
+  const { location } = await record("put put lone", { label: earlier });
+  await record("put lone", { location, startMs: LATER_MS, label: later });
+  expect(await outcomeAt(location, { revision: 2 }, options)).toEqual([expected]);
 });
 
 test("the full backups of two clusters make a revision ambiguous, unless one is running", async () => {
-  const earlier = await record("put lone", { clusterId: "d" });
-  restore(earlier, await record("put put compact lone", { location: earlier.location, startMs: LATER_MS }));
-  expect(await outcomeAt(earlier.location, { revision: 2 })).toEqual([AMBIGUOUS]);
-  expect(await outcomeAt(earlier.location, { revision: 2 }, RUNNING)).toEqual([
-    alone(earlier.backups[0], 2, 1000),
-  ]);
+  const { location, backups } = await record("put lone", { clusterId: "d", label: FIRST });
+  await record("put put compact lone", { location, startMs: LATER_MS, label: RESTORED });
+  expect(await outcomeAt(location, { revision: 2 })).toEqual([AMBIGUOUS]);
+  expect(await outcomeAt(location, { revision: 2 }, RUNNING)).toEqual([alone(backups[0], 2, 1000)]);
 });
 
 test("a running cluster prefers its own full backup to the archive of its parent", async () => {
-  const parent = await record("begin put segment");
-  restore(parent, await record("put lone", { location: parent.location, startMs: LATER_MS }));
-  expect(await outcomeAt(parent.location, { revision: 2 }, RUNNING)).toEqual([IN_LATER]);
+  const { location } = await record("begin put segment", { label: FIRST });
+  await record("put lone", { location, startMs: LATER_MS, label: RESTORED });
+  expect(await outcomeAt(location, { revision: 2 }, RUNNING)).toEqual([IN_LATER]);
 });
 
 test("an archived revision is ambiguous for a running cluster if a diverged copy has it too", async () => {
-  const original = await record("begin put segment");
-  const copy = await record("put lone", { location: original.location, startMs: LATER_MS });
-  rollBack(original, copy);
-  addNames(copy.location, divergedLabelPath("c", stemOf(copy.backups[0])));
-  expect(await outcomeAt(copy.location, { revision: 2 }, RUNNING)).toEqual([AMBIGUOUS]);
+  const { location } = await record("begin put segment", { label: FIRST });
+  const { backups } = await record("put lone", { location, startMs: LATER_MS, label: FIRST });
+  addNames(location, divergedLabelPath("c", stemOf(backups[0])));
+  expect(await outcomeAt(location, { revision: 2 }, RUNNING)).toEqual([AMBIGUOUS]);
 });

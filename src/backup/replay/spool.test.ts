@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { utf8, utf8Text } from "#base";
 import { Scratch } from "./scratch.js";
 import { Spool } from "./spool.js";
-import { newDirectory } from "./testing/locations.js";
+import { HAS_PROC, newDirectory, openFilesIn } from "./testing/locations.js";
 
 function newSpool(parent = newDirectory()): Spool {
   const scratch = new Scratch(parent);
@@ -45,4 +45,13 @@ test("a closed spool has nothing, and ignores a download that ends late", () => 
   spool.close();
   spool.add("late", utf8("x"));
   expect([spool.sizeOf("early"), spool.sizeOf("late")]).toEqual([undefined, undefined]);
+});
+
+test.runIf(HAS_PROC)("the spool holds one descriptor until it is closed", () => {
+  const parent = newDirectory();
+  const spool = newSpool(parent);
+  for (const name of "ab") spool.add(name, utf8("x"));
+  expect(openFilesIn(parent)).toHaveLength(1);
+  spool.close();
+  expect(openFilesIn(parent)).toEqual([]);
 });

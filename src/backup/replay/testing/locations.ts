@@ -1,7 +1,18 @@
 // Test helper: a small backup directory with real files, written from a short script. It is removed after the
 // test.
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
@@ -17,8 +28,8 @@ export const KEYS = { key: utf8("/a/"), rangeEnd: utf8("/a0") };
 /** The content of a full backup that cannot be read although it is not known to be corrupt, and its error. */
 export const MISNAMED = gzipSync("");
 export const MISNAMED_TEXT = "it is compressed with gzip: rename it so that it ends in .gz";
-/** The error of a full backup that `spoil` has overwritten. */
-export const SPOILED_TEXT = "it has no SHA-256 at its end, so it is truncated or is not a backup";
+/** The error of a full backup that lacks its SHA-256. */
+export const NO_HASH_TEXT = "it has no SHA-256 at its end, so it is truncated or is not a backup";
 
 export const secondAt = (second: number): string => formatTime(1000 * second);
 
@@ -26,6 +37,13 @@ export function newDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), "replay-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   return directory;
+}
+
+export interface ScriptOptions extends RecordingOptions {
+  /** The history ID in the database. */
+  readonly carried?: string;
+  /** The arguments of `Recording.label`, which is called at the end. */
+  readonly label?: [id: string, cause: string, ...ancestors: string[]] | undefined;
 }
 
 /**
@@ -42,11 +60,13 @@ export function newDirectory(): string {
  *   - "stale": the same, but under the time of the segment before it, as without a quorum.
  *   - "backlog": the same, but without marks, and also under the revision of the segment before it.
  */
-export async function record(
+export async function newRecording(
   script: string,
-  { location = newDirectory(), ...options }: RecordingOptions & { location?: string } = {},
+  { carried, label, ...options }: ScriptOptions = {},
 ): Promise<Recording> {
+  const location = newDirectory();
   const recording = await Recording.open(location, 1, { clusterId: "c", history: A, startMs: 0, ...options });
+  if (carried !== undefined) recording.carry(carried);
   let archived = { revision: 1, timeMs: 0 };
   for (const step of script.split(" ")) {
     const { revision, timeMs } = recording;
@@ -66,7 +86,37 @@ export async function record(
     if (step === "stale" || step === "backlog")
       await recording.archive(false, { timeMs: archived.timeMs, hasMarks: step === "stale" });
   }
+  if (label !== undefined) recording.label(...label);
   return recording;
+}
+
+interface Files extends Pick<Recording, "backups" | "segments"> {
+  readonly contents: ReadonlyMap<string, Uint8Array>;
+}
+
+/** The files of each script. Running one takes longer than most of the tests that use it. */
+const recorded = new Map<string, Files>();
+
+/** Writes the files of `newRecording` to a location, which is a new one by default. */
+export async function record(
+  script: string,
+  { location = newDirectory(), ...options }: ScriptOptions & { location?: string } = {},
+): Promise<Pick<Recording, "location" | "backups" | "segments">> {
+  const key = JSON.stringify([script, options]);
+  if (!recorded.has(key)) recorded.set(key, filesOf(await newRecording(script, options)));
+  const { backups, segments, contents } = recorded.get(key)!;
+  for (const [name, content] of contents) overwrite(location, name, content);
+  return { location, backups, segments };
+}
+
+function filesOf({ location, backups, segments }: Recording): Files {
+  const names = readdirSync(location, { recursive: true, encoding: "utf8" });
+  const files = names.filter((name) => statSync(join(location, name)).isFile());
+  return {
+    backups,
+    segments,
+    contents: new Map(files.map((name) => [name, readFileSync(join(location, name))])),
+  };
 }
 
 /** Opens a source until the end of the test, by default as a reader of keys does. */
@@ -88,28 +138,45 @@ export async function openSource(
 
 /** Adds files of which only the names matter. */
 export function addNames(location: string, ...names: string[]): void {
-  for (const name of names) {
-    mkdirSync(dirname(join(location, name)), { recursive: true });
-    spoil(location, name);
-  }
+  for (const name of names) overwrite(location, name);
 }
 
-/** Overwrites a file, and returns its path. */
-export function spoil(location: string, name: string, content: Uint8Array | string = "corrupt"): string {
+/** Writes or overwrites a file, and returns its path. */
+export function overwrite(location: string, name: string, content: Uint8Array | string = "corrupt"): string {
+  mkdirSync(dirname(join(location, name)), { recursive: true });
   writeFileSync(join(location, name), content);
   return join(location, name);
 }
 
 /** Removes the SHA-256 from a full backup, and returns its path. */
 export function stripHash(location: string, name: string): string {
-  return spoil(location, name, readFileSync(join(location, name)).subarray(0, -32));
+  return overwrite(location, name, readFileSync(join(location, name)).subarray(0, -32));
 }
 
 /** Replaces a file by NAME.gz, and returns the path of that. */
 export function compress(location: string, name: string): string {
   const content = gzipSync(readFileSync(join(location, name)));
   rmSync(join(location, name));
-  return spoil(location, `${name}.gz`, content);
+  return overwrite(location, `${name}.gz`, content);
+}
+
+/** Whether `openFilesIn` works on this system. */
+export const HAS_PROC = existsSync("/proc/self/fd");
+
+/** Returns the files below a directory that this process has open, including deleted ones. */
+export function openFilesIn(directory: string): string[] {
+  const targetOf = (fd: string): string[] => {
+    try {
+      return [readlinkSync(`/proc/self/fd/${fd}`)];
+    } catch {
+      // The descriptor of the listing itself is closed by now.
+      return [];
+    }
+  };
+  const prefix = `${realpathSync(directory)}/`;
+  return readdirSync("/proc/self/fd")
+    .flatMap(targetOf)
+    .filter((path) => path.startsWith(prefix));
 }
 
 /** Returns the message with which a call is rejected, or else its result. */
