@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { type RaftConfig, ReadOnlyMode, resolveConfig } from "./config.js";
 import { MemoryLogStorage } from "./memory-storage.js";
+import { APPEND_THREAD, APPLY_THREAD } from "./messages.js";
 
 function resolve(settings: Partial<RaftConfig>): RaftConfig {
   return resolveConfig({ id: 1n, storage: new MemoryLogStorage(), random: new SeededRandom(1), ...settings });
@@ -11,6 +12,8 @@ function resolve(settings: Partial<RaftConfig>): RaftConfig {
 
 test.each<[string, Partial<RaftConfig>, Partial<RaftConfig>]>([
   ["cannot use none as id", { id: 0n }, { id: 1n }],
+  ["cannot use local target as id", { id: APPEND_THREAD }, { id: 1n }],
+  ["cannot use local target as id", { id: APPLY_THREAD }, { id: 1n }],
   ["heartbeat tick must be greater than 0", { heartbeatTicks: 0 }, { heartbeatTicks: 1 }],
   ["election tick must be greater than heartbeat tick", { electionTicks: 1 }, { electionTicks: 2 }],
   ["max inflight messages must be greater than 0", { inflightMessagesMax: 0 }, { inflightMessagesMax: 1 }],

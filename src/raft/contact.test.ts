@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { ConfState, MessageType, NO_MEMBER, RaftMessage, Snapshot, withStandbyMark } from "#proto";
 import { MemoryLogStorage, RawNode } from "./index.js";
+import { follower, PlayedNode } from "./testkit.js";
 
 const ELECTION_TICKS = 10;
 const LEADER = 1n;
@@ -37,4 +38,37 @@ test("a plain learner remembers a silent leader, as in etcd", () => {
   hear();
   wait(10 * ELECTION_TICKS);
   expect([node.leader, node.isCutOff]).toEqual([LEADER, false]);
+});
+
+test("a follower is in touch until its leader has been silent for half an election timeout", () => {
+  const member = follower();
+  const after = (ticks: number): boolean => {
+    member.tick(ticks);
+    return member.node.isInTouch;
+  };
+  expect([new PlayedNode().node.isInTouch, after(4), after(1)]).toEqual([false, true, false]);
+});
+
+test("a candidate is cut off after half an election timeout, until a quorum responds, even with rejections", () => {
+  const member = new PlayedNode({ confState: new ConfState([1n, 2n, 3n, 4n, 5n]) });
+  member.campaign();
+  const events = [
+    () => member.tick(4),
+    () => member.tick(1),
+    () => member.receive(2n, MessageType.VoteResp, { reject: true }),
+    () => member.receive(3n, MessageType.VoteResp, { reject: true }),
+  ];
+  const isCutOff = events.map((happen) => {
+    happen();
+    return member.node.isCutOff;
+  });
+  expect(isCutOff).toEqual([false, true, true, false]);
+});
+
+test("a higher term alone does not end a partition", () => {
+  const member = new PlayedNode();
+  member.campaign();
+  member.tick(5);
+  member.receive(2n, MessageType.Vote, { term: 2 });
+  expect([member.node.term, member.node.isCutOff]).toEqual([2, true]);
 });

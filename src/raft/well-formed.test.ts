@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { EMPTY_BYTES } from "#base";
 import { ConfState, Entry, EntryType, MessageType, RaftMessage, Snapshot } from "#proto";
+import { APPEND_THREAD } from "./messages.js";
 import { isWellFormed } from "./well-formed.js";
 
 const HIGHEST = 2 ** 52;
@@ -34,4 +35,20 @@ test.each<[string, number, number, (value: number) => RaftMessage]>([
   ["a snapshot's term from the leader of term 5", 5, 6, (term) => snapshot(7, term)],
 ])("%s may be %d, but not %d", (_, accepted, rejected, messageWith) => {
   expect([accepted, rejected].map((value) => isWellFormed(messageWith(value), 1n))).toEqual([true, false]);
+});
+
+const snapshotOf = (confState: ConfState): RaftMessage =>
+  message(MessageType.Snap, { snapshot: new Snapshot(7, 5, confState) });
+
+test.each<[string, RaftMessage]>([
+  ["a message without a sender", message(MessageType.Heartbeat, { from: 0n })],
+  ["a message from a storage thread", message(MessageType.Heartbeat, { from: APPEND_THREAD })],
+  ["a heartbeat from the member itself", message(MessageType.Heartbeat, { from: 1n })],
+  ["a read response without the read's context", message(MessageType.ReadIndexResp, {})],
+  ["an append whose entries do not follow its index", Object.assign(append(7, 3, [3]), { index: 6 })],
+  ["a snapshot message without a snapshot", message(MessageType.Snap, {})],
+  ["a snapshot without voters", snapshotOf(new ConfState([], [1n]))],
+  ["a snapshot with an invalid configuration", snapshotOf(new ConfState([1n], [1n]))],
+])("%s is malformed", (_, malformed) => {
+  expect(isWellFormed(malformed, 1n)).toBe(false);
 });
