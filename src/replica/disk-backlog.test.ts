@@ -3,6 +3,7 @@ import { SILENT } from "#base";
 import { MessageType, RaftMessage } from "#proto";
 import { DiskBacklog } from "./disk-backlog.js";
 import { DATABASE_STALL_MS, QUEUED_ENTRY_BYTES, WAL_STALL_MS } from "./limits.js";
+import { recordingLogger } from "./testing/fakes.js";
 
 test.each([
   ["is small", 49, 10, 10, false],
@@ -79,4 +80,21 @@ test("a follower drops appends until half of its backlog is written, and is over
     expect(backlog.isOverrun).toBe(applied < 8);
   }
   expect(logged).toEqual(["behind", "caught up"]);
+});
+
+test("a follower logs the first commit that it misses, and that it has caught up", () => {
+  const { logger, lines } = recordingLogger();
+  const full = { bytes: 60, pendingMs: 0, keepsUp: true };
+  const log = { commitIndex: 5, durableIndex: 5, last: { index: 5, term: 1 }, uncommittedBytes: 0 };
+  const backlog = new DiskBacklog(full, full, log, 100, logger);
+  backlog.admitsAppend(Object.assign(new RaftMessage(MessageType.App), { commit: 6 }));
+  backlog.onApplied(6);
+  expect(lines).toEqual([
+    [
+      "warn",
+      "the disk is too far behind; this member is not ready until it has caught up",
+      { "backlog-bytes": 120 },
+    ],
+    ["info", "the disk has caught up; this member is ready again"],
+  ]);
 });

@@ -70,3 +70,10 @@ test("every leader change is logged", () => {
     "raft.node: a1 elected leader a1 at term 4",
   ]);
 });
+
+test("an election looks like a transfer even before the loss of the leader is noted", () => {
+  const { changes, node, note } = follow();
+  note(0xb2n, 2);
+  Object.assign(node, { leader: NO_MEMBER, term: 3 });
+  expect(changes.looksLikeTransfer).toBe(true);
+});

@@ -48,3 +48,26 @@ test.each([
   expect(storage.snapshot()).toEqual(new Snapshot(applied, 1, voters, utf8(data)));
   expect(storage.lastIndex()).toBe(5);
 });
+
+test("a leader steps down after one election timeout without a quorum, counted in heartbeat intervals", () => {
+  const storage = new MemoryLogStorage();
+  storage.setConfState(new ConfState([1n, 2n, 3n]));
+  const origin: Pick<Origin, "localId" | "peers"> = { localId: 1n, peers: [] };
+  const config = { preVote: false, heartbeatIntervalMs: 200, electionTimeoutMs: 1100 };
+  const node = createNode(origin as Origin, storage, 0, environmentOf(new ManualClock(), config));
+  node.campaign();
+  for (const id of [2n, 3n])
+    node.step(Object.assign(new RaftMessage(MessageType.VoteResp, 1n, id), { term: 1 }));
+  let ticks = 0;
+  for (; node.isLeader && ticks < 20; ticks++) node.tick();
+  expect(ticks).toBe(5);
+});
+
+test("without a Raft snapshot, Raft also continues after the last applied entry", () => {
+  const entries = [1, 2].map((index) => new Entry(1, index));
+  const contents = { metadata: utf8(""), hardState: new HardState(1, 0n, 2), entries };
+  const storage = loadLog({ contents, snapshot: undefined }, 1, new ConfState([1n]), {
+    snapshotData: () => utf8(""),
+  });
+  expect(storage.snapshot()?.index).toBe(1);
+});

@@ -35,3 +35,16 @@ test("the member that has last forwarded a write is served first", () => {
   outbox.flush();
   expect(firsts).toEqual([4n]);
 });
+
+test("only acknowledgements are left out, and nothing is sent while no message waits", () => {
+  const batches: number[] = [];
+  const outbox = new Outbox({ send: (messages) => batches.push(messages.length) });
+  outbox.flush();
+  for (const commit of [1, 2]) {
+    outbox.onReceived(message(MessageType.App, { commit }));
+    outbox.add(message(MessageType.HeartbeatResp));
+  }
+  outbox.flush();
+  outbox.flush();
+  expect(batches).toEqual([2]);
+});

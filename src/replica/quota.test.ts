@@ -19,3 +19,9 @@ test("each threshold lies exactly at its share of the quota", () => {
   expect([at(900).exceededBy(100), at(900).exceededBy(101)]).toEqual([false, true]);
   expect(at(2000).exceededBy(0)).toBe(false);
 });
+
+test("a negative quota is never exceeded, and 0 stands for the default", () => {
+  const isExceeded = (configured: number) =>
+    new Quota(configured, { sizeOnDisk: () => DEFAULT_QUOTA_BYTES }).exceededBy(1);
+  expect([isExceeded(-1), isExceeded(0)]).toEqual([false, true]);
+});

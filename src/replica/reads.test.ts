@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "#base";
-import { ErrCanceled, type RpcError } from "#proto";
+import { ErrCanceled, ErrStopped, type RpcError } from "#proto";
 import { ManualClock } from "#testing";
-import { LinearizableReads, ReadWaiter } from "./reads.js";
+import { LinearizableReads, ReadCallbacks, ReadWaiter } from "./reads.js";
 
 class Probe extends ReadWaiter {
   outcome = "waiting";
@@ -222,5 +222,81 @@ describe("LinearizableReads", () => {
     all.expire(7000);
     all.onConfirmed(all.nextAttempt(7000), 10, 10);
     expect(retry?.outcome).toBe("ready");
+  });
+
+  test("sends a further request as soon as its reads are an eighth of those in flight", () => {
+    const needsAttempt = [8, 9].map((inFlight) => {
+      const { reads: all, probe } = reads();
+      for (let i = 0; i < inFlight; i++) probe(0);
+      all.nextAttempt(0);
+      probe(0);
+      return all.needsAttempt;
+    });
+    expect(needsAttempt).toEqual([true, false]);
+  });
+
+  test("waits for a response only while a request is in flight, and ignores one with a later ID", () => {
+    const { reads: all, probe } = reads();
+    probe(0);
+    expect(all.waitingForAnswer).toBe(false);
+    const attempt = all.nextAttempt(0);
+    all.onConfirmed(attempt + 1, 5, 5);
+    expect(all.waitingForAnswer).toBe(true);
+    all.onConfirmed(attempt, 5, 5);
+    expect(all.waitingForAnswer).toBe(false);
+  });
+
+  test("serves a read only under the next leader once it has been queued again, and counts no failure", () => {
+    const { reads: all, probe } = reads();
+    const [kept, repeated] = [10, 20].map((index) => {
+      const read = probe(0);
+      all.onConfirmed(all.nextAttempt(0), index, 9);
+      return read;
+    });
+    all.onLeaderChanged(10);
+    all.expire(1);
+    all.onApplied(20);
+    expect([kept.outcome, repeated.outcome, all.failedReads]).toEqual(["ready", "waiting", 0]);
+  });
+
+  test("counts a stall if a read times out in the same tick in which another one is abandoned", () => {
+    const { reads: all, probe } = reads();
+    probe(0);
+    probe(1).isCancelled = true;
+    all.expire(7000);
+    expect(all.slowReads).toBe(1);
+  });
+
+  test.each([false, true])(
+    "keeps the oldest abandoned read after earlier ones expired (confirmed: %s)",
+    (isConfirmed) => {
+      const { reads: all, probe } = reads();
+      const [, second] = [0, 1000].map((now) => {
+        const read = probe(now);
+        const attempt = all.nextAttempt(now);
+        if (isConfirmed) all.onConfirmed(attempt, 10, 9);
+        return read;
+      });
+      all.expire(7000);
+      second.isCancelled = true;
+      all.expire(7100);
+      expect(second.outcome).toBe("waiting");
+    },
+  );
+
+  test("keeps a read of the server itself, also in a partition, until all reads are failed", () => {
+    const { reads: all } = reads();
+    const errors: RpcError[] = [];
+    all.add(
+      new ReadCallbacks(
+        () => {},
+        (error) => errors.push(error),
+      ),
+      0,
+    );
+    all.expire(1);
+    all.onCutOff();
+    all.failAll(ErrStopped);
+    expect([errors, all.waiting]).toEqual([[ErrStopped], 0]);
   });
 });

@@ -128,3 +128,8 @@ test("ids of leases and membership changes are positive, and differ between runs
   }
   expect(counters.size).toBe(1000);
 });
+
+test("the counter of an id wraps to 0 after 48 bits", () => {
+  const ids = new RequestIds(OWN, new SeededRandom(1), 0);
+  expect([RANGE - 1, RANGE, RANGE + 1].map((sequence) => ids.counterOf(sequence))).toEqual([RANGE - 1, 0, 1]);
+});

@@ -1,9 +1,10 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { SeededRandom, SILENT } from "#base";
-import { ConfState, Entry, EntryType, HardState, MessageType, RaftMessage } from "#proto";
+import { ConfState, Entry, EntryType, entrySize, HardState, MessageType, RaftMessage } from "#proto";
 import { MemoryLogStorage, RawNode, TERM_COMPACTED } from "#raft";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { SpilledLog } from "./spilled-log.js";
+import { recordingLogger } from "./testing/fakes.js";
 
 const PATH = "/entries";
 /** Ten of each term, five to a block. */
@@ -103,4 +104,71 @@ test("a failed disk write leaves no gap in the log", async () => {
   await cut(0, 20);
   disk.plan = ({ kind }) => (kind === "write" ? { fail: "ENOSPC" } : {});
   expect([await cut(0, 40), log.firstIndex(), warnings.length]).toEqual([false, 41, 1]);
+});
+
+describe("a file of small entries", () => {
+  const SMALL = [1, 2, 2, 3, 3, 4, 4, 5].map(
+    (term, i) => new Entry(term, i + 1, EntryType.Normal, new Uint8Array(10)),
+  );
+  const CANNOT_SPILL = "cannot spill log entries for lagging members; they may need a snapshot";
+
+  /** Returns a log whose entries 2 to 5 are only in the file. */
+  async function spilled() {
+    const disk = new FaultyDisk();
+    const { logger, lines } = recordingLogger();
+    const log = new SpilledLog(new MemoryLogStorage(), disk, PATH, logger);
+    log.memory.append(SMALL);
+    await log.spill(1, 5);
+    log.memory.compact(5);
+    return { disk, lines, log };
+  }
+
+  test("returns the range that is asked for, as far as it fits the limit", async () => {
+    const { log } = await spilled();
+    const two = 2 * entrySize(SMALL[0]);
+    const ranges = [log.entries(3, 5, 1000), log.entries(3, 6, two), log.entries(3, 6, two - 1)];
+    expect(ranges.map((entries) => entries?.map(({ index }) => index))).toEqual([[3, 4], [3, 4], [3]]);
+  });
+
+  test.each([
+    ["grows while a member needs one of its entries", 4, 2, [1, 2, 2, 3, 3, 4]],
+    ["is started again once no member does", 5, 6, [-1, -1, -1, -1, 3, 4]],
+  ])("%s", async (_, needed, firstIndex, terms) => {
+    const { log } = await spilled();
+    await log.spill(needed, 6);
+    log.memory.compact(7);
+    expect([log.firstIndex(), log.entries(6, 7, 1000)?.length]).toEqual([firstIndex, 1]);
+    expect([1, 2, 3, 4, 5, 6].map((index) => log.term(index))).toEqual(
+      terms.map((term) => (term < 0 ? TERM_COMPACTED : term)),
+    );
+  });
+
+  test("that turns out to be corrupt during a write is given up with a warning, and then truncated", async () => {
+    const { disk, lines, log } = await spilled();
+    await (await disk.open(PATH, "r+")).write(5, Uint8Array.of(99));
+    const writing = log.spill(1, 6);
+    log.entries(2, 3, 1000);
+    expect([await writing, lines]).toEqual([
+      false,
+      [["warn", CANNOT_SPILL, { path: PATH, error: "checksum mismatch at offset 0" }]],
+    ]);
+    await log.spill(1, 6);
+    expect(log.bytes).toBe(1 + entrySize(SMALL[5]));
+  });
+
+  test("that cannot be deleted causes only a warning", async () => {
+    const { disk, lines, log } = await spilled();
+    disk.remove = () => Promise.reject(new Error("read-only"));
+    await log.drop();
+    expect(lines).toEqual([["warn", CANNOT_SPILL, { path: PATH, error: "read-only" }]]);
+  });
+});
+
+test("the file is synced after every 2 MiB, so that the WAL's fsyncs never wait for much of it", async () => {
+  const operations: string[] = [];
+  const file = { write: async () => operations.push("write"), datasync: async () => operations.push("sync") };
+  const log = new SpilledLog(new MemoryLogStorage(), { open: async () => file } as never, PATH, SILENT);
+  log.memory.append(ALL);
+  await log.spill(0, 21);
+  expect(operations).toEqual(["write", "write", "write", "sync", "write", "write"]);
 });

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { ConfState, HardState, type MemberId, MessageType, RaftMessage } from "#proto";
 import { MemoryLogStorage, RawNode, Role } from "#raft";
-import { Succession } from "./succession.js";
+import { NOTICE_MS, Succession } from "./succession.js";
 
 const LEADER = 3n;
 
@@ -68,5 +68,25 @@ describe("after the leader's process has exited", () => {
     succession.onTick(1000);
     expect(asksForVotes()).toBe(false);
     expect(node.leader).toBe(LEADER);
+  });
+
+  test("the first voter waits a moment, so that the others notice the exit too", () => {
+    const { succession, asksForVotes } = follower(1n);
+    succession.onGone(LEADER, 0);
+    succession.onTick(NOTICE_MS - 1);
+    expect(asksForVotes()).toBe(false);
+    succession.onTick(NOTICE_MS);
+    expect(asksForVotes()).toBe(true);
+  });
+
+  test.each([
+    ["the same leader is heard again", MessageType.Heartbeat, LEADER, 5],
+    ["another member has asked for its vote", MessageType.Vote, 2n, 6],
+  ])("a member gives up its turn if %s", (_, type, from, term) => {
+    const { node, succession, asksForVotes } = follower(1n);
+    succession.onGone(LEADER, 0);
+    node.step(Object.assign(new RaftMessage(type, 1n, from), { term }));
+    succession.onTick(100);
+    expect(asksForVotes()).toBe(false);
   });
 });

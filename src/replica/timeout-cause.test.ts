@@ -13,3 +13,8 @@ test("a request that times out around the loss of the leader names that as the c
     ErrTimeout,
   ]);
 });
+
+test("the leader is no cause for a request that began at its assumed failure, or at the election", () => {
+  const cause = Object.assign(new TimeoutCause(1000), { electedAt: 10_000 });
+  expect([cause.errorFor(8000), cause.errorFor(10_000)]).toEqual([ErrTimeout, ErrTimeout]);
+});

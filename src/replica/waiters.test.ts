@@ -80,3 +80,36 @@ test("a waiter that is added while the others are being failed is kept", () => {
   expect(later.failedWith).toBeUndefined();
   expect(waiters.remove(2)).toBe(later);
 });
+
+test("a counter that is a whole ring away finds no waiter, and a new one that far away replaces none", () => {
+  const waiters = new Waiters(TIMEOUT_MS);
+  const [first, second] = [new Listener(), new Listener()];
+  waiters.add(2000, first, 0);
+  expect([waiters.remove(2000 - 1024), waiters.remove(2000 + 1024)]).toEqual([undefined, undefined]);
+  waiters.add(2000 + 1024, second, 0);
+  expect(waiters.filter(() => true).map(({ counter }) => counter)).toEqual([2000, 3024]);
+});
+
+test("a full ring has each of its waiters once", () => {
+  const waiters = new Waiters(TIMEOUT_MS);
+  for (const counter of [0, 1023]) waiters.add(counter, new Listener(), 0);
+  expect([waiters.remove(1024), waiters.filter(() => true).length]).toEqual([undefined, 2]);
+  waiters.add(1025, new Listener(), 0);
+  expect(waiters.filter(() => true).map(({ counter }) => counter)).toEqual([0, 1023, 1025]);
+});
+
+test("the payload of a waiter counts until it is removed", () => {
+  const waiters = new Waiters(TIMEOUT_MS);
+  for (const size of [10, 20])
+    waiters.add(size, Object.assign(new Listener(), { data: new Uint8Array(size) }), 0);
+  waiters.remove(10);
+  expect(waiters.bytes).toBe(20);
+});
+
+test("a counter that was used before stops the member", () => {
+  const waiters = new Waiters(TIMEOUT_MS);
+  waiters.add(7, new Listener(), 0);
+  expect(() => waiters.add(7, new Listener(), 0)).toThrow(
+    expect.objectContaining({ message: "request counters ascend", fields: { counter: 7, next: 8 } }),
+  );
+});
