@@ -8,22 +8,13 @@ import { SILENT } from "#base";
 import { JoinFile } from "../server/auto-join/join-file.js";
 import { BboltBackend } from "./backend/bbolt-backend.js";
 import { NodeDisk } from "./disk/index.js";
+import { openDescriptors } from "./testkit.js";
 import { entry, METADATA } from "./wal/testkit.js";
 import { Wal } from "./wal/wal.js";
 
-function openPaths(): string[] {
-  return fs.readdirSync("/proc/self/fd").flatMap((fd) => {
-    try {
-      return [fs.readlinkSync(`/proc/self/fd/${fd}`)];
-    } catch {
-      return []; // It was closed after it was listed.
-    }
-  });
-}
-
 class WindowsDrive extends NodeDisk {
   override async rename(from: string, to: string): Promise<void> {
-    expect(openPaths().filter((path) => `${path}/`.startsWith(`${from}/`))).toEqual([]);
+    expect(openDescriptors(from)).toEqual([]);
     await super.rename(from, to);
   }
 }

@@ -1,9 +1,10 @@
 // Tests the size of the reserve of bytes and inodes, and the file systems to which it applies.
 
-import { existsSync, statSync } from "node:fs";
+import { existsSync, mkdirSync, rmdirSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { describe, expect, test } from "vitest";
 import { DataReserve } from "./data-reserve.js";
+import { temporaryDirectory } from "./testkit.js";
 
 /** Linux has a file system of its own there. */
 const OTHER = "/dev/shm";
@@ -93,4 +94,40 @@ test.each([
   await expect(reserve.check(1)).rejects.toThrow(
     `its last ${reservedMib} MiB are reserved; free up space, or use another volume`,
   );
+});
+
+/** Only the path itself is short of space, as if it had a quota. */
+function reserveWithQuota(dataDirectory: string): DataReserve {
+  const spaceOf = async (path: string) => ({ ...LOW, bavail: path === tmpdir() ? 50 : 500 });
+  return new DataReserve(tmpdir(), { dataDirectories: [dataDirectory], remedy: "", spaceOf });
+}
+
+test("the reserve applies to a directory on the data's device, whatever free space the data reports", async () => {
+  await expect(reserveWithQuota(temporaryDirectory()).check(1)).rejects.toThrow("same file system");
+});
+
+test("the data directory is examined only once for an open file, because its disk may hang later", async () => {
+  const data = `${temporaryDirectory()}/data`;
+  mkdirSync(data);
+  const [reserve, { dev }] = [reserveWithQuota(data), statSync(data)];
+  await expect(reserve.check(1, dev)).rejects.toThrow("same file system");
+  rmdirSync(data);
+  await expect(reserve.check(1, dev)).rejects.toThrow("same file system");
+});
+
+test.each([
+  ["its first measurement matches a data directory", [50, 49], true],
+  ["its second measurement matches a data directory", [51, 50], true],
+  ["neither measurement matches", [51, 49], false],
+  ["the first one differs, and the second one fails", [51], false],
+])("a file on another device shares the data's space only after a match: %s", async (_, free, isShared) => {
+  const measurements: Record<string, number[]> = { [tmpdir()]: [...free], "/data": [50], "/wal": [70] };
+  const spaceOf = async (path: string) => {
+    const bavail = measurements[path]?.shift();
+    if (bavail === undefined) throw new Error("EIO");
+    return { ...LOW, bavail };
+  };
+  const reserve = new DataReserve(tmpdir(), { dataDirectories: ["/data", "/wal"], remedy: "", spaceOf });
+  const checking = expect(reserve.check(1, -1));
+  await (isShared ? checking.rejects.toThrow("same file system") : checking.resolves.toBeUndefined());
 });

@@ -1,16 +1,18 @@
 // Tests the data directory: what is created, what is rejected and with which message, and who may use it.
 
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
-import { afterAll, describe, expect, test } from "vitest";
-import { type Logger, SeededRandom, SILENT, utf8 } from "#base";
+import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { DiskError, type Logger, SeededRandom, SILENT, utf8 } from "#base";
 import { until } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
-import { DataDirError, openDataDir } from "./datadir.js";
+import { DataDirError, dataDirPaths, isRestoreLeftover, openDataDir, restartCachePaths } from "./datadir.js";
 import { openLocked } from "./disk/flock.js";
 import { NodeDisk } from "./disk/node-disk.js";
+import { IS_LINUX, recordingLogger, temporaryDirectory, trace, writeFile } from "./testkit.js";
 import { Wal } from "./wal/index.js";
 
 const temporary = fs.mkdtempSync(path.join(os.tmpdir(), "datadir-test-"));
@@ -258,4 +260,158 @@ describe("in memory", () => {
       expect(await refusal(openDataDir(disk, { dataDir: "/a/d" }))).toBe("");
     },
   );
+});
+
+const inUse = (directory: string, owner = "another process"): string =>
+  `cannot access data directory: ${directory}: fileutil: file already locked: it is in use by ${owner}; one data directory serves one running member`;
+
+describe("names", () => {
+  test("trailing slashes are dropped", () => {
+    expect(dataDirPaths("/d/", "/w//")).toEqual({ member: "/d/member", wal: "/w", snap: "/d/member/snap" });
+  });
+
+  test("the files that speed up a restart are in the member directory", () => {
+    expect(restartCachePaths("/m")).toEqual({ index: "/m/keys.index", heads: "/m/keys.heads" });
+  });
+
+  test("only the exact temporary names of a restore count as its leftovers", () => {
+    const leftovers = ["restore.tmp-0123abcd", "member.tmp-0123abcd", "snapshot.tmp-0123abcd"];
+    const others = ["old-member.tmp-0123abcd", "member.tmp-0123abcd.bak", "member.tmp-0", "db.tmp-0123abcd"];
+    expect([...leftovers, ...others].filter(isRestoreLeftover)).toEqual(leftovers);
+  });
+});
+
+describe("the contents of an existing directory", () => {
+  /** Returns the reason for a rejection, and the log. */
+  async function openWith(names: string[], mode = 0o700): Promise<[string, unknown[]]> {
+    const [disk, { logger, lines }] = [new FaultyDisk(), recordingLogger()];
+    await disk.makeDirectory("/d", mode);
+    for (const name of names) await disk.makeDirectory(`/d/${name}`);
+    return [await refusal(openDataDir(disk, { dataDir: "/d", logger })), lines];
+  }
+
+  test.each(["member", "proxy"])("%s alone causes no warning", async (name) => {
+    expect(await openWith([name])).toEqual(["", []]);
+  });
+
+  test("an unfinished restore keeps the member from starting without its data", async () => {
+    expect(await openWith(["member.tmp-0123abcd", "notes", "restore.tmp-0123abcd"])).toEqual([
+      "a restore into /d has not finished: wait for it, or run it again if it was killed. To start without its data, delete member.tmp-0123abcd and restore.tmp-0123abcd there",
+      [],
+    ]);
+  });
+
+  test("the leftover of a restore beside a member directory causes only a warning", async () => {
+    const filename = "restore.tmp-0123abcd";
+    expect(await openWith(["member", filename])).toEqual([
+      "",
+      [["warn", "found invalid file under data directory", { filename, "data-dir": "/d" }]],
+    ]);
+  });
+
+  test("the warning about permissions has etcd's text", async () => {
+    const error =
+      'directory "/d" exist, but the permission is "drwxr---wx". The recommended permission is "drwx------" to prevent possible unprivileged access to the data';
+    expect(await openWith([], 0o743)).toEqual(["", [["warn", "check file permission", { error }]]]);
+  });
+});
+
+describe("errors", () => {
+  test("a file system without locks is reported with the remedy, and the disk's error is the cause", async () => {
+    const disk = new FaultyDisk();
+    const cause = new DiskError("ENOLCK", "lock", "/d/member/.lock", new Error("install util-linux"));
+    disk.lock = () => Promise.reject(cause);
+    const message = "cannot access data directory: lock /d/member/.lock: install util-linux";
+    await expect(openDataDir(disk, { dataDir: "/d" })).rejects.toMatchObject({
+      name: "DataDirError",
+      message,
+      cause,
+    });
+  });
+
+  test("an error that does not come from the disk is passed on unchanged", async () => {
+    const [disk, error] = [new FaultyDisk(), new TypeError("a bug")];
+    disk.list = () => Promise.reject(error);
+    await expect(openDataDir(disk, { dataDir: "/d" })).rejects.toBe(error);
+  });
+
+  test("the ancestors are fsynced only for a directory that existed, and an I/O error there is reported", async () => {
+    const disk = new FaultyDisk();
+    await disk.makeDirectory("/a");
+    const syncs = trace(disk, "syncdir");
+    await (await openDataDir(disk, { dataDir: "/a/d" })).release();
+    expect(syncs).not.toContain("syncdir /");
+    disk.plan = ({ kind, path: file }) => (kind === "syncdir" && file === "/" ? { fail: "EIO" } : {});
+    expect(await refusal(openDataDir(disk, { dataDir: "/a/d" }))).toBe(
+      "cannot access data directory: syncdir /: input/output error",
+    );
+  });
+});
+
+describe("locks", () => {
+  test.each([
+    ["inside the member directory needs no lock of its own", "/d/member/log", []],
+    ["elsewhere is locked, together with a file beside it", "/w", [["/w.lock", "/w"]]],
+  ])("a WAL directory %s", async (_, walDir, expected) => {
+    const disk = new FaultyDisk();
+    const lock = vi.spyOn(disk, "lock");
+    await openDataDir(disk, { dataDir: "/d", walDir });
+    expect(lock.mock.calls).toEqual([["/d/member/.lock", undefined], ...expected]);
+  });
+
+  test.each([
+    ["/d", "/d"],
+    ["/other", "/w"],
+  ])("a second member in %s is told that %s is in use", async (dataDir, taken) => {
+    const disk = new FaultyDisk();
+    await openDataDir(disk, { dataDir: "/d", walDir: "/w" });
+    expect(await refusal(openDataDir(disk, { dataDir, walDir: "/w" }))).toBe(inUse(taken));
+  });
+
+  /** A real disk whose locks are only recorded, on a file system that cannot pin directories. */
+  function diskWithoutLocks() {
+    const released: string[] = [];
+    const lock = async (file: string) => ({ release: async () => void released.push(path.basename(file)) });
+    const disk: NodeDisk = Object.assign(new NodeDisk(), {
+      lock,
+      lockDatabase: lock,
+      pin: async () => undefined,
+      syncDirectory: async () => {},
+    });
+    return { disk, released, dataDir: temporaryDirectory() };
+  }
+
+  test("the database is released with the snap directory, before the data directory", async () => {
+    const { disk, released, dataDir } = diskWithoutLocks();
+    const opened = await openDataDir(disk, { dataDir });
+    await opened.releaseSnap();
+    expect(released).toEqual(["db"]);
+    await opened.release();
+    expect(released).toEqual(["db", ".lock"]);
+  });
+
+  test("a database that is locked by an invisible process is in use", async () => {
+    const { disk, released, dataDir } = diskWithoutLocks();
+    disk.lockDatabase = async () => undefined;
+    expect([await refusal(openDataDir(disk, { dataDir })), released]).toEqual([inUse(dataDir), [".lock"]]);
+  });
+
+  test.each(["lockDatabase", "pin"] as const)("a failure of %s rejects the directory", async (call) => {
+    const { disk, dataDir } = diskWithoutLocks();
+    disk[call] = () => Promise.reject(new DiskError("EACCES", "open", "/file"));
+    expect(await refusal(openDataDir(disk, { dataDir }))).toBe(
+      "cannot access data directory: open /file: permission denied",
+    );
+  });
+
+  test.runIf(IS_LINUX)("an etcd that has locked a WAL segment is named", async () => {
+    const { disk, dataDir } = diskWithoutLocks();
+    const walDir = temporaryDirectory();
+    const segment = `${walDir}/0000000000000000-0000000000000000.wal`;
+    await writeFile(disk, segment);
+    const etcd = spawn("flock", [segment, "sh", "-c", "echo locked; read line"]);
+    onTestFinished(() => void etcd.stdin.end());
+    await once(etcd.stdout, "data");
+    expect(await refusal(openDataDir(disk, { dataDir, walDir }))).toBe(inUse(dataDir, `process ${etcd.pid}`));
+  });
 });

@@ -8,10 +8,14 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { hexOf, SeededRandom, SILENT, uint64Bytes, utf8 } from "#base";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
 import { CorruptBackendError } from "../backend/backend.js";
+import { rewriteDatabase } from "../backend/rewrite.js";
 import { Changes } from "../bbolt/changes.js";
 import { Database } from "../bbolt/testkit.js";
+import { recordingLogger, trackOpenFiles, writeFile } from "../testkit.js";
+import { readFile } from "../wal/testkit.js";
 import { LmdbDatabase } from "./lmdb-database.js";
 import { takeOverLmdb } from "./take-over.js";
+import { bucketEntry, lmdbFile } from "./testkit.js";
 
 const OLD = "/snap/db.lmdb";
 const CURRENT = "/snap/db";
@@ -132,5 +136,68 @@ describe.each([
         expect(kept.reader.buckets()).toEqual(["meta"]);
       }
     }
+  });
+});
+
+describe("the files in the snap directory", () => {
+  const REMOVED = ["info", "removed the database of an earlier release", { path: OLD }];
+  const applied = (index: number) => lmdbFile([bucketEntry(9, "consistent_index", uint64Bytes(index))]);
+
+  async function diskWith(files: Record<string, Uint8Array | string>): Promise<FaultyDisk> {
+    const disk = new FaultyDisk();
+    await disk.makeDirectory("/snap");
+    for (const [path, content] of Object.entries(files)) await writeFile(disk, path, content);
+    return disk;
+  }
+
+  /** Returns the log, after checking that no file was left open. */
+  async function takeOver(disk: FaultyDisk): Promise<unknown[]> {
+    const [{ logger, lines }, openFiles] = [recordingLogger(), trackOpenFiles(disk)];
+    await takeOverLmdb(disk, "/snap", logger);
+    expect(openFiles()).toEqual([]);
+    return lines;
+  }
+
+  test("are left alone without a db.lmdb", async () => {
+    const disk = await diskWith({ [`${OLD}-lock`]: "" });
+    expect([await takeOver(disk), await disk.list("/snap")]).toEqual([[], ["db.lmdb-lock"]]);
+  });
+
+  test("an empty db.lmdb is removed with its lock and temporary files, and gives no database", async () => {
+    const disk = await diskWith({
+      [OLD]: "",
+      [`${OLD}-lock`]: "",
+      [`${OLD}.new`]: "",
+      [`${OLD}.new-lock`]: "",
+    });
+    expect([await takeOver(disk), await disk.list("/snap")]).toEqual([[REMOVED], []]);
+  });
+
+  test.each([
+    ["a database that has applied nothing", lmdbFile([]), 0],
+    ["any other database", applied(7), 7],
+  ])("an empty db is replaced by %s", async (_, old, index) => {
+    expect(await takeOver(await diskWith({ [OLD]: old, [CURRENT]: "" }))).toEqual([
+      ["info", "copying the database of an earlier release", { path: OLD, "consistent-index": index }],
+      REMOVED,
+    ]);
+  });
+
+  test("a db with the same applied index is kept", async () => {
+    const disk = await diskWith({ [OLD]: applied(7) });
+    await rewriteDatabase(
+      disk,
+      [{ bucket: "meta", key: utf8("consistent_index"), value: uint64Bytes(7) }],
+      CURRENT,
+    );
+    expect(await takeOver(disk)).toEqual([REMOVED]);
+  });
+
+  test("a snapshot in another format and an operator's copy of db.lmdb are not converted", async () => {
+    const files = { [IMAGE]: new Uint8Array(4096), [`${OLD}.bak`]: Uint8Array.from(applied(7)) };
+    const disk = await diskWith({ [OLD]: "", ...files });
+    await takeOver(disk);
+    for (const [path, content] of Object.entries(files))
+      expect(Buffer.compare(await readFile(disk, path), content), path).toBe(0);
   });
 });

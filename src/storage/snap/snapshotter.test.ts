@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { SeededRandom, utf8 } from "#base";
 import { ConfState, HardState, Snapshot } from "#proto";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
+import { recordingLogger, trace, writeFile } from "../testkit.js";
 import { WalSnapshot } from "../wal/record.js";
 import { entry, METADATA } from "../wal/testkit.js";
 import { Wal } from "../wal/wal.js";
@@ -144,4 +145,74 @@ test("leftover and surplus files are removed, and files in use are kept", async 
     "db",
     "notes.txt",
   ]);
+});
+
+async function snapshotterWith(...names: string[]) {
+  const disk = await emptyDisk();
+  for (const name of names) await writeFile(disk, `${DIRECTORY}/${name}`);
+  const { logger, lines } = recordingLogger();
+  return { disk, lines, snaps: new Snapshotter(disk, DIRECTORY, logger) };
+}
+
+const TENTH = "0000000000000001-000000000000000a.snap";
+
+test("arriving databases and spilled entries have names that a start removes, and each removal is logged", async () => {
+  const { disk, lines, snaps } = await snapshotterWith("notes.tmp");
+  for (const path of [snaps.temporaryDatabasePath(255, 2), snaps.spillPath]) await writeFile(disk, path);
+  await snaps.removeLeftovers();
+  expect(lines).toEqual(
+    ["db.tmp.00000000000000ff.2", "db.tmp.entries"].map((path) => [
+      "info",
+      "found orphaned defragmentation file; deleting",
+      { path },
+    ]),
+  );
+  expect(await disk.list(DIRECTORY)).toEqual(["notes.tmp"]);
+});
+
+test("the removal of an orphaned database is logged, and an operator's copies are kept", async () => {
+  const path = "0000000000000005.snap.db";
+  const copies = [`${path}.bak`, `old-${path}`];
+  const { disk, lines, snaps } = await snapshotterWith(path, ...copies);
+  await snaps.removeOrphanDatabases(6);
+  expect(lines).toEqual([["info", "found orphaned .snap.db file; deleting", { path }]]);
+  expect(await disk.list(DIRECTORY)).toEqual(copies);
+});
+
+test("a purge logs each file, and fsyncs the directory only if it has removed one", async () => {
+  const { disk, lines, snaps } = await snapshotterWith(TENTH, `${TENTH}.broken`, `old-${TENTH}`);
+  const operations = trace(disk, "remove", "syncdir");
+  await snaps.purge(1);
+  expect(operations).toEqual([]);
+  await snaps.purge(0);
+  expect(operations).toEqual([`remove ${DIRECTORY}/${TENTH}`, `syncdir ${DIRECTORY}`]);
+  expect(lines).toEqual([["info", "purged", { path: `${DIRECTORY}/${TENTH}` }]]);
+});
+
+test("a corrupt file is logged with the cause and its new name", async () => {
+  const { lines, snaps } = await snapshotterWith(TENTH);
+  const path = `${DIRECTORY}/${TENTH}`;
+  await snaps.loadNewest(valid(10));
+  expect(lines).toEqual([
+    ["warn", "failed to read a snap file", { path, error: "snap: empty snapshot" }],
+    ["warn", "renamed to a broken snap file", { path, "broken-path": `${path}.broken` }],
+  ]);
+});
+
+test("an I/O error is reported, and does not make a file count as corrupt", async () => {
+  const { disk, snaps } = await snapshotterWith(TENTH);
+  disk.plan = ({ kind }) => (kind === "read" ? { fail: "EIO" } : {});
+  await expect(snaps.loadNewest(valid(10))).rejects.toMatchObject({ code: "EIO" });
+  expect(await disk.list(DIRECTORY)).toEqual([TENTH]);
+});
+
+test.each([
+  ["a checksum without data", "0801", /^SnapError: snap: empty snapshot$/],
+  ["data without a checksum", "120100", /^SnapError: snap: empty snapshot$/],
+  ["a wrong checksum", "0801120100", /^SnapError: snap: crc mismatch$/],
+  ["a third field", "1801", /^SnapError: snap: unexpected field 3$/],
+  ["a field without a value", "08", /^SnapError: snap: malformed: \w/],
+])("the error for %s names the cause", async (_, hex, text) => {
+  const decoding = async () => decodeSnapFile(Buffer.from(hex, "hex"));
+  expect(await decoding().catch(String)).toMatch(text);
 });

@@ -40,3 +40,9 @@ test.each([
     expect.objectContaining({ kind, message: expect.stringContaining(cause) }),
   );
 });
+
+test("the error for a gap has etcd's words, and names the segment after the gap", () => {
+  expect(() => segmentsFrom([segment(8, 0), segment(10, 255)], 0, "/wal")).toThrow(
+    `wal: file sequence numbers do not increase continuously: in file '/wal/${NAME}'`,
+  );
+});

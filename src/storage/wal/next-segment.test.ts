@@ -1,7 +1,9 @@
 // Tests the preallocation of the next WAL segment on a disk that is nearly full.
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { turns } from "#testing";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
+import { trace } from "../testkit.js";
 import { NextSegment, removePrepared } from "./next-segment.js";
 
 const BYTES = 4096;
@@ -16,7 +18,7 @@ async function nextSegmentWith(freeBytes: number) {
 
 test.each([
   [1.25 * BYTES, BYTES, undefined],
-  [1.25 * BYTES - 1, 0, expect.objectContaining({ code: "ENOSPC" })],
+  [1.25 * BYTES - 1, 0, expect.objectContaining({ code: "ENOSPC", operation: "write" })],
 ])("with %i free bytes, the next segment has %i bytes", async (freeBytes, size, problem) => {
   const { next } = await nextSegmentWith(freeBytes);
   expect(await (await next.acquire()).size()).toBe(size);
@@ -53,4 +55,48 @@ test("two names alternate, and unused files are removed", async () => {
   next.prepare();
   await next.close();
   expect(await disk.list("/wal")).toEqual([]);
+});
+
+test("a retry starts only after a failure, and not while another one runs", async () => {
+  const { disk, next, space } = await nextSegmentWith(0);
+  const checks = vi.spyOn(disk, "freeBytes");
+  next.retry(false);
+  expect(checks).not.toHaveBeenCalled();
+  await next.acquire();
+  space.freeBytes = 10 * BYTES;
+  for (let i = 0; i < 2; i++) next.retry(false);
+  await next.close();
+  expect(checks).toHaveBeenCalledTimes(2);
+});
+
+test("fallocate is preferred to writing zeros", async () => {
+  const { disk, next } = await nextSegmentWith(10 * BYTES);
+  const writes = trace(Object.assign(disk, { allocate: async () => true }), "write");
+  await next.acquire();
+  expect(writes).toEqual([]);
+});
+
+test.each([
+  [true, BYTES],
+  [false, 0],
+])("a prepared file is used only if it is still in place (%s)", async (isInPlace, size) => {
+  const { disk, next } = await nextSegmentWith(10 * BYTES);
+  const openDirect = async (path: string) =>
+    Object.assign(await disk.open(path, "r+"), { isInPlace: async () => isInPlace });
+  Object.assign(disk, { openDirect });
+  next.prepare();
+  await turns(1);
+  if (!isInPlace) await disk.remove("/wal/0.tmp");
+  expect(await (await next.acquire()).size()).toBe(size);
+});
+
+test("both errors are reported if the unfinished file cannot be removed either", async () => {
+  const { disk, next } = await nextSegmentWith(0);
+  disk.failAt(1, "EROFS");
+  next.prepare();
+  await next.close();
+  expect(next.problem).toMatchObject({
+    message: "cannot prepare the next segment",
+    errors: [{ code: "ENOSPC" }, { code: "EROFS" }],
+  });
 });

@@ -108,6 +108,14 @@ describe("bytes", () => {
     expect(accepts(0x08, 2, 0x10, 0xff, 0xff, 0xff, 0xff, 0x1f)).toBe(false);
     expect(accepts(0x08, 2, 0x10, 5, 0x1a, 0)).toBe(false);
     expect(accepts(0x08, 2, 0x10)).toBe(false);
+    expect(accepts(0x08, 2, 0x10, 0xff, 0xff, 0xff, 0xff, 0x0f)).toBe(true);
+    expect(accepts(0x08, 2, 0x10, 0x85)).toBe(false);
+  });
+
+  test("a snapshot record has its index, its term and its membership as the fields 1 to 3", () => {
+    const encoder = new RecordEncoder(0);
+    encoder.snapshot(new WalSnapshot(5, 2, new ConfState([7n])));
+    expect(hexOf(encoder.out.view())).toMatch(/080510021a04080728000*$/);
   });
 });
 

@@ -1,12 +1,17 @@
-// Helpers for the WAL's tests: they write a small sample WAL, and compare the entries that are read back.
+// Helpers for the WAL's tests: they write a small sample WAL or any sequence of records, and compare the
+// entries that are read back.
 
 import { copyBytes, type Disk, equalBytes, utf8 } from "#base";
 import { ConfState, Entry, EntryType, HardState } from "#proto";
-import { WalSnapshot } from "./record.js";
+import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
+import { withFile } from "../disk/whole-file.js";
+import { segmentName } from "./names.js";
+import { FRAME_HEADER_BYTES, RecordEncoder, RecordType, WalSnapshot } from "./record.js";
 import { Wal } from "./wal.js";
 import type { WalContents, WalOptions } from "./wal-start.js";
 
 export const DIRECTORY = "/data/member/wal";
+export const SEGMENT_0 = `${DIRECTORY}/0000000000000000-0000000000000000.wal`;
 export const METADATA = utf8("node 8e9e05c52164694d");
 export const VOTER = 0x8e9e05c52164694dn;
 
@@ -20,9 +25,9 @@ export function entry(index: number, term = 1, size = 20, type: EntryType = Entr
 export async function writeSmallLog(disk: Disk, options: WalOptions): Promise<WalContents> {
   const wal = await Wal.create(disk, DIRECTORY, METADATA, options);
   const entries: Entry[] = [];
-  let state = new HardState(1, 0n, 0);
+  let hardState = new HardState(1, 0n, 0);
   const save = async (next: HardState, added: Entry[]): Promise<void> => {
-    state = next;
+    hardState = next;
     entries.push(...added);
     await wal.save(next, added);
   };
@@ -34,7 +39,7 @@ export async function writeSmallLog(disk: Disk, options: WalOptions): Promise<Wa
   await save(new HardState(3, 0n, 4), [entry(7, 3, 0)]);
   await save(new HardState(3, 0n, 6), [entry(8, 3, 90)]);
   await wal.close();
-  return { metadata: METADATA, hardState: state, entries };
+  return { metadata: METADATA, hardState, entries };
 }
 
 export function sameEntry(a: Entry, b: Entry): boolean {
@@ -49,4 +54,45 @@ export function isPrefix(part: readonly Entry[], whole: readonly Entry[]): boole
 export async function readFile(disk: Disk, path: string): Promise<Uint8Array> {
   const file = await disk.open(path, "r");
   return copyBytes(await file.read(0, await file.size()));
+}
+
+export const state = (term: number, commit: number): HardState => new HardState(term, VOTER, commit);
+
+/** The last form allows any type with any data. */
+export type TestRecord = Entry | HardState | WalSnapshot | { type: number; data: ArrayLike<number> };
+
+/** The records with which every segment begins, and those of the first segment. */
+export const HEAD: TestRecord[] = [
+  { type: RecordType.Crc, data: [] },
+  { type: RecordType.Metadata, data: METADATA },
+];
+export const FIRST_HEAD: TestRecord[] = [...HEAD, new WalSnapshot()];
+
+/** @param encoder continues the checksum of the records that it has encoded before */
+export function encodeRecords(records: readonly TestRecord[], encoder = new RecordEncoder(0)): Buffer {
+  const { out } = encoder;
+  out.reset();
+  for (const record of records) {
+    const at = out.length;
+    if (record instanceof Entry) encoder.entry(record);
+    else if (record instanceof HardState) encoder.state(record);
+    else if (record instanceof WalSnapshot) encoder.snapshot(record);
+    else {
+      encoder.metadata(new Uint8Array(record.data));
+      // The checksum does not cover the type.
+      out.buf[at + FRAME_HEADER_BYTES + 1] = record.type;
+    }
+  }
+  return Buffer.from(out.view());
+}
+
+/** @param segments the content of each segment by its first index */
+export async function diskWithSegments(segments: Readonly<Record<number, Uint8Array>>): Promise<FaultyDisk> {
+  const disk = new FaultyDisk();
+  await disk.makeDirectory(DIRECTORY);
+  for (const [sequence, [index, bytes]] of Object.entries(segments).entries())
+    await withFile(disk, `${DIRECTORY}/${segmentName(sequence, Number(index))}`, "w+", (file) =>
+      file.write(0, bytes),
+    );
+  return disk;
 }

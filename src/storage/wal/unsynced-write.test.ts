@@ -7,7 +7,18 @@ import { Entry, EntryType, HardState } from "#proto";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
 import { WalSnapshot } from "./record.js";
 import { verifyWal } from "./scan.js";
-import { DIRECTORY, entry, METADATA, readFile, sameEntry, VOTER } from "./testkit.js";
+import {
+  DIRECTORY,
+  encodeRecords,
+  entry,
+  METADATA,
+  readFile,
+  sameEntry,
+  state,
+  type TestRecord,
+  VOTER,
+} from "./testkit.js";
+import { findLaterWrite } from "./unsynced-write.js";
 import { Wal } from "./wal.js";
 import { WalError } from "./wal-error.js";
 import type { WalContents } from "./wal-start.js";
@@ -166,6 +177,78 @@ describe("a value that contains part of a real WAL", () => {
       await loseHead(disk, at);
       expect(await open(disk), `shift ${shift}`).toBeInstanceOf(WalError);
     }
+  });
+});
+
+describe("the search for a later write", () => {
+  const KNOWN = state(2, 5);
+  const RECORDS: Record<string, TestRecord> = {
+    e: entry(6, 2),
+    s: KNOWN,
+    n: new WalSnapshot(5, 2),
+    c: { type: 4, data: [] },
+  };
+  const encoded = (letters: string): Buffer =>
+    encodeRecords(Array.from(letters, (letter) => RECORDS[letter]));
+  /** A whole write, after which any entry belongs to a later one. */
+  const WRITE = encoded("es");
+  const HOLE = Buffer.alloc(16);
+  const search = (...parts: Buffer[]): number => findLaterWrite(Buffer.concat(parts), KNOWN);
+
+  test.each(["ssnees", "ns", "eces"])("the states, snapshots and entries %s can be one write", (letters) => {
+    expect(search(encoded(letters))).toBe(-1);
+  });
+
+  test.each(["ese", "ess", "en", "nn", "sess"])("the last record of %s begins another write", (letters) => {
+    expect(search(encoded(letters))).toBe(encoded(letters.slice(0, -1)).length);
+  });
+
+  test.each<[string, (frame: Buffer) => Buffer]>([
+    ["is longer than the file", (frame) => frame.fill(1, 3, 4)],
+    ["has the wrong padding", (frame) => frame.fill(0x88, 7, 8)],
+    ["has an invalid header", (frame) => frame.fill(9, 8, 9)],
+    ["has data of another length", (frame) => frame.fill(1, 17, 18)],
+    ["lacks its last byte", (frame) => frame.subarray(0, 8 + frame[0] - 1)],
+  ])("a frame that %s is no record", (_, damage) => {
+    expect(search(WRITE, damage(encoded("e")))).toBe(-1);
+  });
+
+  test("a record counts without its padding", () => {
+    const frame = encoded("e");
+    expect(search(WRITE, frame.subarray(0, 8 + frame[0]))).toBe(WRITE.length);
+  });
+
+  test.each([
+    [256, 245],
+    [65_536, 65_524],
+  ])(
+    "a record of %i bytes is found after a hole, although its length begins with zeros",
+    (bytes, dataBytes) => {
+      const run = encodeRecords([{ type: 2, data: Buffer.alloc(dataBytes, 1) }, KNOWN]);
+      expect([run.readUInt32LE(), search(WRITE, HOLE, run)]).toEqual([bytes, WRITE.length + HOLE.length]);
+    },
+  );
+
+  test("after a hole, a frame counts only if the next one continues its checksum", () => {
+    expect([search(WRITE, HOLE, encoded("e")), search(WRITE, HOLE, encoded("e"), encoded("e"))]).toEqual([
+      -1, -1,
+    ]);
+  });
+
+  test.each<[string, TestRecord, boolean]>([
+    ["an uncommitted entry", entry(6, 2), true],
+    ["the known state", KNOWN, true],
+    ["a snapshot", new WalSnapshot(1, 1), true],
+    ["a record that cannot be decoded", { type: 3, data: [0x20, 1] }, true],
+    ["a committed entry", entry(5, 2), false],
+    ["an earlier term", state(1, 5), false],
+    ["an earlier commit index", state(2, 4), false],
+  ])("after a hole, a run is taken for a client's value only if it goes back: %s", (_, second, isOurs) => {
+    const run = encodeRecords([RECORDS["e"], second]);
+    // A run of this WAL follows at once, and is found either way.
+    expect(search(WRITE, HOLE, run, encoded("es"))).toBe(
+      WRITE.length + HOLE.length + (isOurs ? 0 : run.length),
+    );
   });
 });
 

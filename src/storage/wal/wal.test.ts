@@ -12,7 +12,7 @@ import { NodeDisk } from "../disk/index.js";
 import { WalSnapshot } from "./record.js";
 import { validSnapshots, verifyWal } from "./scan.js";
 import { removeSegment } from "./segment-file.js";
-import { DIRECTORY, entry, METADATA, VOTER } from "./testkit.js";
+import { DIRECTORY, entry, METADATA, state, VOTER } from "./testkit.js";
 import { Wal } from "./wal.js";
 import type { WalContents } from "./wal-start.js";
 import { walkWal } from "./walk.js";
@@ -46,7 +46,6 @@ async function count(disk: FaultyDisk, kind: string, work: () => Promise<unknown
   return found;
 }
 
-const state = (term: number, commit: number): HardState => new HardState(term, VOTER, commit);
 const indexes = (entries: readonly Entry[]): number[] => entries.map(({ index }) => index);
 
 test("a WAL can be created only once", async () => {
