@@ -1,4 +1,6 @@
+import * as fs from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { replaceBuiltin, systemError } from "../testkit.js";
 import { anonymousMemory, cgroupMemoryLimit, socketMemory, socketQueues } from "./cgroup-limit.js";
 
 const V1 = "5:cpu:/x\n4:memory:/task/etcd\n0::/\n";
@@ -10,6 +12,13 @@ test.each<[string, string, Record<string, string>, number]>([
   ["the lowest v2 value", V2, { "a.slice/memory.max": "300\n", "a.slice/memory.high": "200\n" }, 200],
   ["a v1 ancestor", V1, { "memory/task/etcd/memory.stat": STAT }, 300],
   ["a v1 ancestor that a container hides", V1, { "memory/memory.stat": STAT }, 300],
+  [
+    "a v1 hierarchy with several controllers",
+    "12:cpu,memory,pids:/x\n",
+    { "memory/x/memory.stat": STAT },
+    300,
+  ],
+  ["no cgroup if v1 shows no limit", V1, {}, Number.POSITIVE_INFINITY],
   ["no cgroup if none has a limit", V2, { "a.slice/memory.max": "max\n" }, Number.POSITIVE_INFINITY],
   ["no cgroup on a system without them", "", {}, Number.POSITIVE_INFINITY],
 ])("the memory limit comes from %s", (_, cgroups, files, bytes) => {
@@ -37,4 +46,30 @@ test("the queues of a socket are found by its ports", () => {
   const row = "   1: 0100007F:094B 0100007F:C350 01 00001000:00000010 00:00000000 00000000 0 0 7\n";
   const queued = socketQueues((path) => (path.endsWith("tcp") ? row : ""));
   expect([queued({ localPort: 2379, remotePort: 50_000 }), queued({})]).toEqual([4112, 0]);
+});
+
+test("the queues of an IPv6 socket are found too, also if both have the same length", () => {
+  const address = "00000000000000000000000001000000";
+  const row = `   1: ${address}:094B ${address}:C350 01 00000010:00000010 00:00000000 00000000 0 0 7\n`;
+  const queued = socketQueues((path) => (path === "/proc/self/net/tcp6" ? row : ""));
+  expect(queued({ localPort: 2379, remotePort: 50_000 })).toBe(32);
+});
+
+test("the socket buffers are 0 if the cgroup does not count them", () => {
+  expect(socketMemory((path) => (path === "/proc/self/cgroup" ? V2 : "anon 5\n"))()).toBe(0);
+});
+
+test.each([
+  ["are read by default", { "/proc/self/status": "RssAnon:\t20 kB\n" }, 20_480],
+  ["count as empty if a sandbox hides them", {}, 0],
+])("the files of the system %s", (_, files: Record<string, string>, bytes) => {
+  const { readFileSync } = fs;
+  replaceBuiltin("node:fs", {
+    readFileSync: (path: string, encoding: BufferEncoding) => {
+      if (!["/proc/self/status", "/proc/self/cgroup"].includes(path)) return readFileSync(path, encoding);
+      if (files[path] === undefined) throw systemError("EACCES");
+      return Buffer.from(files[path]).toString(encoding);
+    },
+  });
+  expect([anonymousMemory(), socketMemory()()]).toEqual([bytes, 0]);
 });

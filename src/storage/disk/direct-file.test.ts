@@ -2,8 +2,9 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
-import { type AsyncFile, DiskError, SeededRandom } from "#base";
+import { type AsyncFile, DiskError, SeededRandom, utf8, utf8Text } from "#base";
 import { DirectFile } from "./direct-file.js";
+import { MemoryDisk } from "./memory-disk.js";
 import { NodeDisk } from "./node-disk.js";
 import { NodeFile } from "./node-file.js";
 
@@ -146,4 +147,45 @@ test.runIf(process.platform === "linux")("a descriptor with O_DIRECT has O_DSYNC
     .map((octal) => Number.parseInt(octal, 8) & (O_DIRECT | O_DSYNC));
   expect(flags.sort()).toEqual(file.isDirect ? [0, O_DIRECT | O_DSYNC] : [0]);
   await file.close();
+});
+
+/** Opens a file of `size` zeros in memory. */
+async function inMemory(size = 0) {
+  const disk = new MemoryDisk();
+  const [buffered, direct] = [await disk.open("/segment", "w+"), await disk.open("/segment", "r+")];
+  await buffered.truncate(size);
+  return { buffered, direct, file: new DirectFile(buffered, direct) };
+}
+
+test("reads, fsyncs and the check of the name go to the ordinary descriptor", async () => {
+  const { buffered, file } = await inMemory();
+  await buffered.write(0, utf8("abc"));
+  const [target, sync] = [utf8("..."), vi.spyOn(buffered, "sync")];
+  await file.sync();
+  expect([file.path, utf8Text(await file.read(1, 5)), sync.mock.calls.length]).toEqual(["/segment", "bc", 1]);
+  expect([file.readSync(0, target, 1, 2), utf8Text(target)]).toEqual([2, ".ab"]);
+  expect(await file.isInPlace(), "a file that cannot tell").toBe(true);
+  buffered.isInPlace = async () => false;
+  expect(await file.isInPlace()).toBe(false);
+});
+
+test("the ordinary descriptor is closed even if closing the direct one fails", async () => {
+  const { buffered, direct, file } = await inMemory();
+  const close = vi.spyOn(buffered, "close");
+  direct.close = () => Promise.reject(new Error("failed"));
+  await expect(file.close()).rejects.toThrow("failed");
+  expect(close).toHaveBeenCalledOnce();
+});
+
+test("consecutive appends read nothing back, and the first few write only their own blocks", async () => {
+  const { buffered, direct, file } = await inMemory(1 << 20);
+  const [read, write] = [vi.spyOn(buffered, "read"), vi.spyOn(direct, "write")];
+  for (const at of [0, 3000, 6000]) await file.write(at, SOURCE.subarray(at, at + 3000));
+  await file.close();
+  expect(read).not.toHaveBeenCalled();
+  expect(write.mock.calls.map(([at, bytes]) => [at, bytes.length])).toEqual([
+    [0, 4096],
+    [0, 8192],
+    [4096, 8192],
+  ]);
 });

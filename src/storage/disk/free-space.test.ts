@@ -1,6 +1,7 @@
 import { statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { replaceBuiltin, systemError, temporaryDirectory } from "../testkit.js";
 import { diskSpace } from "./free-space.js";
 
 const VIRTIOFS = { type: 0x65735546, blocks: 2000, bavail: 1000, bsize: 1 << 20 };
@@ -21,4 +22,21 @@ test("a file system that reports no size is not full", () => {
   const ramfs = { type: 0x858458f6, blocks: 0, bavail: 0, bsize: 4096 };
   expect(diskSpace("/", ramfs).freeBytes).toBe(Number.POSITIVE_INFINITY);
   expect(diskSpace("/", { ...ramfs, blocks: 1 }).freeBytes).toBe(0);
+});
+
+test("stat(1) runs once for each path, and gives the unit of both sizes", () => {
+  const [path, spawnSync] = [temporaryDirectory(), vi.fn(() => ({ stdout: "512\n" }))];
+  replaceBuiltin("node:child_process", { spawnSync });
+  for (let round = 0; round < 2; round++)
+    expect(diskSpace(path, VIRTIOFS)).toEqual({ totalBytes: 1_024_000, freeBytes: 512_000 });
+  expect(spawnSync.mock.calls).toMatchObject([["stat", ["-f", "-c", "%S", "--", path], { timeout: 5000 }]]);
+});
+
+test("the block size is the unit on a system without stat(1)", () => {
+  replaceBuiltin("node:child_process", { spawnSync: () => ({ error: systemError("ENOENT") }) });
+  expect(diskSpace(temporaryDirectory(), VIRTIOFS).freeBytes).toBe(1000 << 20);
+});
+
+test("a file system that reports only its free space is taken at its word", () => {
+  expect(diskSpace("/", { blocks: 0, bavail: 2, bsize: 4096 }).freeBytes).toBe(8192);
 });

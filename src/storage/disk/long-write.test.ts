@@ -2,6 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 import { UNSYNCED_BYTES_MAX as CHUNK } from "#base";
+import { turns } from "#testing";
 import { writeInChunks, writeLong } from "./long-write.js";
 import { MemoryDisk } from "./memory-disk.js";
 
@@ -29,4 +30,18 @@ test.each([0, CHUNK])("a failed write at offset %i is reported, and is the last"
   });
   await expect(writing).rejects.toThrow("full");
   expect(offsets.at(-1)).toBe(failsAt);
+});
+
+test("a failure of the stream is reported only once the write in flight has ended", async () => {
+  function* failing(): Generator<Uint8Array> {
+    yield new Uint8Array(CHUNK);
+    throw new Error("reset");
+  }
+  const events: string[] = [];
+  const write = async () => {
+    await turns();
+    events.push("written");
+  };
+  await writeInChunks(failing(), write).catch(({ message }) => events.push(message));
+  expect(events).toEqual(["written", "reset"]);
 });

@@ -3,29 +3,30 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, test } from "vitest";
 import { type AsyncFile, type DiskFile, utf8, utf8Text } from "#base";
+import { replaceBuiltin } from "../testkit.js";
 import { checkInPlace } from "./in-place.js";
-import { NodeFile } from "./node-file.js";
+import { diskError, NodeFile } from "./node-file.js";
 
-/** How many bytes the system transfers in one call. */
-const system = vi.hoisted(() => ({ bytesMax: 0 }));
-
-vi.mock("node:fs", async (original) => {
-  const real = await original<typeof fs>();
+/** Limits how many bytes the system transfers in one call. */
+function limitTransfers(bytesMax: number): void {
   const limited =
     (call: unknown) =>
     (fd: number, bytes: Uint8Array, at: number, length: number, ...rest: unknown[]): unknown =>
-      (call as (...args: unknown[]) => unknown)(fd, bytes, at, Math.min(length, system.bytesMax), ...rest);
-  const { write, writeSync, readSync } = real;
-  return { ...real, write: limited(write), writeSync: limited(writeSync), readSync: limited(readSync) };
-});
+      (call as (...args: unknown[]) => unknown)(fd, bytes, at, Math.min(length, bytesMax), ...rest);
+  const { write, writeSync, readSync } = fs;
+  replaceBuiltin("node:fs", {
+    write: limited(write),
+    writeSync: limited(writeSync),
+    readSync: limited(readSync),
+  });
+}
 
 let root: string;
 let file: NodeFile;
 
 beforeEach(() => {
-  system.bytesMax = 2;
   root = fs.mkdtempSync(join(tmpdir(), "etcd-test-file-"));
   file = new NodeFile(join(root, "db"), fs.openSync(join(root, "db"), "w+"));
 });
@@ -37,6 +38,7 @@ afterEach(async () => {
 test.each(["write", "writeSync"] as const)(
   "%s continues after a partial transfer, and so does a read",
   async (write) => {
+    limitTransfers(2);
     await file[write](1, utf8("abcde"));
     const target = utf8("........");
     expect([file.readSync(2, target, 1, 3), utf8Text(target)]).toEqual([3, ".bcd...."]);
@@ -45,7 +47,7 @@ test.each(["write", "writeSync"] as const)(
 );
 
 test.each(["write", "writeSync"] as const)("%s reports a full disk if nothing is accepted", async (write) => {
-  system.bytesMax = 0;
+  limitTransfers(0);
   await file[write](0, utf8(""));
   const writing = async () => file[write](0, utf8("a"));
   await expect(writing()).rejects.toMatchObject({ code: "ENOSPC", operation: "write", path: file.path });
@@ -78,4 +80,19 @@ test("a file is in place until another program moves or replaces it", async () =
   // It is no failure if the owner has let go of the file during the check.
   const inUse: AsyncFile[] = [file];
   await checkInPlace(() => inUse.pop());
+});
+
+test("a file that cannot be examined is not taken for a deleted one", async () => {
+  await expect(new NodeFile(root, 2 ** 31 - 1).isInPlace()).rejects.toMatchObject({
+    message: `stat ${root}: EBADF`,
+  });
+});
+
+test("nothing is checked while the owner has no file, or one that cannot tell", async () => {
+  for (const inUse of [undefined, { path: "/db" } as AsyncFile])
+    await expect(checkInPlace(() => inUse)).resolves.toBeUndefined();
+});
+
+test("an error without a code counts as an I/O error", () => {
+  expect(diskError(new Error("unknown"), "read", "/db").code).toBe("EIO");
 });

@@ -7,13 +7,14 @@ import { concatBytes, DiskError, errorCode, SeededRandom, UNSYNCED_BYTES_MAX } f
 import { BboltBackend } from "../backend/bbolt-backend.js";
 import { readBack } from "../bbolt/read-back.js";
 import { writeSnapshot } from "../bbolt/snapshot.js";
+import { openDescriptors, replaceBuiltin } from "../testkit.js";
 import { writeLong } from "./long-write.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { NodeDisk } from "./node-disk.js";
 import { NodeFile } from "./node-file.js";
-import { openUncached, UncachedFile } from "./uncached-file.js";
+import { exceedsMemory, openUncached, readThrough, UncachedFile } from "./uncached-file.js";
 
-const directory = fs.mkdtempSync(join(tmpdir(), "uncached-"));
+const directory = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), "uncached-")));
 afterAll(() => fs.rmSync(directory, { recursive: true }));
 afterEach(() => vi.restoreAllMocks());
 
@@ -224,3 +225,64 @@ test.skipIf(!hasDirect)(
     await backend.close();
   },
 );
+
+test("a file is too large for the page cache beyond the memory of the machine or of its container", () => {
+  replaceBuiltin("node:os", { totalmem: () => 2000 });
+  const container = vi.spyOn(process, "constrainedMemory").mockReturnValue(3000);
+  expect([2000, 2001].map(exceedsMemory)).toEqual([false, true]);
+  container.mockReturnValue(1000);
+  expect([1000, 1001].map(exceedsMemory)).toEqual([false, true]);
+});
+
+test.each([
+  ["through the page cache if it fits the memory", SOURCE.length, false],
+  ["without the page cache otherwise, and closed again", SOURCE.length - 1, hasDirect],
+])("for one pass, a file is read %s", async (_, memory, isUncached) => {
+  replaceBuiltin("node:os", { totalmem: () => memory });
+  const file = await disk.open(PATH, "r");
+  const found = await readThrough(file, async (one) => [
+    one !== file,
+    `${Buffer.from(await one.read(3, 5))}`,
+  ]);
+  await file.close();
+  expect([found, openDescriptors(PATH)]).toEqual([[isUncached, "block"], []]);
+});
+
+test.each([undefined, "EINVAL"])(
+  "a read continues across windows up to the end of the file (error: %s)",
+  (code) =>
+    withStrict(code, async (file) => {
+      const from = SOURCE.length - (1 << 20) - 5000;
+      await file.read(from, 1);
+      expect(SOURCE.subarray(from + 7).equals(await file.read(from + 7, 2 << 20))).toBe(true);
+    }),
+);
+
+test("a read that begins in the window and ends beyond it fills exactly its part of the target", () =>
+  withStrict(undefined, async (file) => {
+    const [from, memory] = [(1 << 20) - 10, Buffer.alloc(40, ".")];
+    await file.read(0, 1);
+    await file.read(from, 30, memory);
+    expect(`${memory}`).toBe(`${SOURCE.subarray(from, from + 30)}`.padEnd(40, "."));
+  }));
+
+test("a write that O_DIRECT rejects goes through the page cache, and any other error fails it", async () => {
+  const path = join(directory, "rejected");
+  const fd = fs.openSync(path, "w");
+  const rejecting = (code: string) =>
+    new UncachedFile(path, fd, {
+      write: () => Promise.reject(new DiskError(code, "write", path)),
+    } as unknown as NodeFile);
+  await rejecting("EINVAL").write(0, Buffer.from("kept"));
+  await expect(rejecting("EIO").write(0, Buffer.from("lost"))).rejects.toThrow("EIO");
+  fs.closeSync(fd);
+  expect(fs.readFileSync(path, "utf8")).toBe("kept");
+});
+
+test("a long write that bypasses the page cache leaves no descriptor open", async () => {
+  const path = join(directory, "closed");
+  const file = await disk.open(path, "w+");
+  await writeLong(file, chunksOf(SOURCE.subarray(0, UNSYNCED_BYTES_MAX), 1 << 20), () => true);
+  await file.close();
+  expect(openDescriptors(path)).toEqual([]);
+});
