@@ -1,8 +1,10 @@
 import { once } from "node:events";
-import { type AddressInfo, connect, createServer, type Server } from "node:net";
-import { networkInterfaces } from "node:os";
+import { mkdtempSync, rmSync } from "node:fs";
+import { type AddressInfo, connect, createServer, Server, Socket } from "node:net";
+import { networkInterfaces, tmpdir } from "node:os";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { NODE_CLOCK, SILENT } from "#base";
+import { BUDGETS } from "../budgets.js";
 import { BoundPort, listenOn } from "./bound-port.js";
 
 const hasIpv6 = networkInterfaces()["lo"]?.some(({ family }) => family === "IPv6") ?? true;
@@ -90,4 +92,81 @@ test("a burst of connections does not wait for one step of a long task each", as
   for (const client of clients) client.destroy();
   await bound.close();
   expect(steps).toBeLessThan(clients.length / 2);
+});
+
+/** Binds a port, and returns it with Node's server, on which the test emits events in place of the system. */
+async function boundWithServer(connectionsMax?: number) {
+  const lines: unknown[][] = [];
+  const record = (...line: unknown[]) => void lines.push(line);
+  const listen = vi.spyOn(Server.prototype, "listen");
+  onTestFinished(() => listen.mockRestore());
+  const logger = { ...SILENT, warn: record, error: record };
+  const bound = await BoundPort.bind({ host: "127.0.0.1", port: 0 }, logger, connectionsMax);
+  onTestFinished(() => bound.close());
+  const server = listen.mock.contexts[0] as Server;
+  const accept = (): Socket => {
+    const socket = new Socket();
+    server.emit("connection", socket);
+    return socket;
+  };
+  return { bound, server, lines, accept };
+}
+
+test.each([
+  [3, 3],
+  [7, 5],
+])(
+  "a later limit of %i on a port that was bound with 5 gives %i, which the warning states",
+  async (count, limit) => {
+    const { bound, server, lines } = await boundWithServer(5);
+    bound.limitConnections(count);
+    // Node names no peer for a Unix socket.
+    server.emit("drop");
+    const remedy =
+      "find the client that leaks connections with `ss -tn`, or raise the memory or open files limit";
+    expect(lines).toEqual([
+      [
+        "closed a new connection, because the port has reached its limit",
+        { "connections-max": limit, remedy },
+      ],
+    ]);
+  },
+);
+
+test("an error of the listening socket is logged", async () => {
+  const { server, lines } = await boundWithServer();
+  server.emit("error", new Error("accept EMFILE"));
+  expect(lines).toEqual([["listener failed", { error: "accept EMFILE" }]]);
+});
+
+test("held connections are served without their error handler, except those that have failed", async () => {
+  const { bound, accept } = await boundWithServer();
+  const [failed, held] = [accept(), accept()];
+  failed.emit("error", new Error("ECONNRESET"));
+  await once(failed.destroy(), "close");
+  const served: unknown[] = [];
+  bound.serve((socket) => served.push([socket === held, socket.listenerCount("error")]));
+  held.destroy();
+  expect(served).toEqual([[true, 0]]);
+});
+
+test("each held connection beyond the limit closes the oldest", async () => {
+  const { accept } = await boundWithServer();
+  const sockets = Array.from({ length: BUDGETS.earlyConnections + 2 }, accept);
+  expect(sockets.flatMap(({ destroyed }, i) => (destroyed ? [i] : []))).toEqual([0, 1]);
+});
+
+test("a Unix socket has the port 0", async () => {
+  const directory = mkdtempSync(`${tmpdir()}/etcd-test-`);
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const bound = await BoundPort.bind({ path: `${directory}/socket` });
+  expect(bound.port).toBe(0);
+  await bound.close();
+});
+
+test("the system resolves a host name, as it does for clients", async () => {
+  const server = createServer();
+  await listenOn(server, { host: "localhost", port: 0 });
+  expect(server.address()).toMatchObject({ address: "127.0.0.1" });
+  server.close();
 });

@@ -51,3 +51,12 @@ test.each([
     ]);
   },
 );
+
+test("a TLS server that does not select h2 is rejected", async () => {
+  const { socket } = new ScriptedPeer({ alpnProtocol: "http/1.1" });
+  const dialed = dial({ address: { host: "::1", port: 2379 }, tls: {}, openSocket: () => socket });
+  socket.emit("secureConnect");
+  await expect(dialed).rejects.toThrow(
+    "transport: authentication handshake failed: the server does not speak h2",
+  );
+});

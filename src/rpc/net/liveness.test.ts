@@ -1,4 +1,4 @@
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { Agent, type ClientRequest, get, type RequestOptions } from "node:http";
 import { createServer, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
@@ -58,6 +58,8 @@ const failures = (...codes: string[]): Error =>
 
 test.each<[string, Error, Liveness]>([
   ["a name that does not exist", failure("ENOTFOUND"), "absent"],
+  ["a Unix socket that does not exist", failure("ENOENT"), "absent"],
+  ["a broken pipe", failure("EPIPE"), "running"],
   ["a DNS server that is down", failure("EAI_AGAIN"), "unknown"],
   ["a missing route", failure("EHOSTUNREACH"), "unknown"],
   ["a reset during the connect", failure("ECONNRESET"), "running"],
@@ -75,4 +77,11 @@ test.each<[string, Error, Liveness]>([
 test("a member runs if it responds at any of its URLs, and one without URLs is not known to be absent", () => {
   expect(livenessOfAll(["running", "absent", "unknown"])).toBe("running");
   expect(livenessOfAll([])).toBe("unknown");
+});
+
+test("a process that has begun a response is running, even on a connection that was kept alive", () => {
+  const request = new EventEmitter() as ClientRequest;
+  const livenessAfter = observeLiveness(request);
+  request.emit("response");
+  expect(livenessAfter(new Error("timeout"))).toBe("running");
 });

@@ -2,12 +2,12 @@
 // simulated. proxy/tcp-keepalive.test.ts checks that every kind of socket gets keepalive.
 
 import { once } from "node:events";
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { type AddressInfo, connect, createServer, Socket } from "node:net";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { ManualClock } from "#testing";
 import { have } from "../../../test/support/needs.js";
 import { dropPackets, keepaliveOf } from "../testing/kernel-socket.js";
-import { pulseKeepalive } from "./tcp-keepalive.js";
+import { pulseKeepalive, withTcpKeepalive } from "./tcp-keepalive.js";
 
 /** Returns both ends of a connection, of which `near` probes. */
 async function idleConnection(): Promise<{ near: Socket; far: Socket; clock: ManualClock }> {
@@ -80,4 +80,46 @@ describe.runIf(process.platform === "linux")("keepalive by a timer", () => {
       expect(clock.pending).toBe(0);
     },
   );
+});
+
+/** Returns a socket without a connection, and the calls that set its keepalive. */
+function idleSocket(): { socket: Socket; calls: unknown[][] } {
+  const socket = new Socket();
+  onTestFinished(() => void socket.destroy());
+  return { socket, calls: vi.spyOn(socket, "setKeepAlive").mockReturnThis().mock.calls };
+}
+
+test("the timer enables keepalive for 250 ms of every 30 s, until the socket closes", async () => {
+  const [{ socket, calls }, clock] = [idleSocket(), new ManualClock()];
+  pulseKeepalive(socket, clock);
+  const after = (ms: number): unknown[][] => {
+    clock.advance(ms);
+    return calls.splice(0);
+  };
+  expect([29_999, 1, 249, 1, 29_749, 1].map(after)).toEqual([
+    [],
+    [[true, 1000]],
+    [],
+    [[false]],
+    [],
+    [[true, 1000]],
+  ]);
+  await once(socket.destroy(), "close");
+  expect(clock.pending).toBe(0);
+});
+
+test("a socket that is closed already gets no timer", () => {
+  const clock = new ManualClock();
+  pulseKeepalive(new Socket().destroy(), clock);
+  expect(clock.pending).toBe(0);
+});
+
+test("a dialed socket gets etcd's times once it is connected, or on an older Node those of its system", () => {
+  const { socket, calls } = idleSocket();
+  const platform = vi.spyOn(process, "platform", "get").mockReturnValue("darwin");
+  onTestFinished(() => platform.mockRestore());
+  withTcpKeepalive(Object.assign(socket, { connecting: true }));
+  expect(calls).toEqual([]);
+  Object.assign(socket, { connecting: false }).emit("connect");
+  expect(calls).toEqual([Socket.prototype.setKeepAlive.length >= 4 ? [true, 30_000, 30_000, 9] : [true]]);
 });
