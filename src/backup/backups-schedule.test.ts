@@ -399,6 +399,16 @@ describe("a failure", () => {
     expect([backups.figures.failures, member.saved]).toEqual([2, [-7200, -3600]]);
   });
 
+  test("to confirm the state keeps an upgraded member from comparing earlier backups with it", async () => {
+    member.files.set(nameAt(-10), new Uint8Array(7));
+    member.history.isUpgraded = true;
+    member.hasLeader = false;
+    const read = vi.spyOn(member.bucket, "read");
+    const backups = member.start();
+    await clock.runTo(0);
+    expect([backups.figures.failures, read.mock.calls]).toEqual([1, []]);
+  });
+
   test("of a listing makes the restorable times unknown", async () => {
     const backups = member.start();
     await clock.runTo(0);
