@@ -5,6 +5,7 @@ import { describe, expect, test } from "vitest";
 import { runSteps, utf8, WireWriter } from "#base";
 import { CompareTarget, ErrCompacted, RangeRequest } from "#proto";
 import { writeLimits } from "./limits.js";
+import { ApplyResult } from "./store.js";
 import { TestMemory } from "./testing/memory.js";
 import { txnText } from "./testing/requests.js";
 import { applyAll, finishCompactions, pausesOf, storeAfter, TEN_PUTS, txnOf } from "./testing/stores.js";
@@ -146,7 +147,7 @@ describe("a read-only transaction in steps", () => {
       applyAll(store, ["put x"]);
       store.compact(12);
       expect([finishCompactions(store), steps.next().done]).toEqual([false, false]);
-      steps.return(undefined as never);
+      steps.return(new ApplyResult());
       expect(finishCompactions(store)).toBe(true);
     },
   );

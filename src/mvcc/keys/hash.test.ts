@@ -168,7 +168,7 @@ test("removed keys leave room for as many new ones", () => {
 });
 
 test("removing a key leaves the others of its probe sequence reachable, also across the end of the segment", () => {
-  const homes = [61, 61, 63, 62, 0, 61, 3, 2, 5];
+  const homes = [61, 61, 63, 62, 0, 61, 3, 2, 5, 5, 20, 20];
   for (const removed of homes.keys()) {
     const table = new NumberTable().add(homes.length, (n) => homes[n]);
     table.remove(removed);
@@ -182,4 +182,9 @@ test.each([
 ])("a key is left out after 128 probes, which a grown segment remembers: %i keys", (count, missing, miss) => {
   const table = new NumberTable().add(count, () => 0).add(200, (n) => 128 + n);
   expect([table.segments(), table.missing(), table.find(-1, 0)]).toEqual([[1024], missing, miss]);
+});
+
+test("a segment whose hashes share all 18 high bits fills further instead of splitting", () => {
+  const table = new NumberTable().add(SEGMENT_KEYS + 1, (n) => n);
+  expect([table.segments().length, table.missing()]).toEqual([1 + 18, []]);
 });

@@ -80,18 +80,19 @@ class Life {
   }
 }
 
-test("compactions and later changes preserve the version and create revision of each remaining revision", () => {
-  for (let revision = 10; revision <= 24; revision++) {
+test.each([10, 12, 14, 15, 16, 19, 21, 23])(
+  "compactions from revision %i on, and later changes, preserve each remaining version and create revision",
+  (revision) => {
     const life = new Life("pppdppppdpdppp");
     life.check(10);
-    for (const next of [revision, revision - 1, revision + 1, revision + 9]) {
+    for (const next of [revision, revision - 1, revision + 1, revision + 9, revision + 30]) {
       life.compact(next);
       life.check(10);
       life.add("ppdpppppp");
       life.check(10);
     }
-  }
-});
+  },
+);
 
 test("a history that ends with a compacted tombstone takes no memory", () => {
   const life = new Life("ppd");

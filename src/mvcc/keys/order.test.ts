@@ -28,11 +28,13 @@ test("an empty tree has no key", () => {
   expect(new OrderedKeys(new KeyEntries()).locate(utf8("k"))).toBe(false);
 });
 
-test("ascending keys fill each leaf, however many leaves there are", () => {
-  const index = indexOf(numbers(0, 65 * 127 + 1));
-  expect(leavesOf(index)).toEqual([...Array(65).fill([127, 127, 2]), [1, 1, 2]]);
-  const firsts = numbers(0, 66).map((at) => numberOf(index.entries.keyView(index.order.refAt(at, 0))));
-  expect(firsts).toEqual(numbers(0, 66 * 127, 127));
+test.each([16, 65])("ascending keys fill each of %i leaves before they start the next one", (leaves) => {
+  const index = indexOf(numbers(0, leaves * 127 + 1));
+  expect(leavesOf(index)).toEqual([...Array(leaves).fill([127, 127, 2]), [1, 1, 2]]);
+  const firsts = numbers(0, leaves + 1).map((at) =>
+    numberOf(index.entries.keyView(index.order.refAt(at, 0))),
+  );
+  expect(firsts).toEqual(numbers(0, (leaves + 1) * 127, 127));
 });
 
 test.each([

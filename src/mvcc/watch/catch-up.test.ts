@@ -389,6 +389,12 @@ test("a watcher gets a revision whole and once, although another one is canceled
   const kit = hubAfter(["abcd", "x"], { memory: new TestMemory(0), unclaimedBytes: 1000 }, 600);
   kit.delete("abcd");
   const streams = [kit.watch("a-z", { startRevision: 3, prevKv: true })];
-  for (const keys of ["a-z", "a-e"]) streams.push(kit.watch(keys, { startRevision: 3 }));
+  for (const keys of ["a-z", "a-e"]) streams.push(kit.watch(keys, { startRevision: 3, fragment: true }));
   expect(streams.map((stream) => kit.read(stream))).toEqual([["3", "compacted 5"], ["3", "4x4"], ["4x4"]]);
+});
+
+test("a watcher whose event comes after a denial is canceled too, instead of missing that event", () => {
+  const kit = hubAfter(["abcdefghz"], { memory: new TestMemory(0), unclaimedBytes: 1000 });
+  const streams = ["a-y", "z"].map((keys) => kit.watch(keys, FROM_2));
+  expect(streams.map((stream) => kit.read(stream))).toEqual([["compacted 3"], ["compacted 3"]]);
 });

@@ -1,9 +1,12 @@
 // Tests how many responses one flush queues, and what happens to the events that have to wait in a backlog.
 
 import { describe, expect, test, vi } from "vitest";
+import { GrowingClaim, UNLIMITED_MEMORY } from "../free-memory.js";
 import { manyKeys, pullAll, TestHub } from "../testing/test-hub.js";
+import { FanOut } from "./fan-out.js";
 import { FAN_OUT_STEP_EVENTS, GATHERED_BYTES_MAX } from "./limits.js";
 import { pullResponse } from "./testkit.js";
+import type { WatcherIndex } from "./watcher-index.js";
 
 describe("a flush", () => {
   test.each([
@@ -152,4 +155,47 @@ describe("a backlog", () => {
     hub.deliverStep(true);
     expect(streams.map(pullAll)).toEqual([["progress 3"], []]);
   });
+});
+
+describe("a key that lies in very many ranges", () => {
+  /** Every key has this many matches, with groups that keep no events. */
+  function fanOutOf(matches: number, stepResponses: number) {
+    const kit = new TestHub();
+    const groups = Array(matches).fill({ prevWatchers: 0, gather: () => false });
+    const index = { groupsOf: () => groups } as unknown as WatcherIndex;
+    const claim = new GrowingClaim(UNLIMITED_MEMORY, 0);
+    return { kit, fanOut: new FanOut(kit.hub, kit.hub.catchUp, index, 1000, stepResponses, claim) };
+  }
+
+  // An `e` is an event with 50 000 matches, and a `t` is a tick.
+  test.each([
+    ["may have 250 000 matches in a burst", "eeeee", 49_999, false],
+    ["exceeds the burst with the next event, however many ticks came before", "teeeeee", 49_999, true],
+    ["may have 50 000 more after each tick", "eeeeete", 49_999, false],
+    ["has no such limit if a step has as many responses", "eeeeee", 50_000, false],
+  ])("%s", (_title, steps, stepResponses, isFull) => {
+    const { kit, fanOut } = fanOutOf(50_000, stepResponses);
+    for (const step of steps) {
+      if (step === "t") fanOut.tick();
+      else fanOut.gather(kit.batch("k"), 0);
+    }
+    expect(fanOut.isFull).toBe(isFull);
+  });
+
+  test("ends a step of its revision beyond 40 000 matches", () => {
+    const { kit, fanOut } = fanOutOf(20_000, 20_000);
+    expect(fanOut.gather(kit.batch("abcde"), 0)).toBe(3);
+  });
+
+  test.each([
+    [250_004, 2],
+    [250_005, undefined],
+  ])(
+    "leaves a revision to catch-up beyond 500 000 matches and four for each event: twice %i",
+    (matches, next) => {
+      const { kit, fanOut } = fanOutOf(matches, matches);
+      const batch = kit.batch("ab");
+      expect([fanOut.gather(batch, 0), fanOut.gather(batch, 1)]).toEqual([1, next]);
+    },
+  );
 });
