@@ -69,6 +69,7 @@ test.each<[string, string[], RegExp]>([
   ["only a segment in the future follows", ["put@1", "dated@1060.001"], /no file of the archive confirms/],
   ["only housekeeping follows, which is dated in the future", ["put@1", "checkpoint@2000 unmarked"], /no file of the archive confirms/],
   ["the location fails before a restart is ruled out", ["put@1 put@10", "put@20 unavailable"], /the destination is unavailable/],
+  ["the cluster was idle when it first passed that time", ["put@1 backup@100", "put@3 backup", "put@10"], /was set back.*has revision 2 at .*the last state is revision 3 at /],
 ])("the state at a time is not known if %s", async (_, segments, expected) => {
   expect(await stateOf(segments)).toMatch(expected);
 });

@@ -98,12 +98,16 @@ export async function findStateAtTime(
   };
 }
 
-/** Reads the segments after a base, until one has passed the time. `count` is the number that were read. */
+/**
+ * Reads the segments after a base, until one has passed the time. `count` is the number that were read.
+ * @param lastIndex the marks of later entries count as after the time, whatever their dates
+ */
 async function readUpTo(
   reader: SegmentReader,
   history: History,
   base: Base,
   timeMs: number,
+  lastIndex = Number.POSITIVE_INFINITY,
 ): Promise<{ chain: SegmentFile[]; count: number; reached: Mark; rest: Rest }> {
   const chain = chainFrom(history, base.index);
   let reached: Mark = base;
@@ -113,7 +117,7 @@ async function readUpTo(
     const file = chain[count++];
     for (const mark of marks) {
       if (mark.index <= reached.index || rest.next !== undefined) continue;
-      if (mark.timeMs > timeMs) rest.next = { mark, file };
+      if (mark.timeMs > timeMs || mark.index > lastIndex) rest.next = { mark, file };
       else [reached, rest] = [mark, { next: undefined, firstWrite: undefined, hasRestart: false }];
     }
     for (const entry of entries) if (entry.index > reached.index) noteEntry(rest, entry);
@@ -140,7 +144,8 @@ async function assertPassedOnce(
     .reduce((least, { last }) => Math.min(least, last), base.index);
   if (passed === base.index) return;
   const earlier = history.bases.findLast((one) => one.index <= passed && one.timeMs <= timeMs);
-  const first = earlier && (await readUpTo(reader, history, earlier, timeMs)).reached;
+  // In an idle cluster, only a full backup or an empty segment has passed the time, and no mark ends the reading.
+  const first = earlier && (await readUpTo(reader, history, earlier, timeMs, passed)).reached;
   const before =
     first === undefined ? "precedes the oldest full backup" : `has ${pointText(first)} as its last state`;
   throw new OfflineError(
