@@ -162,6 +162,7 @@ test.each<[string, string, RestorePoint | undefined, RestorePoint | undefined, s
   ["have their times, although a backup is ahead by an election", "begin put lost base put segment elect base", undefined, undefined, "2 3@3"],
   ["come from the span of their last revision", "begin put lost base put segment put lost base", undefined, { revision: 3 }, "2 3@3"],
   ["can end in a backlog", "begin put put backlog", undefined, undefined, "2 3"],
+  ["can end inside a backlog", "begin put put backlog", undefined, { revision: 2 }, "2"],
   ["can lead from a lone backup into an archive", "put lone put begin put segment", { timeMs: 1000 }, undefined, "3 4@4"],
   ["can lead from an archive to a lone backup", "begin put segment put lone", { revision: 2 }, undefined, "3"],
 ])("the changes %s", async (_, script, from, to, expected) => {

@@ -108,7 +108,7 @@ test.each<[string, string, string[], unknown]>([
   ["is searched in a backlog, whose name may understate it", "begin put put backlog", [backupAt(9)], IN_ARCHIVE],
   ["is rejected if the last entry has a mark", "begin put segment", [], expect.stringContaining("it is after the newest state")],
   ["is not searched if there are several directories", "begin put put backlog", archive(B, [[1, 1, 9]]), expect.stringContaining("does not have revision 3")],
-  ["is ambiguous if another cluster ran at the same time", "begin put put backlog", [backupAt(0, "d"), backupAt(9, "d")], expect.stringContaining("revision 3 is ambiguous")],
+  ["is ambiguous if another cluster ran at the same time", "begin put put backlog", [backupAt(0, "d"), backupAt(9, "d")], expect.stringMatching(/^revision 3 is ambiguous.*: choose --cluster-id c /)],
   ["is rejected if the archive has no base", "put lone", archive(A, [], "1-2"), expect.stringContaining("has no full backup yet")],
 ])("a revision after the end of the archive %s", async (_, script, names, expected) => {
   const { location } = await record(script);
