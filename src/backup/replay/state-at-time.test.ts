@@ -1,10 +1,17 @@
 // Tests when an archive shows the state at a time, and when its dates leave doubt. Times are in seconds after the
 // first full backup, which has revision 1. Each case asks for the state at 5 seconds, and is run at 1000.
 
-import { expect, test } from "vitest";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { utf8 } from "#base";
+import { Operation } from "#proto";
 import { baseFor, choose, type InHistory } from "./choose.js";
+import { openBackups } from "./reader.js";
 import { findStateAtTime, type StateAtTime } from "./state-at-time.js";
 import { archiveOf } from "./testing/segments.js";
+import { Recording, START_MS } from "./testkit.js";
 
 const POINT = { timeMs: 5000 };
 const NOW_MS = 1_000_000;
@@ -70,6 +77,8 @@ test.each<[string, string[], RegExp]>([
   ["only housekeeping follows, which is dated in the future", ["put@1", "checkpoint@2000 unmarked"], /no file of the archive confirms/],
   ["the location fails before a restart is ruled out", ["put@1 put@10", "put@20 unavailable"], /the destination is unavailable/],
   ["the cluster was idle when it first passed that time", ["put@1 backup@100", "put@3 backup", "put@10"], /was set back.*has revision 2 at .*the last state is revision 3 at /],
+  ["only a full backup of an idle cluster shows the first pass", ["put@1 backup@100", "put@3", "put@10"], /was set back.*has revision 2 at .*the last state is revision 3 at /],
+  ["only an empty segment shows the first pass", ["put@1", "dated@100", "put@3 backup", "put@10"], /was set back.*has revision 2 at .*the last state is revision 3 at /],
 ])("the state at a time is not known if %s", async (_, segments, expected) => {
   expect(await stateOf(segments)).toMatch(expected);
 });
@@ -93,4 +102,24 @@ test("a time that is passed twice may precede the oldest full backup by the firs
       "precedes the oldest full backup. By the clock after it, the last state is revision 3 at 1970-01-01T00:00:03Z. " +
       "Ask for the revision by the clock that was right",
   );
+});
+
+test("a reader reports the time that is certain, and rejects a time before a late mark", async () => {
+  const location = mkdtempSync(join(tmpdir(), "state-at-time-"));
+  onTestFinished(() => rmSync(location, { recursive: true }));
+  const recording = await Recording.open(location, 1);
+  await recording.begin();
+  for (const seconds of [10, 20, 30]) {
+    recording.apply(Operation.Put, { key: utf8("k") });
+    recording.timeMs = START_MS + 1000 * seconds;
+    recording.mark();
+  }
+  Object.assign(recording.marks.at(-1)!, { isLate: true });
+  await recording.archive(false, { timeMs: recording.timeMs });
+  const reader = await openBackups(location);
+  onTestFinished(() => reader.close());
+
+  const certain = { revision: 2, timeMs: recording.marks.at(-3)!.timeMs };
+  expect(await reader.resolve({ timeMs: START_MS + 15_000 })).toMatchObject(certain);
+  await expect(reader.resolve({ timeMs: START_MS + 25_000 })).rejects.toThrow("had fallen behind");
 });
