@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { SILENT } from "#base";
+import { openDescriptors } from "#testing";
 import { JoinFile } from "../server/auto-join/join-file.js";
 import { BboltBackend } from "./backend/bbolt-backend.js";
 import { NodeDisk } from "./disk/index.js";
-import { openDescriptors } from "./testkit.js";
 import { entry, METADATA } from "./wal/testkit.js";
 import { Wal } from "./wal/wal.js";
 

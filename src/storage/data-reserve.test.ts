@@ -3,8 +3,8 @@
 import { existsSync, mkdirSync, rmdirSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { describe, expect, test } from "vitest";
+import { testDirectory } from "#testing";
 import { DataReserve } from "./data-reserve.js";
-import { temporaryDirectory } from "./testkit.js";
 
 /** Linux has a file system of its own there. */
 const OTHER = "/dev/shm";
@@ -103,11 +103,11 @@ function reserveWithQuota(dataDirectory: string): DataReserve {
 }
 
 test("the reserve applies to a directory on the data's device, whatever free space the data reports", async () => {
-  await expect(reserveWithQuota(temporaryDirectory()).check(1)).rejects.toThrow("same file system");
+  await expect(reserveWithQuota(testDirectory()).check(1)).rejects.toThrow("same file system");
 });
 
 test("the data directory is examined only once for an open file, because its disk may hang later", async () => {
-  const data = `${temporaryDirectory()}/data`;
+  const data = `${testDirectory()}/data`;
   mkdirSync(data);
   const [reserve, { dev }] = [reserveWithQuota(data), statSync(data)];
   await expect(reserve.check(1, dev)).rejects.toThrow("same file system");

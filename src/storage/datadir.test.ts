@@ -7,12 +7,12 @@ import * as os from "node:os";
 import * as path from "node:path";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { DiskError, type Logger, SeededRandom, SILENT, utf8 } from "#base";
-import { until } from "#testing";
+import { recordingLogger, testDirectory, until } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { DataDirError, dataDirPaths, isRestoreLeftover, openDataDir, restartCachePaths } from "./datadir.js";
 import { openLocked } from "./disk/flock.js";
 import { NodeDisk } from "./disk/node-disk.js";
-import { IS_LINUX, recordingLogger, temporaryDirectory, trace, writeFile } from "./testkit.js";
+import { IS_LINUX, trace, writeFile } from "./testkit.js";
 import { Wal } from "./wal/index.js";
 
 const temporary = fs.mkdtempSync(path.join(os.tmpdir(), "datadir-test-"));
@@ -378,7 +378,7 @@ describe("locks", () => {
       pin: async () => undefined,
       syncDirectory: async () => {},
     });
-    return { disk, released, dataDir: temporaryDirectory() };
+    return { disk, released, dataDir: testDirectory() };
   }
 
   test("the database is released with the snap directory, before the data directory", async () => {
@@ -406,7 +406,7 @@ describe("locks", () => {
 
   test.runIf(IS_LINUX)("an etcd that has locked a WAL segment is named", async () => {
     const { disk, dataDir } = diskWithoutLocks();
-    const walDir = temporaryDirectory();
+    const walDir = testDirectory();
     const segment = `${walDir}/0000000000000000-0000000000000000.wal`;
     await writeFile(disk, segment);
     const etcd = spawn("flock", [segment, "sh", "-c", "echo locked; read line"]);

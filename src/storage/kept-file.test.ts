@@ -2,9 +2,9 @@
 
 import { expect, test } from "vitest";
 import { DiskError, type DiskFile, utf8, utf8Text } from "#base";
+import { recordingLogger } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { KeptFile } from "./kept-file.js";
-import { recordingLogger } from "./testkit.js";
 
 function keptFile() {
   const disk = new FaultyDisk();

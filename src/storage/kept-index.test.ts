@@ -4,13 +4,13 @@
 import { crc32 } from "node:zlib";
 import { expect, test } from "vitest";
 import { hexOf, utf8, utf8Text } from "#base";
+import { recordingLogger } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { Changes } from "./bbolt/changes.js";
 import { Database } from "./bbolt/testkit.js";
 import { withFile } from "./disk/whole-file.js";
 import { KeptIndex } from "./kept-index.js";
-import { recordingLogger } from "./testkit.js";
-import { readFile } from "./wal/testkit.js";
+import { readFile } from "./testkit.js";
 
 const PATH = "/keys.index";
 /** The first chunk is a part of a larger buffer. */
@@ -54,7 +54,7 @@ test("an index without chunks is valid", async () => {
 });
 
 test("the file has the documented layout", async () => {
-  const file = Buffer.from(await readFile((await saved(CHUNKS.slice(0, 1))).disk, PATH));
+  const file = await readFile((await saved(CHUNKS.slice(0, 1))).disk, PATH);
   expect(file.toString("latin1", 0, 16)).toBe("etcdkeys\x01\0\0\0\0\0\0\0");
   expect(file.readUInt32LE(528)).toBe(crc32(file.subarray(0, 528)));
   // 0xcbf43926 is the check value of CRC-32.
@@ -86,7 +86,7 @@ test("the file gets no header if etcd has written the last transaction", async (
   const { disk, index } = await saved();
   await commitByEtcd(disk);
   await index.save(CHUNKS);
-  expect((await readFile(disk, PATH)).subarray(0, 536)).toEqual(new Uint8Array(536));
+  expect((await readFile(disk, PATH)).subarray(0, 536)).toEqual(Buffer.alloc(536));
 });
 
 test("a failed save warns that the next start takes longer", async () => {

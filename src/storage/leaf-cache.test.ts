@@ -2,13 +2,14 @@
 
 import { describe, expect, test, vi } from "vitest";
 import { type DiskFile, SILENT, utf8 } from "#base";
+import { recordingLogger } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import type { BackendView } from "./backend/backend.js";
 import { revisionKey } from "./backend/exchange.js";
 import { rewriteDatabase } from "./backend/rewrite.js";
 import { MemoryDisk, replaceFile } from "./disk/index.js";
 import { LeafCache } from "./leaf-cache.js";
-import { recordingLogger, trackOpenFiles } from "./testkit.js";
+import { trackOpenFiles } from "./testkit.js";
 
 const PATH = "/keys.heads";
 

@@ -1,26 +1,15 @@
-// Helpers for the tests of this module. They observe what the code under test logs and does to a disk, and
+// Helpers for the tests of this module. They observe what the code under test does to a disk, and
 // replace parts of the system. Whatever they set up is undone when the test ends.
 
-import * as fs from "node:fs";
 import { createRequire, syncBuiltinESMExports } from "node:module";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { onTestFinished, vi } from "vitest";
-import { type Disk, type DiskFile, type Logger, SILENT, utf8 } from "#base";
+import { type Disk, type DiskFile, utf8 } from "#base";
 import type { DiskOperationKind, FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { withFile } from "./disk/whole-file.js";
 
-export const IS_LINUX = process.platform === "linux";
+const require = createRequire(import.meta.url);
 
-/** Returns a logger, and the lines that it has received as level, message and fields. */
-export function recordingLogger(): { logger: Logger; lines: unknown[][] } {
-  const lines: unknown[][] = [];
-  const at =
-    (level: string): Logger["info"] =>
-    (...line) =>
-      void lines.push([level, ...line]);
-  return { logger: { ...SILENT, info: at("info"), warn: at("warn"), error: at("error") }, lines };
-}
+export const IS_LINUX = process.platform === "linux";
 
 /** Returns a list that receives the disk's operations of these kinds from now on, as "kind path". */
 export function trace(disk: FaultyDisk, ...kinds: DiskOperationKind[]): string[] {
@@ -40,13 +29,14 @@ export function trackOpenFiles(disk: Disk): () => string[] {
     const file = await open(...request);
     const close = file.close.bind(file);
     files.add(file);
-    file.close = () => {
-      files.delete(file);
-      return close();
-    };
+    file.close = () => close().finally(() => files.delete(file));
     return file;
   };
   return () => Array.from(files, ({ path }) => path);
+}
+
+export function readFile(disk: Disk, path: string): Promise<Buffer> {
+  return withFile(disk, path, "r", async (file) => Buffer.from(await file.read(0, await file.size())));
 }
 
 export function writeFile(disk: Disk, path: string, content: Uint8Array | string = ""): Promise<void> {
@@ -55,43 +45,28 @@ export function writeFile(disk: Disk, path: string, content: Uint8Array | string
   );
 }
 
-/** Creates a directory on the real file system. */
-export function temporaryDirectory(): string {
-  const directory = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), "etcd-test-storage-")));
-  onTestFinished(() => fs.rmSync(directory, { recursive: true }));
-  return directory;
-}
-
-/** Lists the real files at or below `directory` that this process has open. Only Linux shows them. */
-export function openDescriptors(directory: string): string[] {
-  return (IS_LINUX ? fs.readdirSync("/proc/self/fd") : []).flatMap((fd) => {
-    try {
-      const path = fs.readlinkSync(`/proc/self/fd/${fd}`);
-      return `${path}/`.startsWith(`${directory}/`) ? [path] : [];
-    } catch {
-      return []; // It was closed after it was listed.
-    }
-  });
-}
-
 export function pretendPlatform(platform: NodeJS.Platform): void {
   const spy = vi.spyOn(process, "platform", "get").mockReturnValue(platform);
   onTestFinished(() => spy.mockRestore());
 }
 
-/** Replaces functions of one of Node's modules. Code that has kept a reference to one is not affected. */
-export function replaceBuiltin(
-  name: `node:${string}`,
-  replacements: Readonly<Record<string, unknown>>,
-): void {
-  const module: Record<string, unknown> = createRequire(import.meta.url)(name);
-  const install = (functions: object): void => {
-    Object.assign(module, functions);
+type Exports = Readonly<Record<string, unknown>>;
+
+/** Replaces exports of one of Node's modules. Code that has kept a reference to one is not affected. */
+export function replaceBuiltin(name: `node:${string}`, replacements: Exports): void {
+  onTestFinished(swapBuiltin(name, replacements));
+}
+
+/** Like `replaceBuiltin`, for use outside of a test. Returns a function that restores the exports. */
+export function swapBuiltin(name: `node:${string}`, replacements: Exports): () => void {
+  const module: Record<string, unknown> = require(name);
+  const install = (exports: Exports): void => {
+    Object.assign(module, exports);
     syncBuiltinESMExports();
   };
   const originals = Object.fromEntries(Object.keys(replacements).map((key) => [key, module[key]]));
-  onTestFinished(() => install(originals));
   install(replacements);
+  return () => install(originals);
 }
 
 /** Simulates a system without programs, on which locks are taken through koffi, without a child process. */

@@ -4,17 +4,9 @@ import { expect, test } from "vitest";
 import { type Disk, runSteps, utf8, utf8Text } from "#base";
 import type { RevisionWalker } from "#proto";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
-import {
-  bucketOf,
-  imageOf,
-  leafOf,
-  PAGE,
-  range,
-  store,
-  watchOpenFiles,
-  watchOperations,
-} from "../bbolt/testkit.js";
+import { bucketOf, imageOf, leafOf, PAGE, range, store, watchOperations } from "../bbolt/testkit.js";
 import { MemoryDisk } from "../disk/index.js";
+import { trackOpenFiles } from "../testkit.js";
 import { BboltBackend, type BboltBackendOptions } from "./bbolt-backend.js";
 import { type FakeThread, useFakeThreads } from "./testkit.js";
 import { type CommitRequest, openCommitter, type TreeCommitter } from "./tree-committer.js";
@@ -236,7 +228,7 @@ async function withThreads(inProcess: boolean | undefined, descriptor: number | 
   const disk = new MemoryDisk();
   const openFile = disk.open.bind(disk);
   disk.open = async (...args) => Object.assign(await openFile(...args), { descriptor });
-  const files = watchOpenFiles(disk);
+  const files = trackOpenFiles(disk);
   let committer: TreeCommitter;
   const threads: FakeThread[] = useFakeThreads(async (kind, body) => {
     if (kind !== "open") return committer.commit(body as CommitRequest);
@@ -278,7 +270,7 @@ test("a rest ends the thread unless a write is pending or a view is open, and cl
   expect(states()).toEqual(["ended"]);
   await commit(backend, [3]);
   await Promise.all([backend.close(), backend.close()]);
-  expect([states(), files.size]).toEqual([["ended", "ended"], 0]);
+  expect([states(), files().length]).toEqual([["ended", "ended"], 0]);
 });
 
 test("a thread that cannot read the file is ended", async () => {

@@ -1,19 +1,11 @@
 // Tests the guarantees of concurrent commits, and the effects of disk errors.
 
-import {
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  readlinkSync,
-  rmSync,
-  truncateSync,
-  writeFileSync,
-} from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Panic, SeededRandom } from "#base";
-import { turns } from "#testing";
+import { openDescriptors, turns } from "#testing";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
 import { CorruptImageError } from "../bbolt/format.js";
 import { NodeDisk } from "../disk/index.js";
@@ -116,14 +108,7 @@ test.runIf(process.platform === "linux")(
     await expect(backend.commit()).rejects.toThrow(CorruptImageError);
     await backend.close();
     rmSync(directory, { recursive: true });
-    const files = readdirSync("/proc/self/fd").map((fd) => {
-      try {
-        return readlinkSync(`/proc/self/fd/${fd}`);
-      } catch {
-        return ""; // that of the list itself
-      }
-    });
-    expect(files.filter((path) => path.startsWith(directory))).toEqual([]);
+    expect(openDescriptors(directory)).toEqual([]);
   },
 );
 

@@ -3,15 +3,16 @@
 import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test, vi } from "vitest";
-import { type DiskFile, hexOf, utf8 } from "#base";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
+import { type DiskFile, hexOf, sumLongInputBy, utf8 } from "#base";
 import { Changes } from "../bbolt/changes.js";
-import { bucketOf, contentOf, Database, imageOf, leafOf, openImage } from "../bbolt/testkit.js";
+import { bucketOf, Database, imageOf, leafOf, openImage } from "../bbolt/testkit.js";
 import type { TreePin } from "../bbolt/tree-reader.js";
 import { MemoryDisk, NodeDisk } from "../disk/index.js";
+import { readFile, replaceBuiltin } from "../testkit.js";
 import { revisionKey } from "./exchange.js";
 import { type Sha256, sha256InPlace, ThreadSha256 } from "./sha256.js";
-import { importWorker, useExports, useFakeThreads } from "./testkit.js";
+import { importWorker, useFakeThreads } from "./testkit.js";
 import { TreeView } from "./tree-view.js";
 import { readInThread } from "./worker-host.js";
 
@@ -20,9 +21,11 @@ const ABC = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
 const NOTHING = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
 const askWorker = await importWorker(() => import("./hash-worker.js"));
+// The import has enabled the native CRC-32C in this thread.
+afterAll(() => sumLongInputBy(undefined));
 
 function useWorker() {
-  useExports("node:os", { setPriority: () => {} });
+  replaceBuiltin("node:os", { setPriority: () => {} });
   const ask = vi.fn(askWorker);
   return { ask, threads: useFakeThreads(ask) };
 }
@@ -43,7 +46,7 @@ test("a thread hashes a view of a real file, and this one a view of a file in me
   const { threads } = useWorker();
   const memory = new MemoryDisk();
   const { reader } = await openImage(memory, imageOf(leafOf(bucketOf("1", leafOf(["234", "56789"])))));
-  const real = await new NodeDisk().open(fileWith(await contentOf(memory, "/db")), "r");
+  const real = await new NodeDisk().open(fileWith(await readFile(memory, "/db")), "r");
   onTestFinished(() => real.close());
   const hashOf = async (file: DiskFile) => [
     await new TreeView(file, reader.pin(), async () => {}).hash(),
@@ -62,14 +65,14 @@ test.each([undefined, true])("a thread saves the heads of a view (received: %s)"
   for (const main of [1, 2])
     changes.put("key", revisionKey(main), Buffer.concat([Buffer.of(0x2a, 0x80, 0x1e)], 3843));
   await database.commit(changes);
-  const [disk, path] = [new NodeDisk(), fileWith(await contentOf(memory, "/db"))];
+  const [disk, path] = [new NodeDisk(), fileWith(await readFile(memory, "/db"))];
   const real = await disk.open(path, "r");
   onTestFinished(() => real.close());
   const viewOf = (file: DiskFile) =>
     new TreeView(file, database.reader.pin(true), async () => {}, isReceived);
   await viewOf(await memory.open("/db", "r")).saveHeads(memory, "/heads");
   await viewOf(real).saveHeads(disk, `${path}.heads`);
-  expect(await contentOf(disk, `${path}.heads`)).toEqual(await contentOf(memory, "/heads"));
+  expect(await readFile(disk, `${path}.heads`)).toEqual(await readFile(memory, "/heads"));
   expect(ask.mock.calls).toMatchObject([["heads", { readsAll: isReceived === true }]]);
   // The head of the block, and for each leaf its head, its page header, one element and its key.
   expect(statSync(`${path}.heads`).size).toBe(12 + 2 * (12 + 16 + 16 + 17));

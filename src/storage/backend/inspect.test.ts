@@ -3,13 +3,13 @@
 import { closeSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test, vi } from "vitest";
-import { utf8, utf8Text } from "#base";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
+import { sumLongInputBy, utf8, utf8Text } from "#base";
 import { bucketOf, imageOf, leafOf, openImage, PAGE, range } from "../bbolt/testkit.js";
 import { MemoryDisk } from "../disk/index.js";
+import { pretendPlatform, replaceBuiltin } from "../testkit.js";
 import { exchangeMain, revisionKey } from "./exchange.js";
 import { openDatabaseFile, recordsOf } from "./inspect.js";
-import { useExports, usePlatform } from "./testkit.js";
 
 const META = bucketOf("meta", leafOf(["a", "1"], ["b", "2"]));
 const IMAGE = imageOf(
@@ -17,15 +17,18 @@ const IMAGE = imageOf(
   leafOf(),
 );
 
+// Opening a database enables the native CRC-32C in this thread.
+afterEach(() => sumLongInputBy(undefined));
+
 /** Stores the image. @param flock what the program of that name does on Linux */
 function fileWith(image: Uint8Array, flock = (): object => ({ status: 0 })) {
   const directory = mkdtempSync(join(tmpdir(), "inspect-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   writeFileSync(join(directory, "db"), image);
   const [spawnSync, close] = [vi.fn(flock), vi.fn(closeSync)];
-  usePlatform("linux");
-  useExports("node:child_process", { spawnSync });
-  useExports("node:fs", { closeSync: close });
+  pretendPlatform("linux");
+  replaceBuiltin("node:child_process", { spawnSync });
+  replaceBuiltin("node:fs", { closeSync: close });
   return { path: join(directory, "db"), spawnSync, close };
 }
 
@@ -67,7 +70,7 @@ test.each([
 
 test("outside Linux, a file is read without a lock", () => {
   const { path } = fileWith(IMAGE, () => ({ status: 1 }));
-  usePlatform("darwin");
+  pretendPlatform("darwin");
   expect(() => openDatabaseFile(path).close()).not.toThrow();
 });
 

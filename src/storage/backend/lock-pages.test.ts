@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { NodeDisk } from "../disk/index.js";
+import { pretendPlatform, replaceBuiltin } from "../testkit.js";
 import { PageLock } from "./lock-pages.js";
 import { OpenTree } from "./open-tree.js";
-import { useExports, usePlatform } from "./testkit.js";
 
 const PAGE = 4096;
 const LARGEST_PAGE = 65_536;
@@ -68,8 +68,8 @@ function useLibrary({ address = 4096, lockResult = 0 } = {}): number[][] {
     return address;
   };
   const func = (declaration: string) => (declaration.includes(" mmap(") ? mmap : () => lockResult);
-  usePlatform("linux");
-  useExports("node:module", { createRequire: () => () => ({ load: () => ({ func }), errno: () => 12 }) });
+  pretendPlatform("linux");
+  replaceBuiltin("node:module", { createRequire: () => () => ({ load: () => ({ func }), errno: () => 12 }) });
   return maps;
 }
 
@@ -106,7 +106,7 @@ test.each([
     },
   ],
 ] as const)("on %s without koffi, the error says what is missing", (platform, error) => {
-  usePlatform(platform);
-  useExports("node:module", { createRequire: () => () => expect.unreachable() });
+  pretendPlatform(platform);
+  replaceBuiltin("node:module", { createRequire: () => () => expect.unreachable() });
   expect(() => new PageLock("/db")).toThrow(expect.objectContaining(error));
 });

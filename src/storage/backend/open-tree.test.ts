@@ -5,8 +5,9 @@ import { DiskError, type DiskLock } from "#base";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
 import { Changes } from "../bbolt/changes.js";
 import { writerOf } from "../bbolt/database.js";
-import { store, watchOpenFiles, watchOperations } from "../bbolt/testkit.js";
+import { store, watchOperations } from "../bbolt/testkit.js";
 import { MemoryDisk, NodeDisk } from "../disk/index.js";
+import { trackOpenFiles } from "../testkit.js";
 import { OpenTree } from "./open-tree.js";
 
 const path = "/db";
@@ -29,13 +30,13 @@ test("the oldest and the newest view are known, and a view that is closed twice 
 
 test("the file stays open until the last view is closed, and is closed only once", async () => {
   const disk = new MemoryDisk();
-  const files = watchOpenFiles(disk);
+  const files = trackOpenFiles(disk);
   const tree = await OpenTree.open({ disk, path });
   const view = tree.openView();
   await tree.close();
-  expect(files.size).toBe(1);
+  expect(files()).toHaveLength(1);
   await view.close();
-  expect(files.size).toBe(0);
+  expect(files()).toHaveLength(0);
   await expect(tree.close()).rejects.toThrow("a file is closed once");
 });
 

@@ -3,8 +3,9 @@
 import { expect, test } from "vitest";
 import { SeededRandom, utf8, utf8Text } from "#base";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
-import { readUntrusted, watchOpenFiles, watchOperations } from "../bbolt/testkit.js";
+import { readUntrusted, watchOperations } from "../bbolt/testkit.js";
 import { MemoryDisk } from "../disk/index.js";
+import { trackOpenFiles } from "../testkit.js";
 import { EXCHANGE_BUCKETS, exchangeMain, revisionKey, type StoredRecord } from "./exchange.js";
 import { recordsOf } from "./inspect.js";
 import { rewriteDatabase } from "./rewrite.js";
@@ -64,10 +65,10 @@ test("a failed copy leaves only the old file", async () => {
 
 test("a copy is made durable by one fsync after its last commit, and leaves no file open", async () => {
   const disk = new FaultyDisk();
-  const [files, operations] = [watchOpenFiles(disk), watchOperations(disk, /sync|rename/)];
+  const [files, operations] = [trackOpenFiles(disk), watchOperations(disk, /sync|rename/)];
   await rewriteDatabase(disk, [record("meta", "a")], "/db");
   // Creating the empty database takes the same three steps.
-  expect([operations.join(" "), files.size]).toEqual(["sync rename syncdir sync rename syncdir", 0]);
+  expect([operations.join(" "), files().length]).toEqual(["sync rename syncdir sync rename syncdir", 0]);
   expect(await linesOf(disk.crash(new SeededRandom(1)))).toEqual(["meta a=old"]);
 });
 

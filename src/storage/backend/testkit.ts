@@ -1,37 +1,10 @@
-// Test helpers that stand in for worker threads and for other parts of Node, so that tests run both ends of the
-// threads' protocol in one thread.
+// Test helpers that stand in for worker threads, so that tests run both ends of the threads' protocol in one
+// thread.
 
 import { EventEmitter } from "node:events";
-import { createRequire, syncBuiltinESMExports } from "node:module";
 import type { MessagePort, WorkerOptions } from "node:worker_threads";
-import { onTestFinished } from "vitest";
+import { replaceBuiltin, swapBuiltin } from "../testkit.js";
 import { serveRequests } from "./worker-host.js";
-
-const require = createRequire(import.meta.url);
-
-/** Replaces exports of one of Node's modules, and returns a function that restores them. */
-function replaceExports(name: string, exports: Record<string, unknown>): () => void {
-  const module = require(name);
-  const originals = Object.fromEntries(Object.keys(exports).map((key) => [key, module[key]]));
-  const assign = (values: object): void => {
-    Object.assign(module, values);
-    syncBuiltinESMExports();
-  };
-  assign(exports);
-  return () => assign(originals);
-}
-
-/** Replaces exports of one of Node's modules until the test ends. */
-export function useExports(name: string, exports: Record<string, unknown>): void {
-  onTestFinished(replaceExports(name, exports));
-}
-
-/** Sets `process.platform` until the test ends. */
-export function usePlatform(value: NodeJS.Platform): void {
-  const original = Object.getOwnPropertyDescriptor(process, "platform")!;
-  Object.defineProperty(process, "platform", { value });
-  onTestFinished(() => void Object.defineProperty(process, "platform", original));
-}
 
 export type Handler = (kind: string, body: unknown) => unknown;
 
@@ -79,7 +52,7 @@ export function useFakeThreads(handle: Handler): FakeThread[] {
       threads.push(this);
     }
   }
-  useExports("node:worker_threads", { Worker });
+  replaceBuiltin("node:worker_threads", { Worker });
   return threads;
 }
 
@@ -89,7 +62,7 @@ export async function importWorker(load: () => Promise<unknown>, workerData?: un
   const parentPort = Object.assign(new EventEmitter(), {
     postMessage: (response: { id: number }) => responses.emit(String(response.id), response),
   });
-  const restore = replaceExports("node:worker_threads", { parentPort, workerData });
+  const restore = swapBuiltin("node:worker_threads", { parentPort, workerData });
   await load().finally(restore);
   let id = 0;
   return (kind, body) =>

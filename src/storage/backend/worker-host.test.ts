@@ -4,7 +4,8 @@ import { setEnvironmentData } from "node:worker_threads";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { DiskError, Panic } from "#base";
 import { CorruptImageError } from "../bbolt/format.js";
-import { useExports, useFakeThreads, usePlatform } from "./testkit.js";
+import { pretendPlatform, replaceBuiltin } from "../testkit.js";
+import { useFakeThreads } from "./testkit.js";
 import { canStartThread, lowerThreadPriority, readInThread, WorkerHost } from "./worker-host.js";
 
 const never = (): Promise<never> => new Promise(() => {});
@@ -87,7 +88,7 @@ test("a thread runs its bundle through the launcher, with a limited heap and wit
 
 test("once the package is gone, a thread starts only from the copies that a member has kept", () => {
   const threads = useFakeThreads(never);
-  useExports("node:fs", { existsSync: () => false });
+  replaceBuiltin("node:fs", { existsSync: () => false });
   expect(canStartThread("hash-worker")).toBe(false);
   expect(start).toThrow(/\/dist\/bundle\/commit-worker\.js is missing: run "npm run build" first$/);
   setEnvironmentData("etcd-ts/thread", "launch()");
@@ -123,8 +124,8 @@ test.each([
   "on %s, a thread with the nice value %i lowers its priority by the calls %j",
   (platform, nice, calls) => {
     const setPriority = vi.fn();
-    usePlatform(platform);
-    useExports("node:os", { getPriority: () => nice, setPriority });
+    pretendPlatform(platform);
+    replaceBuiltin("node:os", { getPriority: () => nice, setPriority });
     lowerThreadPriority();
     expect(setPriority.mock.calls).toEqual(calls);
   },

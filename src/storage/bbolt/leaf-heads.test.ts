@@ -5,9 +5,10 @@ import { expect, test } from "vitest";
 import { crc32c, type DiskFile, runSteps } from "#base";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
 import { exchangeMain, revisionKey } from "../backend/exchange.js";
+import { readFile, trackOpenFiles } from "../testkit.js";
 import { Changes } from "./changes.js";
 import { LeafHeads, saveHeads } from "./leaf-heads.js";
-import { contentOf, Database, leavesOf, range, store, watchOpenFiles } from "./testkit.js";
+import { Database, leavesOf, range, store } from "./testkit.js";
 
 /** Four records with a value of this length fill a leaf. */
 const LARGE = 940;
@@ -86,7 +87,7 @@ test("leaves with small values are listed with their checksums alone, and are re
   const subject = await Subject.of(54, 100);
   const { reader } = subject.database;
   const leaves = leavesOf(reader, "key").flatMap((page) => [page, reader.entryOf(page)!, 0]);
-  expect(await contentOf(subject.disk, "/heads")).toEqual(
+  expect(await readFile(subject.disk, "/heads")).toEqual(
     blockOf(Buffer.from(Uint32Array.from(leaves).buffer)),
   );
   expect(await subject.walk()).toEqual(range(1, 55));
@@ -130,10 +131,10 @@ test.each([LARGE, 100])(
     await subject.change([61], []);
     await subject.save("/fresh");
     disk.corrupt("/db", leavesOf(subject.database.reader, "key")[1] * 4096 + 100, 1);
-    const files = watchOpenFiles(disk);
+    const files = trackOpenFiles(disk);
     await subject.save();
-    expect(files.size).toBe(0);
-    expect((await contentOf(disk, "/heads")).equals(await contentOf(disk, "/fresh"))).toBe(true);
+    expect(files()).toHaveLength(0);
+    expect((await readFile(disk, "/heads")).equals(await readFile(disk, "/fresh"))).toBe(true);
   },
 );
 
@@ -163,7 +164,7 @@ test.each<[string, (block: Buffer) => Uint8Array, number[]]>([
   ],
 ])("every record is visited if the second block %s", async (_, damage, rest) => {
   const subject = await Subject.of(12);
-  const leaves = (await contentOf(subject.disk, "/heads")).subarray(12);
+  const leaves = (await readFile(subject.disk, "/heads")).subarray(12);
   const [first, second] = [leaves.subarray(0, leaves.length / 3), leaves.subarray(leaves.length / 3)].map(
     blockOf,
   );

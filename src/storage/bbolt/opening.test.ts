@@ -2,20 +2,11 @@
 
 import { expect, test } from "vitest";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
+import { readFile, trackOpenFiles } from "../testkit.js";
 import { Changes } from "./changes.js";
 import { contentId, openReader, readTable } from "./database.js";
 import { FLAG_BRANCH, FLAG_LEAF } from "./format.js";
-import {
-  bucketOf,
-  contentOf,
-  imageOf,
-  leafOf,
-  openImage,
-  PAGE,
-  store,
-  watchOpenFiles,
-  watchOperations,
-} from "./testkit.js";
+import { bucketOf, imageOf, leafOf, openImage, PAGE, store, watchOperations } from "./testkit.js";
 
 const ETCD = imageOf(leafOf(bucketOf("a", leafOf())));
 
@@ -28,13 +19,13 @@ async function tableOf(image: Uint8Array) {
 async function ownImage(): Promise<Buffer> {
   const disk = new FaultyDisk();
   await (await openImage(disk, ETCD)).commit(new Changes());
-  return contentOf(disk, "/db");
+  return readFile(disk, "/db");
 }
 
 test("opening a file of etcd's gives it a page table", async () => {
   const disk = await store(new FaultyDisk(), "/db", ETCD);
   await openReader(disk, "/db");
-  const tables = [await tableOf(ETCD), await tableOf(await contentOf(disk, "/db"))];
+  const tables = [await tableOf(ETCD), await tableOf(await readFile(disk, "/db"))];
   expect(tables).toMatchObject([
     { isStale: true, filePages: 3 },
     { isStale: false, filePages: 6 },
@@ -69,12 +60,12 @@ test.each([
 
 test("a truncated file is rejected as corrupt, and closed", async () => {
   const disk = await store(new FaultyDisk(), "/db", ETCD.subarray(0, 1500));
-  const files = watchOpenFiles(disk);
+  const files = trackOpenFiles(disk);
   await expect(openReader(disk, "/db")).rejects.toMatchObject({
     name: "CorruptBackendError",
     detail: "the file ends early: 3 pages of 512 bytes expected (offset 1500)",
   });
-  expect(files.size).toBe(0);
+  expect(files()).toHaveLength(0);
 });
 
 test("an I/O error is not taken for corruption", async () => {
@@ -138,5 +129,5 @@ test("a leaf that follows a damaged page of the table does not excuse the damage
   // The new root and the part of the table fill the two free pages before the leaf.
   await openImage(disk, imageOf(leafOf(bucketOf("a", 5)), leafOf(), leafOf(), leafOf()));
   disk.corrupt("/db", 4 * PAGE + 100, 1);
-  await expect(tableOf(await contentOf(disk, "/db"))).rejects.toMatchObject({ offset: 4 * PAGE });
+  await expect(tableOf(await readFile(disk, "/db"))).rejects.toMatchObject({ offset: 4 * PAGE });
 });

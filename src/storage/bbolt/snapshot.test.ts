@@ -2,20 +2,19 @@
 
 import { expect, test } from "vitest";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
+import { readFile, trackOpenFiles } from "../testkit.js";
 import { readTable } from "./database.js";
 import { readMetas } from "./meta.js";
 import { snapshotOf, verifyFile, writeSnapshot } from "./snapshot.js";
 import {
   branchOf,
   bucketOf,
-  contentOf,
   imageOf,
   leafOf,
   openImage,
   PAGE,
   readUntrusted,
   store,
-  watchOpenFiles,
   watchOperations,
 } from "./testkit.js";
 
@@ -66,7 +65,7 @@ test("a received snapshot is stored as it arrives", async () => {
     yield* [SMALL.subarray(0, 100), SMALL.subarray(100)];
   }
   expect(await writeSnapshot(await disk.open("/db", "w+"), chunks())).toBe(SMALL.length);
-  expect(await contentOf(disk, "/db")).toEqual(SMALL);
+  expect(await readFile(disk, "/db")).toEqual(SMALL);
 });
 
 test("verifying a file of etcd's adds a page table, and verifying it again only makes it durable", async () => {
@@ -74,9 +73,9 @@ test("verifying a file of etcd's adds a page table, and verifying it again only 
   await verifyFile(disk, "/db");
   const file = await disk.open("/db", "r");
   expect(readTable(file, await file.size()).isStale).toBe(false);
-  const [files, operations] = [watchOpenFiles(disk), watchOperations(disk, /write|sync/)];
+  const [files, operations] = [trackOpenFiles(disk), watchOperations(disk, /write|sync/)];
   await verifyFile(disk, "/db");
-  expect([operations, files.size]).toEqual([["sync"], 0]);
+  expect([operations, files().length]).toEqual([["sync"], 0]);
 });
 
 test.each([

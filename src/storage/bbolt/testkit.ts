@@ -1,6 +1,6 @@
 // Test helpers for creating and inspecting database files on an in-memory disk.
 
-import { type Disk, type DiskFile, hexOf, runSteps, utf8, utf8Text } from "#base";
+import { type Disk, hexOf, runSteps, utf8, utf8Text } from "#base";
 import type { FaultyDisk } from "../../sim/disk/faulty-disk.js";
 import { recordsOf } from "../backend/inspect.js";
 import { MemoryDisk } from "../disk/index.js";
@@ -65,11 +65,6 @@ export async function readUntrusted(
 export async function linesOfSnapshot(image: Uint8Array): Promise<string[]> {
   const { reader } = await readUntrusted(await store(new MemoryDisk(), "/image", image), "/image");
   return Array.from(recordsOf(reader), ({ bucket, key, value }) => `${bucket} ${hexOf(key)} ${hexOf(value)}`);
-}
-
-export async function contentOf(disk: Disk, path: string): Promise<Buffer> {
-  const file = await disk.open(path, "r");
-  return Buffer.from(await file.read(0, await file.size()).finally(() => file.close()));
 }
 
 /** The page size of the files that are built here. It is the smallest one, so few records make a deep tree. */
@@ -190,18 +185,4 @@ export function watchOperations(disk: FaultyDisk, kinds: RegExp): string[] {
     return {};
   };
   return operations;
-}
-
-/** Tracks the files that are opened on the disk from now on, until they are closed. */
-export function watchOpenFiles(disk: Disk): Set<DiskFile> {
-  const files = new Set<DiskFile>();
-  const open = disk.open.bind(disk);
-  disk.open = async (...args) => {
-    const file = await open(...args);
-    const close = file.close.bind(file);
-    file.close = () => close().finally(() => files.delete(file));
-    files.add(file);
-    return file;
-  };
-  return files;
 }

@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { runSteps, utf8, utf8Text } from "#base";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
+import { trackOpenFiles } from "../testkit.js";
 import { Changes } from "./changes.js";
 import {
   branchOf,
@@ -19,7 +20,6 @@ import {
   range,
   readUntrusted,
   store,
-  watchOpenFiles,
   watchOperations,
 } from "./testkit.js";
 import { completePin, TreeReader } from "./tree-reader.js";
@@ -180,7 +180,7 @@ test("a brief pin is completed from the file's page table, which must be intact"
 
 test("closing the reader and the writer closes their files", async () => {
   const disk = new FaultyDisk();
-  const files = watchOpenFiles(disk);
+  const files = trackOpenFiles(disk);
   await (await openImage(disk)).close();
-  expect(files.size).toBe(0);
+  expect(files()).toHaveLength(0);
 });

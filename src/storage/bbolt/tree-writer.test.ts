@@ -3,12 +3,12 @@
 
 import { expect, test } from "vitest";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
+import { readFile } from "../testkit.js";
 import { Changes } from "./changes.js";
 import { readMetas } from "./meta.js";
 import {
   branchOf,
   bucketOf,
-  contentOf,
   type Database,
   deletionsOf,
   imageOf,
@@ -61,7 +61,7 @@ test.each([
 test("a commit keeps the meta page of the transaction before it", async () => {
   const disk = new FaultyDisk();
   await idle(disk, await openImage(disk), 1);
-  const image = await contentOf(disk, "/db");
+  const image = await readFile(disk, "/db");
   const metas = readMetas((at, length) => image.subarray(at, at + length));
   expect(metas.map(({ transaction }) => transaction)).toEqual([3, 2]);
 });
@@ -73,7 +73,7 @@ test("after a failed write, the next commit is as if there had been no attempt",
   await expect(database.commit(putsOf("lost", range(0, 40)))).rejects.toMatchObject({ code: "ENOSPC" });
   disk.plan = () => ({});
   for (const one of [database, await openImage(untouched)]) await one.commit(putsOf("b", range(0, 9)));
-  expect((await contentOf(disk, "/db")).equals(await contentOf(untouched, "/db"))).toBe(true);
+  expect((await readFile(disk, "/db")).equals(await readFile(untouched, "/db"))).toBe(true);
 });
 
 test("after a failure of the meta page, every commit is refused without touching the disk", async () => {
@@ -157,7 +157,7 @@ test("a commit erases up to 512 free pages, and the last one also what follows t
   const view = viewOfNow(database);
   const erase = async (eraseFrom?: number) => {
     const committed = await database.commit(new Changes(), { ...view, eraseFrom });
-    return [committed.eraseFrom, (await contentOf(disk, "/db")).indexOf("GONE")];
+    return [committed.eraseFrom, (await readFile(disk, "/db")).indexOf("GONE")];
   };
   // The root and the table are in the pages 3 to 9, so the first 512 free pages are page 2 and those from 10 on.
   expect(await erase(0)).toEqual([521, 521 * PAGE]);

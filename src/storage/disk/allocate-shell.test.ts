@@ -5,7 +5,8 @@ import { EventEmitter } from "node:events";
 import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { replaceBuiltin, systemError, temporaryDirectory } from "../testkit.js";
+import { testDirectory } from "#testing";
+import { replaceBuiltin, systemError } from "../testkit.js";
 import { allocate } from "./allocate.js";
 
 class Handle extends EventEmitter {
@@ -73,7 +74,7 @@ test("one shell gets all requests with absolute paths, and responds in order", a
 });
 
 test("a command that has failed is not repeated through koffi", async () => {
-  const path = `${temporaryDirectory()}/segment`;
+  const path = `${testDirectory()}/segment`;
   writeFileSync(path, "");
   const { shells } = await simulateShells();
   const result = allocate(path, 4096);

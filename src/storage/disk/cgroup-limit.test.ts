@@ -48,7 +48,7 @@ test("the queues of a socket are found by its ports", () => {
   expect([queued({ localPort: 2379, remotePort: 50_000 }), queued({})]).toEqual([4112, 0]);
 });
 
-test("the queues of an IPv6 socket are found too, also if both have the same length", () => {
+test("the send and receive queues of an IPv6 socket are added up, even if they are equally long", () => {
   const address = "00000000000000000000000001000000";
   const row = `   1: ${address}:094B ${address}:C350 01 00000010:00000010 00:00000000 00000000 0 0 7\n`;
   const queued = socketQueues((path) => (path === "/proc/self/net/tcp6" ? row : ""));

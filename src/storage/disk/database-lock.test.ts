@@ -2,13 +2,14 @@
 
 import * as fs from "node:fs";
 import { describe, expect, test } from "vitest";
-import { hidePrograms, IS_LINUX, openDescriptors, pretendPlatform, temporaryDirectory } from "../testkit.js";
+import { openDescriptors, testDirectory } from "#testing";
+import { hidePrograms, IS_LINUX, pretendPlatform } from "../testkit.js";
 import { lockDatabase } from "./database-lock.js";
 import { type LockMode, openLocked } from "./flock.js";
 
 function database(): string {
   hidePrograms();
-  return `${temporaryDirectory()}/db`;
+  return `${testDirectory()}/db`;
 }
 
 /** Two open files of one process exclude each other, as those of two processes do. */

@@ -2,7 +2,8 @@
 
 import * as fs from "node:fs";
 import { expect, test } from "vitest";
-import { pretendPlatform, replaceBuiltin, systemError, temporaryDirectory } from "../testkit.js";
+import { testDirectory } from "#testing";
+import { pretendPlatform, replaceBuiltin, systemError } from "../testkit.js";
 import { flockOwner, parseLocks } from "./flock-owner.js";
 
 const OTHER_PID = process.pid + 1;
@@ -12,7 +13,7 @@ const OTHER_PID = process.pid + 1;
  * @param table the text of /proc/locks, or undefined if it is hidden
  */
 function ownerWith(table: string | undefined, device = 0x801n, platform: NodeJS.Platform = "linux") {
-  const [directory, { statSync }] = [temporaryDirectory(), fs];
+  const [directory, { statSync }] = [testDirectory(), fs];
   pretendPlatform(platform);
   replaceBuiltin("node:fs", {
     readFile: (path: string, encoding: BufferEncoding, done: (error: Error | null, text?: string) => void) =>

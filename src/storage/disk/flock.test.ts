@@ -2,15 +2,8 @@
 
 import * as fs from "node:fs";
 import { describe, expect, test, vi } from "vitest";
-import {
-  hidePrograms,
-  IS_LINUX,
-  openDescriptors,
-  pretendPlatform,
-  replaceBuiltin,
-  systemError,
-  temporaryDirectory,
-} from "../testkit.js";
+import { openDescriptors, testDirectory } from "#testing";
+import { hidePrograms, IS_LINUX, pretendPlatform, replaceBuiltin, systemError } from "../testkit.js";
 import { flock, type LockMode, openLocked } from "./flock.js";
 
 const REFUSED = "the file system refuses locks, without which two processes could write to it";
@@ -24,7 +17,7 @@ describe.runIf(IS_LINUX).each([
     ["shared", "exclusive", 1],
     ["exclusive", "shared", 1],
   ])("a %s and then a %s request leave %i locks, and no other open file", (first, second, count) => {
-    const path = `${temporaryDirectory()}/lock`;
+    const path = `${testDirectory()}/lock`;
     prepare();
     const fds = [first, second].flatMap((mode) => openLocked(path, mode) ?? []);
     expect([fds.length, openDescriptors(path).length]).toEqual([count, count]);
@@ -35,7 +28,7 @@ describe.runIf(IS_LINUX).each([
 describe.runIf(IS_LINUX)("on Linux", () => {
   /** Lets `meanwhile` act while each lock is being taken, and returns the number of attempts. */
   function attemptsWith(meanwhile: (path: string, attempt: number) => void): number {
-    const path = `${temporaryDirectory()}/lock`;
+    const path = `${testDirectory()}/lock`;
     let attempts = 0;
     const spawnSync = () => {
       meanwhile(path, ++attempts);
@@ -61,7 +54,7 @@ describe.runIf(IS_LINUX)("on Linux", () => {
   });
 
   test("a file system without locks gives ENOLCK, and leaves the file closed", () => {
-    const path = `${temporaryDirectory()}/lock`;
+    const path = `${testDirectory()}/lock`;
     replaceBuiltin("node:child_process", {
       spawnSync: () => ({ status: 71, stderr: "No locks available\n" }),
     });

@@ -1,7 +1,8 @@
 import { statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, test, vi } from "vitest";
-import { replaceBuiltin, systemError, temporaryDirectory } from "../testkit.js";
+import { testDirectory } from "#testing";
+import { replaceBuiltin, systemError } from "../testkit.js";
 import { diskSpace } from "./free-space.js";
 
 const VIRTIOFS = { type: 0x65735546, blocks: 2000, bavail: 1000, bsize: 1 << 20 };
@@ -25,7 +26,7 @@ test("a file system that reports no size is not full", () => {
 });
 
 test("stat(1) runs once for each path, and gives the unit of both sizes", () => {
-  const [path, spawnSync] = [temporaryDirectory(), vi.fn(() => ({ stdout: "512\n" }))];
+  const [path, spawnSync] = [testDirectory(), vi.fn(() => ({ stdout: "512\n" }))];
   replaceBuiltin("node:child_process", { spawnSync });
   for (let round = 0; round < 2; round++)
     expect(diskSpace(path, VIRTIOFS)).toEqual({ totalBytes: 1_024_000, freeBytes: 512_000 });
@@ -34,7 +35,7 @@ test("stat(1) runs once for each path, and gives the unit of both sizes", () => 
 
 test("the block size is the unit on a system without stat(1)", () => {
   replaceBuiltin("node:child_process", { spawnSync: () => ({ error: systemError("ENOENT") }) });
-  expect(diskSpace(temporaryDirectory(), VIRTIOFS).freeBytes).toBe(1000 << 20);
+  expect(diskSpace(testDirectory(), VIRTIOFS).freeBytes).toBe(1000 << 20);
 });
 
 test("a file system that reports only its free space is taken at its word", () => {

@@ -18,15 +18,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { ifReadable } from "#base";
+import { openDescriptors } from "#testing";
 import { have } from "../../../test/support/index.js";
-import {
-  hidePrograms,
-  IS_LINUX,
-  openDescriptors,
-  pretendPlatform,
-  replaceBuiltin,
-  systemError,
-} from "../testkit.js";
+import { hidePrograms, IS_LINUX, pretendPlatform, replaceBuiltin, systemError } from "../testkit.js";
 import { honorsDsync } from "./dsync.js";
 import { NodeDisk } from "./node-disk.js";
 
@@ -97,7 +91,7 @@ test("a directory may exist already, but a file in its place is an error", async
   await expect(disk.makeDirectory(`${root}/file/a`)).rejects.toMatchObject({ code: "ENOTDIR" });
 });
 
-test("the fsync of a directory leaves it closed", async () => {
+test.runIf(IS_LINUX)("the fsync of a directory leaves it closed", async () => {
   await disk.syncDirectory(root);
   expect(openDescriptors(root)).toEqual([]);
 });
@@ -140,16 +134,17 @@ describe("a pinned directory", () => {
     await pin?.release();
   });
 
-  test("is closed by its first release, and a second one does nothing", async () => {
+  test.runIf(IS_LINUX)("is closed by its first release, and a second one does nothing", async () => {
     const { directory, pin } = await pinned();
-    await pin?.release();
+    expect(openDescriptors(directory)).toEqual([directory]);
     await pin?.release();
     expect(openDescriptors(directory)).toEqual([]);
+    await expect(pin?.release()).resolves.toBeUndefined();
   });
+});
 
-  test("must exist", async () => {
-    expect(await disk.pin(`${root}/missing`)).toBeUndefined();
-  });
+test("a missing directory is not pinned, and that is no error", async () => {
+  expect(await disk.pin(`${root}/missing`)).toBeUndefined();
 });
 
 describe.runIf(IS_LINUX)("a WAL segment", () => {

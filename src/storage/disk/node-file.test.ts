@@ -9,12 +9,15 @@ import { replaceBuiltin } from "../testkit.js";
 import { checkInPlace } from "./in-place.js";
 import { diskError, NodeFile } from "./node-file.js";
 
-/** Limits how many bytes the system transfers in one call. */
+/** Limits how many bytes the system transfers in one call for the file. Other descriptors are not affected. */
 function limitTransfers(bytesMax: number): void {
   const limited =
     (call: unknown) =>
-    (fd: number, bytes: Uint8Array, at: number, length: number, ...rest: unknown[]): unknown =>
-      (call as (...args: unknown[]) => unknown)(fd, bytes, at, Math.min(length, bytesMax), ...rest);
+    (...args: unknown[]): unknown => {
+      // The arguments are the descriptor, the bytes, the offset and the length.
+      if (args[0] === fd) args[3] = Math.min(args[3] as number, bytesMax);
+      return (call as (...args: unknown[]) => unknown)(...args);
+    };
   const { write, writeSync, readSync } = fs;
   replaceBuiltin("node:fs", {
     write: limited(write),
@@ -24,11 +27,13 @@ function limitTransfers(bytesMax: number): void {
 }
 
 let root: string;
+let fd: number;
 let file: NodeFile;
 
 beforeEach(() => {
   root = fs.mkdtempSync(join(tmpdir(), "etcd-test-file-"));
-  file = new NodeFile(join(root, "db"), fs.openSync(join(root, "db"), "w+"));
+  fd = fs.openSync(join(root, "db"), "w+");
+  file = new NodeFile(join(root, "db"), fd);
 });
 afterEach(async () => {
   await file.close();

@@ -4,24 +4,18 @@
 import { once } from "node:events";
 import * as fs from "node:fs";
 import { connect, createServer, Server } from "node:net";
+import { text } from "node:stream/consumers";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { errorCode } from "#base";
-import {
-  hidePrograms,
-  IS_LINUX,
-  openDescriptors,
-  pretendPlatform,
-  replaceBuiltin,
-  systemError,
-  temporaryDirectory,
-} from "../testkit.js";
+import { openDescriptors, testDirectory } from "#testing";
+import { hidePrograms, IS_LINUX, pretendPlatform, replaceBuiltin, systemError } from "../testkit.js";
 import { openLocked } from "./flock.js";
 import { lockPath } from "./process-lock.js";
 
 /** Earlier releases use the same `name` for their sockets and pipes, so it must not change. */
 function place() {
   hidePrograms();
-  const directory = temporaryDirectory();
+  const directory = testDirectory();
   const { dev, ino } = fs.statSync(directory, { bigint: true });
   return { directory, file: `${directory}/lock`, name: `etcd-${dev}:${ino}:lock` };
 }
@@ -68,8 +62,9 @@ describe.runIf(IS_LINUX)("on Linux", () => {
   test("a connection to the abstract socket is closed at once, so that it cannot delay the release", async () => {
     const { file, name } = place();
     const lock = await lockPath(file);
-    await once(connect(`\0${name}`).resume(), "close");
+    expect([await text(connect(`\0${name}`)), await attempt(file)]).toEqual(["", "held"]);
     await lock?.release();
+    expect(await attempt(file)).toBe("free");
   });
 
   test("a socket that cannot be bound for another reason is an error", async () => {

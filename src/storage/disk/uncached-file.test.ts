@@ -4,10 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { concatBytes, DiskError, errorCode, SeededRandom, UNSYNCED_BYTES_MAX } from "#base";
+import { openDescriptors } from "#testing";
 import { BboltBackend } from "../backend/bbolt-backend.js";
 import { readBack } from "../bbolt/read-back.js";
 import { writeSnapshot } from "../bbolt/snapshot.js";
-import { openDescriptors, replaceBuiltin } from "../testkit.js";
+import { IS_LINUX, replaceBuiltin } from "../testkit.js";
 import { writeLong } from "./long-write.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { NodeDisk } from "./node-disk.js";
@@ -279,7 +280,7 @@ test("a write that O_DIRECT rejects goes through the page cache, and any other e
   expect(fs.readFileSync(path, "utf8")).toBe("kept");
 });
 
-test("a long write that bypasses the page cache leaves no descriptor open", async () => {
+test.runIf(IS_LINUX)("a long write that bypasses the page cache leaves no descriptor open", async () => {
   const path = join(directory, "closed");
   const file = await disk.open(path, "w+");
   await writeLong(file, chunksOf(SOURCE.subarray(0, UNSYNCED_BYTES_MAX), 1 << 20), () => true);

@@ -3,8 +3,7 @@
 import { expect, test } from "vitest";
 import { utf8 } from "#base";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
-import { trace, trackOpenFiles, writeFile } from "../testkit.js";
-import { readFile } from "../wal/testkit.js";
+import { readFile, trace, trackOpenFiles, writeFile } from "../testkit.js";
 import { copyContent, copyFile, readText, replaceFile, withFile } from "./whole-file.js";
 
 const MIB = 1 << 20;

@@ -3,9 +3,9 @@
 import { readdirSync, writeFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
 import { crc32c, utf8 } from "#base";
+import { recordingLogger, testDirectory } from "#testing";
 import { Database } from "../bbolt/testkit.js";
 import { MemoryDisk, NodeDisk } from "../disk/index.js";
-import { recordingLogger, temporaryDirectory } from "../testkit.js";
 import type { LmdbEntry } from "./lmdb-tree.js";
 import { readMemoryJournal } from "./memory-journal.js";
 import { takeOverOldDatabase } from "./take-over.js";
@@ -29,7 +29,7 @@ function frame(number: number, operations: Buffer[], magic = "JRNL"): Buffer {
 }
 
 function read(...frames: Buffer[]): string[] {
-  const path = `${temporaryDirectory()}/db.journal`;
+  const path = `${testDirectory()}/db.journal`;
   writeFileSync(path, Buffer.concat(frames));
   return shown(readMemoryJournal(path));
 }
@@ -70,7 +70,7 @@ test.each([
 });
 
 test("a start converts the journal to a database, and removes it durably", async () => {
-  const [directory, disk, { logger, lines }] = [temporaryDirectory(), new NodeDisk(), recordingLogger()];
+  const [directory, disk, { logger, lines }] = [testDirectory(), new NodeDisk(), recordingLogger()];
   const path = `${directory}/db.journal`;
   writeFileSync(path, FIRST);
   const synced: string[][] = [];
@@ -85,6 +85,6 @@ test("a start converts the journal to a database, and removes it durably", async
 
 test("a start without a journal does nothing", async () => {
   const { logger, lines } = recordingLogger();
-  await takeOverOldDatabase(new MemoryDisk(), temporaryDirectory(), logger);
+  await takeOverOldDatabase(new MemoryDisk(), testDirectory(), logger);
   expect(lines).toEqual([]);
 });

@@ -4,8 +4,9 @@
 import { expect, test } from "vitest";
 import { SeededRandom, utf8 } from "#base";
 import { ConfState, HardState, Snapshot } from "#proto";
+import { recordingLogger } from "#testing";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
-import { recordingLogger, trace, writeFile } from "../testkit.js";
+import { trace, writeFile } from "../testkit.js";
 import { WalSnapshot } from "../wal/record.js";
 import { entry, METADATA } from "../wal/testkit.js";
 import { Wal } from "../wal/wal.js";

@@ -2,8 +2,9 @@
 
 import { describe, expect, test } from "vitest";
 import { DiskError, type DiskFile } from "#base";
+import { recordingLogger } from "#testing";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
-import { recordingLogger, writeFile } from "../testkit.js";
+import { writeFile } from "../testkit.js";
 import { createFilled, removeSegment, repairTail } from "./segment-file.js";
 import { state } from "./testkit.js";
 

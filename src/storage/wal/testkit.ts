@@ -1,7 +1,7 @@
 // Helpers for the WAL's tests: they write a small sample WAL or any sequence of records, and compare the
 // entries that are read back.
 
-import { copyBytes, type Disk, equalBytes, utf8 } from "#base";
+import { type Disk, equalBytes, utf8 } from "#base";
 import { ConfState, Entry, EntryType, HardState } from "#proto";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
 import { withFile } from "../disk/whole-file.js";
@@ -49,11 +49,6 @@ export function sameEntry(a: Entry, b: Entry): boolean {
 /** Whether `part` is the first part of `whole`. */
 export function isPrefix(part: readonly Entry[], whole: readonly Entry[]): boolean {
   return part.length <= whole.length && part.every((e, i) => sameEntry(e, whole[i]));
-}
-
-export async function readFile(disk: Disk, path: string): Promise<Uint8Array> {
-  const file = await disk.open(path, "r");
-  return copyBytes(await file.read(0, await file.size()));
 }
 
 export const state = (term: number, commit: number): HardState => new HardState(term, VOTER, commit);

@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { Entry, EntryType, HardState } from "#proto";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
+import { readFile } from "../testkit.js";
 import { WalSnapshot } from "./record.js";
 import { verifyWal } from "./scan.js";
 import {
@@ -12,7 +13,6 @@ import {
   encodeRecords,
   entry,
   METADATA,
-  readFile,
   sameEntry,
   state,
   type TestRecord,

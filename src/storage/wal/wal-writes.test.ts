@@ -4,9 +4,9 @@
 import { describe, expect, test, vi } from "vitest";
 import { type AsyncFile, Histogram, type Panic } from "#base";
 import { Entry, EntryType, HardState } from "#proto";
-import { turns } from "#testing";
+import { recordingLogger, turns } from "#testing";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
-import { recordingLogger, trace, trackOpenFiles } from "../testkit.js";
+import { trace, trackOpenFiles } from "../testkit.js";
 import { WalSnapshot } from "./record.js";
 import { DIRECTORY, entry, METADATA, SEGMENT_0, state } from "./testkit.js";
 import { Wal } from "./wal.js";
@@ -19,7 +19,8 @@ const SEGMENT_1 = `${DIRECTORY}/0000000000000001-0000000000000002.wal`;
 
 async function newWal(options: WalOptions = {}, disk = new FaultyDisk()) {
   const { logger, lines } = recordingLogger();
-  return { disk, lines, wal: await Wal.create(disk, DIRECTORY, METADATA, { ...SMALL, logger, ...options }) };
+  const all = { ...SMALL, logger, clock: { now: () => 0 }, ...options };
+  return { disk, lines, wal: await Wal.create(disk, DIRECTORY, METADATA, all) };
 }
 
 /** Fills the first segment with entry 1, and waits for the switch to the second. */
