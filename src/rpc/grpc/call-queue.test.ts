@@ -155,15 +155,18 @@ describe("a long queue whose calls cannot be dispatched", () => {
     ["only an urgent call has moved", (queue) => [queue.add(urgent()), queue.shift()], true],
     ["all of its calls are new", (queue) => [queue.shift(), queue.add(call(4 * MIB))], false],
     ["its next call could be dispatched again", (queue) => queue.countInFlight(-1, blocker), false],
-  ])("is read on only if it is stuck, at a sweep before which %s", (_what, change, isStuck) => {
-    const { queue } = blocked();
-    expect(queue.isFull).toBe(true);
-    change(queue);
-    queue.onSweep();
-    expect(queue.isFull).toBe(!isStuck);
-  });
+  ])(
+    "stops holding back its connection only if a sweep finds it stuck, when %s",
+    (_what, change, isStuck) => {
+      const { queue } = blocked();
+      expect(queue.isFull).toBe(true);
+      change(queue);
+      queue.onSweep();
+      expect(queue.isFull).toBe(!isStuck);
+    },
+  );
 
-  test("stays stuck for as long as it is long", () => {
+  test("counts as stuck until it is short again, even if its calls can be dispatched by then", () => {
     const { memory, queue } = blocked();
     queue.onSweep();
     queue.countInFlight(-1, blocker);

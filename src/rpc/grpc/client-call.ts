@@ -159,8 +159,7 @@ export class ClientCall extends GrpcStream {
     this.abort(code, text);
   }
 
-  /** Resets the stream, and ends the call with a status that the client generated. */
-  /** Cancels the call, and ends it with this status. */
+  /** Cancels the call: resets its stream, and ends it with this status, which the client generated. */
   abort(code: StatusCode, text: string): void {
     if (this.ended) return;
     this.connection.resetStream(this, ErrorCode.Cancel);

@@ -136,6 +136,7 @@ test("frames for a call that was cancelled are ignored, however many there are",
   const { connection, peer } = await scriptedClient();
   (await connection.stream("/a", IGNORE)).cancel();
   await peer.send();
+  // With the budget for idle frames used up, a single frame that is charged would close the connection.
   connection.abuse.idleFrames.consume(Number.POSITIVE_INFINITY, 0);
   expect(await peer.send(h2.headers(1), h2.data(1, Buffer.alloc(1)))).toEqual([]);
 });

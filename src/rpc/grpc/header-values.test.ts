@@ -61,10 +61,13 @@ test("a status message survives its header, whatever is in it", () => {
   expect(decodeStatusMessage("bad %zz %4")).toBe("bad %zz %4");
 });
 
-test("an overlong status message is truncated at a character boundary", () => {
+test("an overlong status message is truncated, but not inside the UTF-8 bytes of a character", () => {
   const coded = encodeStatusMessage("ü".repeat(BUDGETS.statusMessageChars * 2));
   expect(coded.length).toBeLessThanOrEqual(BUDGETS.statusMessageChars * 9);
   expect(decodeStatusMessage(coded)).toMatch(/^ü+$/);
+});
+
+test("a surrogate pair that the truncation splits becomes a replacement character", () => {
   expect(encodeStatusMessage(`${"a".repeat(4095)}😀b`)).toBe(`${"a".repeat(4095)}%EF%BF%BD`);
 });
 

@@ -98,10 +98,25 @@ function headersOf(id: number, bytes: number): Buffer[] {
 }
 
 test.each([
-  ["within its own 64 KiB, whatever the others hold", 600 * MIB, 5536, 3],
-  ["beyond that, while the server's headers fit", 512 * MIB - 65_537, 5537, 3],
-  ["but not beyond both", 512 * MIB - 65_536, 5537, 2],
-])("a connection may open streams %s", async (_when, othersBytes, lastBytes, opened) => {
+  [
+    "opens if the headers of its connection stay within 64 KiB, whatever other connections hold",
+    600 * MIB,
+    5536,
+    3,
+  ],
+  [
+    "opens beyond those 64 KiB if the headers of all connections stay within 512 MiB",
+    512 * MIB - 65_537,
+    5537,
+    3,
+  ],
+  [
+    "does not open if its headers exceed both the 64 KiB of its connection and the 512 MiB of all",
+    512 * MIB - 65_536,
+    5537,
+    2,
+  ],
+])("a stream %s", async (_when, othersBytes, lastBytes, opened) => {
   const { held, peer, server } = await scriptedServer();
   server.group.headBytes = othersBytes;
   await peer.send(...headersOf(1, 30_000), ...headersOf(3, 30_000));

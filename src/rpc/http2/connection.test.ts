@@ -1,8 +1,8 @@
 // Tests what client and server connections have in common: their opening frames, receive windows, the price of
 // useless frames and of resets, backpressure from the socket, and how they close.
 
-import { describe, expect, test } from "vitest";
-import { turns } from "#testing";
+import { describe, expect, test, vi } from "vitest";
+import { recordingLogger, turns } from "#testing";
 import * as h2 from "../../../test/compatibility/http2/raw-client.js";
 import { BUDGETS } from "../budgets.js";
 import { cutLine, scriptedClient, scriptedServer } from "../testing/scripted-connections.js";
@@ -300,13 +300,17 @@ describe("closing", () => {
   });
 
   test("an error of the socket is logged for debugging, and the owner learns once of the close", async () => {
-    const { connection, events, log, peer } = await scriptedServer();
+    const [{ logger, lines }, debug] = [recordingLogger(), vi.fn()];
+    const { connection, events, peer } = await scriptedServer({ logger: { ...logger, debug } });
     connection.attachment = { onClosed: () => void events.push("closed") };
     peer.socket.emit("end");
     peer.socket.emit("error", new Error("read ECONNRESET"));
     await turns();
     connection.cut("socket-stalled", "too late");
-    expect(log).toEqual([["connection error", { "remote-addr": "@", error: "read ECONNRESET" }]]);
+    expect(debug.mock.calls).toEqual([
+      ["connection error", { "remote-addr": "@", error: "read ECONNRESET" }],
+    ]);
+    expect(lines).toEqual([]);
     expect(events).toEqual(["closed"]);
   });
 

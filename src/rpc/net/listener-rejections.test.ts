@@ -89,15 +89,21 @@ test.each<[string, ServerTls["check"], string, string]>([
   },
 );
 
-test("a client that leaves during the check is neither served nor logged", async () => {
+test.each([
+  ["accepts", undefined],
+  ["rejects", "revoked"],
+])("a client that leaves during a check that %s it is neither served nor logged", async (_, rejection) => {
   const check = async (socket: TLSSocket) => {
     socket.destroy();
-    return "revoked";
+    return rejection;
   };
-  const { warnings, secure } = await listen({ tls: checkedBy(check) });
-  await new Promise((resolve) => secure().on("error", resolve).on("close", resolve).resume());
+  const { http, warnings, secure } = await listen({ tls: checkedBy(check) });
+  let served = 0;
+  http.on("connection", () => served++);
+  const client = secure({ ALPNProtocols: ["http/1.1"] });
+  await new Promise((resolve) => client.on("error", resolve).on("close", resolve).resume());
   await turns();
-  expect(warnings).toEqual([]);
+  expect([served, warnings]).toEqual([0, []]);
 });
 
 test("a failed handshake is logged", async () => {

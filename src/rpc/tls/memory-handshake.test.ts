@@ -1,8 +1,7 @@
 // Tests the verdicts of TLS rules in handshakes without sockets, and what such a handshake leaves behind.
 
 import type { TLSSocket } from "node:tls";
-import { expect, onTestFinished, test, vi } from "vitest";
-import { NODE_CLOCK } from "#base";
+import { expect, test } from "vitest";
 import { ManualClock, turns } from "#testing";
 import { CLIENT_MARK } from "../x509/client-mark.js";
 import {
@@ -91,36 +90,25 @@ test("OpenSSL's verdict on a server is final for a client without the list of it
   );
 });
 
-function useManualClock(): ManualClock {
-  const clock = new ManualClock();
-  const spies = [
-    vi.spyOn(NODE_CLOCK, "setTimer").mockImplementation((ms, callback) => clock.setTimer(ms, callback)),
-    vi.spyOn(NODE_CLOCK, "clearTimer").mockImplementation((timer) => clock.clearTimer(timer)),
-  ];
-  onTestFinished(() => {
-    for (const spy of spies) spy.mockRestore();
-  });
-  return clock;
-}
-
 test("a handshake agrees on HTTP/2 and the server's first suite, and leaves no timer behind", async () => {
-  const clock = useManualClock();
+  const clock = new ManualClock();
   const suites = ["TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"];
   const server = rules({ cipherSuites: suites, maxVersion: "TLS1.2" });
   const check = (socket: TLSSocket) => `${socket.alpnProtocol} ${socket.getCipher().standardName}`;
   const client = { ...rules().clientOptions, servername: "localhost", ALPNProtocols: ["http/1.1", "h2"] };
-  expect(await handshakeInMemory({ ...server, check }, client)).toBe(`h2 ${suites[0]}`);
+  expect(await handshakeInMemory({ ...server, check }, client, clock)).toBe(`h2 ${suites[0]}`);
   await turns();
   expect(clock.pending).toBe(0);
 });
 
 test("a handshake without a verdict fails after 30 seconds", async () => {
-  const clock = useManualClock();
+  const clock = new ManualClock();
   const server = rules();
   const check = () => new Promise<undefined>(() => {});
   const verdict = handshakeInMemory(
     { ...server, check },
     { ...server.clientOptions, servername: "localhost" },
+    clock,
   );
   clock.advance(30_000);
   await expect(verdict).rejects.toThrow("the TLS handshake timed out");

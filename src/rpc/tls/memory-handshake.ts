@@ -5,7 +5,7 @@
 import type { Socket } from "node:net";
 import { type Duplex, duplexPair } from "node:stream";
 import type { TLSSocket } from "node:tls";
-import { errorText, NODE_CLOCK } from "#base";
+import { type Clock, errorText, NODE_CLOCK } from "#base";
 import { type DialOptions, dialTls } from "./dial-tls.js";
 import { beginHandshake } from "./handshake.js";
 import type { ServerTls } from "./tls.js";
@@ -21,13 +21,17 @@ type Rejection = string | undefined;
  * @returns why the first side to object rejected the handshake, or undefined if both sides accepted
  * @throws Error if the handshake could not be carried out, so that there is no verdict
  */
-export function handshakeInMemory(server: ServerTls, client: DialOptions): Promise<Rejection> {
+export function handshakeInMemory(
+  server: ServerTls,
+  client: DialOptions,
+  clock: Clock = NODE_CLOCK,
+): Promise<Rejection> {
   const [near, far] = duplexPair();
   const verdict = new Promise<Rejection>((resolve, reject) => {
     const sides = [serve(far, server), connect(near, client)];
     for (const side of sides) side.then((rejection) => rejection !== undefined && resolve(rejection), reject);
-    const timer = NODE_CLOCK.setTimer(TIMEOUT_MS, () => reject(new Error("the TLS handshake timed out")));
-    near.once("close", () => NODE_CLOCK.clearTimer(timer));
+    const timer = clock.setTimer(TIMEOUT_MS, () => reject(new Error("the TLS handshake timed out")));
+    near.once("close", () => clock.clearTimer(timer));
     Promise.all(sides).then(([first, second]) => resolve(first ?? second), reject);
   });
   return verdict.finally(() => {

@@ -72,7 +72,7 @@ test("without a bundle, the CAs come from the default directories", () => {
   expect(readAuthorities({})).toEqual([pem("AA"), pem("BB")]);
 });
 
-test("the system's CAs are read once, and are absent rather than an empty list", () => {
+test("the system's CAs are read from its files only once", () => {
   const [first, all] = [systemAuthorities(), readAuthorities(process.env)];
   expect(first?.length).toBe(all.length || undefined);
   useSystemFiles({});
