@@ -18,7 +18,7 @@ import { TestBackend } from "./testing/memory-backend.js";
 import { parseDelete } from "./testing/requests.js";
 import { TestLeases } from "./testing/session.js";
 import { sparseStore } from "./testing/sparse-store.js";
-import { storeAfter, TEN_PUTS, txnOf } from "./testing/stores.js";
+import { putsOf, storeAfter, TEN_PUTS, txnOf } from "./testing/stores.js";
 
 const KEYS = 2000;
 const LIST = Object.assign(new RangeRequest(), { key: utf8("k"), rangeEnd: utf8("l") });
@@ -343,9 +343,6 @@ test.each([
     expect(estimateOf(request, { valueBytes: 100, unreadBytes: max }).needsCatchUp).toBe(needs);
   },
 );
-
-const putsOf = (count: number): string =>
-  Array.from({ length: count }, (_, i) => `put k${100 + i}`).join("; ");
 
 test.each([
   ["a leaf of deleted keys as one key", "get k l count", 127 + 1 + 46],

@@ -6,8 +6,8 @@ import { ErrCompacted, ErrFutureRev, PutRequest } from "#proto";
 import { RevisionHasher } from "./hash.js";
 import { Store } from "./store.js";
 import { TestBackend } from "./testing/memory-backend.js";
-import { parseDelete, parsePut } from "./testing/requests.js";
 import { TestLeases } from "./testing/session.js";
+import { storeAfter } from "./testing/stores.js";
 
 test("a hash fails at its next step once a snapshot has replaced the store", () => {
   const store = new Store(new TestBackend(), { leases: new TestLeases() });
@@ -18,17 +18,6 @@ test("a hash fails at its next step once a snapshot has replaced the store", () 
   expect(hash.step(1)).toBe(true);
   expect([hash.error, hash.result]).toEqual([ErrCompacted, undefined]);
 });
-
-/** Applies one write per revision, from revision 2 on. */
-function storeAfter(writes: readonly string[]): { store: Store; backend: TestBackend } {
-  const backend = new TestBackend();
-  const store = new Store(backend, { leases: new TestLeases() });
-  for (const [name, ...words] of writes.map((write) => write.split(" "))) {
-    if (name === "put") store.applyPut(parsePut(words), undefined);
-    else store.applyDeleteRange(parseDelete(words), undefined);
-  }
-  return { store, backend };
-}
 
 function hashOf({ rows }: TestBackend, revisions: readonly number[]): number {
   const hasher = new RevisionHasher();

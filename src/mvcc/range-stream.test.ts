@@ -9,7 +9,7 @@ import { Store } from "./store.js";
 import { TestBackend } from "./testing/memory-backend.js";
 import { parseRange } from "./testing/requests.js";
 import { TestLeases } from "./testing/session.js";
-import { storeAfter, TEN_PUTS } from "./testing/stores.js";
+import { putsOf, storeAfter, TEN_PUTS } from "./testing/stores.js";
 
 const SORT = "RangeStream does not support custom sort orders";
 
@@ -44,10 +44,6 @@ test("what the writer holds already, such as a header, does not count towards a 
   expect(sizesAfter(400)).toEqual(sizesAfter(0));
 });
 
-/** One revision that puts the keys from k100 on. Each takes 14 bytes in a message. */
-const putsOf = (count: number): string =>
-  Array.from({ length: count }, (_, i) => `put k${100 + i}`).join("; ");
-
 /** Returns the number of keys that each step writes, and the total that the last one reports. */
 function stepsOf(writes: string[], request: string, chunkBytes: number, budget?: number): string {
   const out = new WireWriter();
@@ -71,12 +67,12 @@ test.each([
 });
 
 test.each([
-  ["ten deleted keys for each unit", "k k130", ["del k100 k110", "del k111 k120"], 1, "1 10 of 11"],
-  ["the rest after its limit", "k l limit=1", [], 1, "1 0 0 0 of 300"],
-  ["whole leaves as one key each", "k l count", [], 2, "0 0 of 300"],
-  ["a leaf of deleted keys as a tenth of a key", "k l count", ["del k227 k354"], 2, "0 0 of 173"],
-  ["on after a leaf without a match", "k200 l count", ["del k200 k227"], 100, "0 of 173"],
-])("within its budget, a step counts %s", (_title, request, deletes, budget, steps) => {
+  ["counts ten deleted keys as one", "k k130", ["del k100 k110", "del k111 k120"], 1, "1 10 of 11"],
+  ["counts the keys that follow the limit", "k l limit=1", [], 1, "1 0 0 0 of 300"],
+  ["counts a whole leaf as one key", "k l count", [], 2, "0 0 of 300"],
+  ["counts a leaf of deleted keys as a tenth of a key", "k l count", ["del k227 k354"], 2, "0 0 of 173"],
+  ["goes on counting after a leaf without a match", "k200 l count", ["del k200 k227"], 100, "0 of 173"],
+])("within its budget, a step %s", (_title, request, deletes, budget, steps) => {
   expect(stepsOf([putsOf(300), ...deletes], request, 1000, budget)).toBe(steps);
 });
 

@@ -1,7 +1,7 @@
 // Tests how the key of a record is found, and the reuse of the buffer in which records are encoded.
 
 import { expect, test } from "vitest";
-import { utf8, utf8Text } from "#base";
+import { utf8, utf8Text, WireError } from "#base";
 import { KeyRevision } from "./keys/history.js";
 import { keyOfRecord, RecordWriter } from "./record.js";
 
@@ -15,7 +15,9 @@ test.each([
 });
 
 test("a key that is longer than its record is not completed from the bytes that follow", () => {
-  expect(() => keyOfRecord(Uint8Array.of(0, 0, 0x0a, 3, 0x61, 0x62, 0x63), 2, 6)).toThrow();
+  expect(() => keyOfRecord(Uint8Array.of(0, 0, 0x0a, 3, 0x61, 0x62, 0x63), 2, 6)).toThrow(
+    new WireError("unexpected EOF"),
+  );
 });
 
 test("a record of the same length as the last one is returned from the new buffer after a very large one", () => {

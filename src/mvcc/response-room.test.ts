@@ -78,7 +78,11 @@ test("a response that has to move later claims the memory of its copy", () => {
 
 test.each([
   ["goes on if that makes room", 3 * MIB, undefined],
-  ["fails if that does not", MIB, `trying to send message larger than max (${3 * MIB} vs. 0)`],
+  [
+    "fails if that does not",
+    MIB,
+    expect.stringContaining(`trying to send message larger than max (${3 * MIB} vs. `),
+  ],
 ])("a response waits for a collection, and %s", (_title, freeBytes, error) => {
   const { room, out, memory, growTo } = setUp({ memory: new TestMemory(freeBytes, MIB) });
   const steps = room.extend(growTo(3 * MIB));

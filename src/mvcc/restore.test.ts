@@ -20,7 +20,7 @@ test.each([
 });
 
 test.each([0, 2])(
-  "the store serves its old content while it indexes a snapshot and %i last steps run",
+  "the store keeps its old content until a restore is finished, and pauses for each of the %i steps of `beforeRestore`",
   (last) => {
     const { store } = storeAfter(["put old"]);
     const snapshot = storeAfter(["put a 1 lease=1", "put b 1"]).backend;

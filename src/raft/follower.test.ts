@@ -90,7 +90,7 @@ describe("a snapshot", () => {
     expect(member.node.last).toEqual({ index: 4, term: 1 });
   });
 
-  test("resets what the member knew about the progress of the others", () => {
+  test("leaves the progress of the others at a probe, with no entry known to match", () => {
     const member = follower();
     member.receive(2n, Snap, snapshotAt(9, 2));
     expect(member.progressOf(2n)).toBe("probe match=0 next=9");

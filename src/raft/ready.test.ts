@@ -103,6 +103,7 @@ describe("with asynchronous storage writes", () => {
   test("the log ends with a snapshot that is being installed", () => {
     const member = Object.assign(follower({ asyncStorageWrites: true }), { isHung: true });
     member.receive(2n, Snap, { snapshot: new Snapshot(5, 1, new ConfState([1n, 2n])) });
+    expect(member.node.last).toEqual({ index: 5, term: 1 });
     expect(member.node.committed).toEqual({ index: 5, term: 1 });
   });
 });

@@ -34,6 +34,8 @@ describe("a follower whose disk hangs", () => {
       "1->2 AppResp term=1 index=4 reject hint=0",
     ]);
     expect(member.receive(3n, PreVote)).toEqual([]);
+    member.isHung = false;
+    expect(member.work()).toEqual(["1->3 PreVoteResp term=1 reject"]);
   });
 });
 

@@ -18,11 +18,10 @@ import {
   type WriteResult,
 } from "#proto";
 import { confChangeEntry, toV2 } from "#raft";
-import { ManualClock } from "#testing";
+import { ManualClock, recordingLogger } from "#testing";
 import { type AppliedLog, ApplyLoop } from "./apply-loop.js";
 import type { StateMachine } from "./ports.js";
 import { ReplicaStatistics } from "./statistics.js";
-import { recordingLogger } from "./testing/fakes.js";
 import { environmentOf, requestOf } from "./testkit.js";
 import { OutcomeCallbacks } from "./waiters.js";
 

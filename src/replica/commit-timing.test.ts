@@ -124,6 +124,10 @@ test("a commit writes the applied index and term only if they have changed", asy
   const { backend, committer } = begin();
   await committer.commit();
   expect(backend.dump()).toBe("");
+  committer.appliedIndex = 3;
+  committer.appliedTerm = 2;
+  await committer.commit();
+  expect(readApplied(backend)).toEqual({ index: 3, term: 2 });
 });
 
 test("a commit with a part of a revision stops the member", async () => {

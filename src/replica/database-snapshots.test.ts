@@ -4,11 +4,10 @@ import { beforeEach, describe, expect, test, vi } from "vitest";
 import { SILENT, utf8 } from "#base";
 import { ConfState, MessageType, RaftMessage, Snapshot, type SnapshotTransfer } from "#proto";
 import { BboltBackend, MemoryDisk, Snapshotter, type StorageBackend } from "#storage";
-import { ManualClock, turns } from "#testing";
+import { ManualClock, recordingLogger, turns } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { installDatabaseSnapshot, SnapshotReceiver, sendDatabaseSnapshot } from "./database-snapshots.js";
 import { ReplicaStatistics } from "./statistics.js";
-import { recordingLogger } from "./testing/fakes.js";
 
 /** Hands over two chunks and lets others run before each. */
 async function* snapshot(byte: number, failure?: Error): AsyncGenerator<Uint8Array> {

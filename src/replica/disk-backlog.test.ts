@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { SILENT } from "#base";
 import { MessageType, RaftMessage } from "#proto";
+import { recordingLogger } from "#testing";
 import { DiskBacklog } from "./disk-backlog.js";
 import { DATABASE_STALL_MS, QUEUED_ENTRY_BYTES, WAL_STALL_MS } from "./limits.js";
-import { recordingLogger } from "./testing/fakes.js";
 
 test.each([
   ["is small", 49, 10, 10, false],

@@ -58,10 +58,10 @@ describe("a stopped driver", () => {
     ]);
   });
 
-  test("is the result of an error in the state machine, which is reported", async () => {
+  test("is the result of a committed configuration change that cannot be decoded, which is reported", async () => {
     const member = await following();
     await member.append(2, 2, new Entry(0, 0, EntryType.ConfChange, Uint8Array.of(0xff)));
-    expect([member.errors.length, member.sentOf(AppResp)]).toEqual([1, []]);
+    expect([member.errors.map(String), member.sentOf(AppResp)]).toEqual([["WireError: unexpected EOF"], []]);
   });
 });
 

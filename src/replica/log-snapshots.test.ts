@@ -7,14 +7,14 @@ import { type Bounds, type EtcdConfig, planMemory } from "#config";
 import { ConfState, Entry, EntryType, HardState, Snapshot } from "#proto";
 import { type MemberStatus, MemoryLogStorage, ProgressState, type Status } from "#raft";
 import type { WalSnapshot } from "#storage";
-import { ManualClock, turns } from "#testing";
+import { ManualClock, recordingLogger, turns } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { DATABASE_STALL_MS, PURGE_INTERVAL_MS, QUEUED_ENTRY_BYTES } from "./limits.js";
 import { cutIndex, LogSnapshots, neededBehind } from "./log-snapshots.js";
 import type { Origin } from "./origin.js";
 import { SpilledLog } from "./spilled-log.js";
 import { ReplicaStatistics } from "./statistics.js";
-import { deferred, recordingLogger } from "./testing/fakes.js";
+import { deferred } from "./testing/fakes.js";
 import { environmentOf } from "./testkit.js";
 
 const MIB = 1024 * 1024;

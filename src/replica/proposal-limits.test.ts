@@ -11,6 +11,8 @@ import {
   MessageType,
   Operation,
 } from "#proto";
+import { StepResult } from "#raft";
+import { roundsWhile } from "#testing";
 import { PROPOSAL_BATCH_BYTES_MAX, PROPOSED_BYTES_MAX } from "./limits.js";
 import { following, leading, type StartedReplica, started } from "./testing/started-replica.js";
 import { turn } from "./testkit.js";
@@ -35,15 +37,12 @@ describe("the size of requests", () => {
     const { proposals } = member.replica;
     queue(member, utf8("first"));
     const room = PROPOSED_BYTES_MAX - proposals.queued[0].data.length;
-    // The pages of this buffer are never touched.
-    const context = new Uint8Array(room + 1);
-    const rejection = proposals.proposeConfChange(
-      ConfChangeType.AddNode,
-      4n,
-      context,
-      member.waiter("second"),
+    // Raft does not encode the change, so the pages of its context are never touched.
+    member.replica.driver.report((node) => Object.assign(node, { proposeConfChange: () => StepResult.Ok }));
+    const rejections = [room + 1, room].map((bytes) =>
+      proposals.proposeConfChange(ConfChangeType.AddNode, 4n, new Uint8Array(bytes), member.waiter("second")),
     );
-    expect(rejection).toBe(ErrRequestTooManyRequests);
+    expect(rejections).toEqual([ErrRequestTooManyRequests, undefined]);
   });
 
   test("ends a batch once it fills a WAL write", async () => {
@@ -88,7 +87,7 @@ describe("a leader's own decision", () => {
 
   test("is dropped when it steps down in the same term", async () => {
     const member = await holding();
-    while (member.replica.isLeader) member.replica.driver.tick(0);
+    for (const _ of roundsWhile(() => member.replica.isLeader)) member.replica.driver.tick(0);
     await turn();
     expect(member.outcomes).toEqual(["own: NoLeader"]);
   });

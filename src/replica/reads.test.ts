@@ -257,6 +257,8 @@ describe("LinearizableReads", () => {
     all.expire(1);
     all.onApplied(20);
     expect([kept.outcome, repeated.outcome, all.failedReads]).toEqual(["ready", "waiting", 0]);
+    all.onConfirmed(all.nextAttempt(1), 20, 20);
+    expect([repeated.outcome, all.failedReads]).toEqual(["ready", 0]);
   });
 
   test("counts a stall if a read times out in the same tick in which another one is abandoned", () => {

@@ -16,7 +16,7 @@ import {
   withStandbyMark,
 } from "#proto";
 import { confChangeEntry } from "#raft";
-import { turns } from "#testing";
+import { roundsWhile, turns } from "#testing";
 import { readApplied } from "./applied.js";
 import { DISK_BACKLOG_BYTES_MAX, READS_MAX } from "./limits.js";
 import { deferred } from "./testing/fakes.js";
@@ -182,7 +182,7 @@ describe("the only voter serves a read without Raft", () => {
     wal.isHung = true;
     replica.driver.report((node) => node.campaign());
     await turn();
-    while (!replica.isLeader) await wal.endSave(1);
+    for (const _ of roundsWhile(() => !replica.isLeader)) await wal.endSave(1);
     readable.push(replica.readableNow);
     await wal.endSave();
     expect([...readable, replica.readableNow]).toEqual([false, false, true]);
@@ -215,7 +215,7 @@ describe("requests are rejected", () => {
   test("if they require a leader, as soon as the leader steps down for lack of a quorum", async () => {
     const member = await leading();
     await member.read("read", true);
-    while (member.replica.isLeader) member.replica.driver.tick(0);
+    for (const _ of roundsWhile(() => member.replica.isLeader)) member.replica.driver.tick(0);
     await turn();
     expect(member.outcomes).toEqual(["read: NoLeader"]);
   });

@@ -2,9 +2,9 @@ import { describe, expect, test } from "vitest";
 import { SeededRandom, SILENT } from "#base";
 import { ConfState, Entry, EntryType, entrySize, HardState, MessageType, RaftMessage } from "#proto";
 import { MemoryLogStorage, RawNode, TERM_COMPACTED } from "#raft";
+import { recordingLogger } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { SpilledLog } from "./spilled-log.js";
-import { recordingLogger } from "./testing/fakes.js";
 
 const PATH = "/entries";
 /** Ten of each term, five to a block. */

@@ -4,9 +4,8 @@ import { expect, test, vi } from "vitest";
 import { type Bounds, defaultConfig, MEMORY_LIMIT_MIN, planMemory } from "#config";
 import { Pacer } from "#fairness";
 import { Entry, EntryType, type MemberId, MessageType, RaftMessage } from "#proto";
-import { ManualClock, turns } from "#testing";
+import { ManualClock, recordingLogger, roundsWhile, turns } from "#testing";
 import { CONGESTION_POLL_MS, REQUEST_TIMEOUT_MS } from "./limits.js";
-import { recordingLogger } from "./testing/fakes.js";
 import { WriteGate } from "./write-gate.js";
 
 function leader(bounds?: Bounds, floodLength = 100) {
@@ -149,7 +148,7 @@ test("a forwarded write is in flight until its entry is applied, and an idle dat
 test("a write that enters the gate does not overtake one that was released before it", async () => {
   const { node, log, gate, forward } = leader(undefined, 0);
   const messages: RaftMessage[] = [];
-  while (gate.gate.backlog.length === 0) messages.push(forward(2n, 50_000));
+  for (const _ of roundsWhile(() => gate.gate.backlog.length === 0)) messages.push(forward(2n, 50_000));
   gate.onApplied(node.last.index);
   messages.push(forward(2n, 10));
   await turns(1);
@@ -166,18 +165,21 @@ test.each<[string, (member: ReturnType<typeof leader>) => void]>([
       gate.tick(clock.now());
     },
   ],
-])("a congested leader has one timer, and keeps neither that nor its writes once it %s", (_, end) => {
-  const member = leader(undefined, 0);
-  const { clock, database, gate, forward } = member;
-  forward(2n, 10);
-  database.isCongested = true;
-  for (let i = 0; i < 2; i++) gate.onApplied(0);
-  expect(clock.pending).toBe(1);
-  end(member);
-  expect(gate.gate.inFlight).toBe(0);
-  clock.advance(CONGESTION_POLL_MS);
-  expect(clock.pending).toBe(0);
-});
+])(
+  "a congested leader has one timer, and once it %s, it drops its writes and does not renew its timer",
+  (_, end) => {
+    const member = leader(undefined, 0);
+    const { clock, database, gate, forward } = member;
+    forward(2n, 10);
+    database.isCongested = true;
+    for (let i = 0; i < 2; i++) gate.onApplied(0);
+    expect(clock.pending).toBe(1);
+    end(member);
+    expect(gate.gate.inFlight).toBe(0);
+    clock.advance(CONGESTION_POLL_MS);
+    expect(clock.pending).toBe(0);
+  },
+);
 
 test("a proposal that does not fit into the backlog is logged with its member, and one that times out is not", () => {
   const memory = { ...planMemory(MEMORY_LIMIT_MIN, 0), requestBytes: 100_000 };

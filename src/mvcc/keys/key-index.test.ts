@@ -432,7 +432,7 @@ test("revisions of a key must ascend", () => {
   expect(() => index.tombstone(index.find(key), 6, 0)).toThrow("does not exist");
 });
 
-test("a lookup reports a recreated key as a new generation, and a brief one only where its record is", () => {
+test("a recreated key has a new create revision and version, which a brief lookup leaves out", () => {
   const index = putAll(deleteAll(putAll(indexOf([1]), [1], 3), [1], 4), [1], 5);
   index.put(keyOf(1), index.find(keyOf(1)), 6, 2, 0n);
   const found = new KeyRevision();

@@ -11,6 +11,10 @@ import { TestLeases } from "./session.js";
 /** Puts of the keys k0 to k9. Each record has 20 bytes, and takes 22 in a response. */
 export const TEN_PUTS = Array.from({ length: 10 }, (_, i) => `put k${i} 12345678`);
 
+/** One revision that puts the keys from k100 on. Each takes 14 bytes in a response. */
+export const putsOf = (count: number): string =>
+  Array.from({ length: count }, (_, i) => `put k${100 + i}`).join("; ");
+
 /** Parses a transaction from one line, such as `if a version > 0; get a; del b; else get c`. */
 export function txnOf(text: string): TxnRequest {
   const [success, failure] = text.split(/(?:^|; )else /).map((branch) => branch.split("; ").filter(Boolean));

@@ -2,6 +2,7 @@
 // A put of a one-letter key without a value has a record of 11 bytes, and takes 15 in a response.
 
 import { SeededRandom, utf8 } from "#base";
+import { roundsWhile } from "#testing";
 import type { EventBatch } from "../watch/events.js";
 import { WatchHub, type WatchHubOptions } from "../watch/hub.js";
 import { WatchStream } from "../watch/stream.js";
@@ -57,7 +58,7 @@ export class TestHub {
   /** Reads all that is queued for a stream, in the backlogs, or in history. */
   read(stream: WatchStream): string[] {
     const responses = pullAll(stream);
-    while (stream.catchingUp || this.hub.hasBacklog) {
+    for (const _ of roundsWhile(() => stream.catchingUp || this.hub.hasBacklog, 100_000)) {
       this.hub.deliverStep(false);
       this.hub.syncStep(stream);
       responses.push(...pullAll(stream));

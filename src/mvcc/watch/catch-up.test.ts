@@ -198,10 +198,13 @@ function hubAfter(revisions: readonly Iterable<string>[], options = {}, valueByt
   return kit;
 }
 
+/** Where `stepsOf` gives up on a stream that makes no progress. */
+const STEPS_MAX = 100;
+
 /** Catches up, and returns the number of steps. */
 function stepsOf({ hub }: TestHub, stream: WatchStream, records?: number): number {
   let steps = 1;
-  while (hub.syncStep(stream, records) && steps < 100) steps++;
+  while (hub.syncStep(stream, records) && steps < STEPS_MAX) steps++;
   return steps;
 }
 
@@ -307,9 +310,9 @@ describe("a slice", () => {
 
 describe("a large revision", () => {
   test.each([
-    ["twice a slice's records to read, and then to route", 101, 1, 10, 11],
-    ["a record for each 16 ranges that it matches", 20, 16, 10, 2],
-  ])("takes a step for %s", (_title, events, ranges, records, steps) => {
+    ["is read, and then routed, in steps of twice a slice's records", 101, 1, 10, 11],
+    ["is charged one more record for each 16 ranges that an event matches", 20, 16, 10, 2],
+  ])("%s", (_title, events, ranges, records, steps) => {
     const kit = hubAfter([manyKeys(events)]);
     const [stream] = Array.from({ length: ranges }, (_, i) => kit.watch(`k-l${i}`, FROM_2));
     expect(stepsOf(kit, stream, records)).toBe(steps);
@@ -372,17 +375,28 @@ describe.each([
   test("waits for a collection", () => {
     const memory = new TestMemory(8 << 20, 8 << 20);
     const { kit, stream } = lagging(memory);
-    expect(stepsOf(kit, stream)).toBe(100);
+    expect(stepsOf(kit, stream)).toBe(STEPS_MAX);
     memory.collect();
     expect(kit.read(stream).filter((response) => response.endsWith(`4x${events}`))).toHaveLength(3);
   });
 
-  test("cancels its watchers after their earlier events if that is denied, but no others, and is reported once", () => {
-    const { kit, stream, onTooLarge } = lagging(new TestMemory(0));
-    const unaffected = kit.watch("k-l0", { startRevision: 3, noDelete: true });
-    expect(kit.read(stream)).toEqual(["3", "3", "3", "compacted 5", "compacted 5", "compacted 5"]);
-    expect([kit.read(unaffected), onTooLarge.mock.calls]).toEqual([["3"], [[4]]]);
-  });
+  test.each([
+    ["at once", 0],
+    ["after a collection", 1],
+  ])(
+    "cancels its watchers after their earlier events if that is denied %s, but no others, and is reported once",
+    (_when, garbageBytes) => {
+      const memory = new TestMemory(0, garbageBytes);
+      const { kit, stream, onTooLarge } = lagging(memory);
+      const unaffected = kit.watch("k-l0", { startRevision: 3, noDelete: true });
+      if (garbageBytes > 0) {
+        expect([stepsOf(kit, stream), onTooLarge.mock.calls]).toEqual([STEPS_MAX, []]);
+        memory.collect();
+      }
+      expect(kit.read(stream)).toEqual(["3", "3", "3", "compacted 5", "compacted 5", "compacted 5"]);
+      expect([kit.read(unaffected), onTooLarge.mock.calls]).toEqual([["3"], [[4]]]);
+    },
+  );
 });
 
 test("a watcher gets a revision whole and once, although another one is canceled in the middle of it", () => {

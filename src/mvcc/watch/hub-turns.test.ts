@@ -7,7 +7,7 @@ import { WatchStream } from "./stream.js";
 import { pullResponse } from "./testkit.js";
 
 const NOTIFY = { progressNotify: true };
-const panicOf = (message: string, fields: object) => expect.objectContaining({ message, fields });
+const panicMatching = (message: string, fields: object) => expect.objectContaining({ message, fields });
 
 test("the hub wants events only while a watcher is synced", () => {
   const kit = new TestHub();
@@ -42,11 +42,11 @@ test("a revision that is repeated, or a snapshot that goes back, stops the membe
   const kit = new TestHub();
   kit.put("k");
   expect(() => kit.hub.onEvents({ revision: 2, events: [] })).toThrow(
-    panicOf("watch hub was told of a revision out of turn", { revision: 2, current: 2 }),
+    panicMatching("watch hub was told of a revision out of turn", { revision: 2, current: 2 }),
   );
   kit.store.currentRevision = 1;
   expect(() => kit.hub.requeueAll()).toThrow(
-    panicOf("snapshot is older than what watchers have seen", { current: 1, before: 2 }),
+    panicMatching("snapshot is older than what watchers have seen", { current: 1, before: 2 }),
   );
 });
 

@@ -1,17 +1,8 @@
-// Stand-ins for the database and the logger, which record what a replica does to them.
+// A stand-in for the database, which records what a replica does to it.
 
-import { type Logger, SILENT } from "#base";
 import type { RevisionLog } from "#proto";
 import type { StorageBackend } from "#storage";
 import { MemoryBuckets } from "#testing";
-
-/** Returns a logger, and the lines that it has received as level, message and fields. */
-export function recordingLogger(): { logger: Logger; lines: unknown[][] } {
-  const lines: unknown[][] = [];
-  const info: Logger["info"] = (...line) => void lines.push(["info", ...line]);
-  const warn: Logger["warn"] = (...line) => void lines.push(["warn", ...line]);
-  return { logger: { ...SILENT, info, warn }, lines };
-}
 
 /** A promise that the test resolves. */
 export function deferred(): { promise: Promise<void>; resolve: () => void } {

@@ -17,7 +17,7 @@ import {
   type WriteResult,
 } from "#proto";
 import { LeafCache, MemoryDisk, Snapshotter } from "#storage";
-import { ManualClock } from "#testing";
+import { ManualClock, recordingLogger } from "#testing";
 import { writeAppliedIndex, writeAppliedTerm, writeConfState } from "../applied.js";
 import type { Origin } from "../origin.js";
 import type { Links, StateMachine } from "../ports.js";
@@ -26,7 +26,7 @@ import { Replica } from "../replica.js";
 import { ReplicaStatistics } from "../statistics.js";
 import { environmentOf, HeldLog, requestOf, turn } from "../testkit.js";
 import { OutcomeCallbacks } from "../waiters.js";
-import { FakeBackend, recordingLogger } from "./fakes.js";
+import { FakeBackend } from "./fakes.js";
 
 export interface Start {
   readonly localId?: MemberId;
