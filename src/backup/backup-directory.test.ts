@@ -5,9 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { DataReserve } from "#storage";
+import { testDirectory } from "#testing";
 import { BackupDirectory, tryToLoad } from "./backup-directory.js";
 import { encodingOf } from "./store/index.js";
-import { imageOf, nameAt, testDirectory } from "./testkit.js";
+import { imageOf, nameAt } from "./testkit.js";
 
 const SIZE = 4096;
 

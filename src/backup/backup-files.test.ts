@@ -3,9 +3,10 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { testDirectory } from "#testing";
 import { MemoryStore } from "../sim/recovery/memory-store.js";
 import { backupOf, backupsIn, isCopy, listBackupsIn, lookalikeOf, madeAtOf, stemOf } from "./backup-files.js";
-import { nameAt, testDirectory } from "./testkit.js";
+import { nameAt } from "./testkit.js";
 
 const STEM = "etcd-cdf818194e3a8c32-20261220T021731Z";
 const FACTS = { clusterId: "cdf818194e3a8c32", madeAt: Date.parse("2026-12-20T02:17:31Z"), bytes: 7 };

@@ -10,13 +10,13 @@ import type { EtcdConfig } from "#config";
 import { Entry, EntryType, ErrTimeout, Operation, type RpcError } from "#proto";
 import { type Server, Timeline } from "#server";
 import { MemoryDisk } from "#storage";
-import { freePort, ManualClock, turns, until } from "#testing";
+import { freePort, ManualClock, testDirectory, turns, until } from "#testing";
 import { MemoryStore } from "../sim/recovery/memory-store.js";
 import { backupName, backupOf } from "./backup-files.js";
 import { Backups } from "./backups.js";
 import { backupLabelPath, labelsOf } from "./labels.js";
 import type { Chunks } from "./store/index.js";
-import { historyOf, idOf, imageOf, recordingLogger, testDirectory } from "./testkit.js";
+import { historyOf, idOf, imageOf, recordingLogger } from "./testkit.js";
 
 const START_MS = Date.UTC(2026, 0, 1);
 const URL = "s3://bucket/etcd";
@@ -129,7 +129,7 @@ class Member {
 
   /** Adds a backup that another member has saved. */
   add(seconds: number, letter = "a"): void {
-    const backup = nameAt(seconds);
+    const backup = nameAtSecond(seconds);
     this.files.set(backup, new Uint8Array(7));
     this.files.set(backupLabelPath({ backup, id: idOf(letter), spanMs: 0, nonce: "1" }), new Uint8Array(0));
   }
@@ -181,7 +181,7 @@ class Member {
   }
 }
 
-const nameAt = (seconds: number): string => backupName("c", START_MS + seconds * 1000);
+const nameAtSecond = (seconds: number): string => backupName("c", START_MS + seconds * 1000);
 
 let member: Member;
 let clock: Clock;
@@ -227,7 +227,7 @@ describe("the schedule", () => {
     member.start();
     await clock.runTo(0);
     expect(labelsOf([...member.files.keys()]).backups).toMatchObject([
-      { backup: nameAt(0), id: idOf("a"), index: 2 },
+      { backup: nameAtSecond(0), id: idOf("a"), index: 2 },
     ]);
   });
 
@@ -375,7 +375,7 @@ describe("a failure", () => {
         vi
           .spyOn(member.bucket, "write")
           .mockImplementation(async (name) => member.files.set(`${name}~`, utf8("")).size),
-      `the server accepted ${nameAt(0)}, but does not list it; some servers do that if the prefix contains // or ./`,
+      `the server accepted ${nameAtSecond(0)}, but does not list it; some servers do that if the prefix contains // or ./`,
     ],
   ])("%s is counted and reported with the remedy", async (_, cause, error) => {
     cause();
@@ -400,7 +400,7 @@ describe("a failure", () => {
   });
 
   test("to confirm the state keeps an upgraded member from comparing earlier backups with it", async () => {
-    member.files.set(nameAt(-10), new Uint8Array(7));
+    member.files.set(nameAtSecond(-10), new Uint8Array(7));
     member.history.isUpgraded = true;
     member.hasLeader = false;
     const read = vi.spyOn(member.bucket, "read");
@@ -473,7 +473,7 @@ describe("with --backup-continuous", () => {
   const CONTINUOUS = { backupContinuous: true };
   const bases = (): string[] => [...member.files.keys()].filter((name) => name.endsWith(".ref"));
   const baseAt = (seconds: number): string =>
-    `${ARCHIVE}/base-1-1-${START_MS + seconds * 1000}-${nameAt(seconds)}.ref`;
+    `${ARCHIVE}/base-1-1-${START_MS + seconds * 1000}-${nameAtSecond(seconds)}.ref`;
 
   test("a backup becomes a base, and the archive extends the restorable time", async () => {
     const backups = member.start(CONTINUOUS);
@@ -555,9 +555,9 @@ describe("in a directory", () => {
       backupCompression: "gzip",
     });
     for (const seconds of [0, 30]) await checkAt(seconds);
-    rmSync(join(backupDir, `${nameAt(0)}.gz`));
+    rmSync(join(backupDir, `${nameAtSecond(0)}.gz`));
     await checkAt(60);
-    expect(readdirSync(backupDir).sort()).toEqual([".histories", `${nameAt(60)}.gz`]);
+    expect(readdirSync(backupDir).sort()).toEqual([".histories", `${nameAtSecond(60)}.gz`]);
   });
 
   test.each(["dataDir", "walDir"])(

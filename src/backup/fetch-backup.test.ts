@@ -6,8 +6,9 @@ import { gzipSync } from "node:zlib";
 import { beforeEach, expect, test } from "vitest";
 import { OfflineError } from "#offline";
 import { CorruptImageError } from "#storage";
+import { testDirectory } from "#testing";
 import { fetchBackup, splitSource, withSnapshotFile } from "./fetch-backup.js";
-import { testDirectory, withHash } from "./testkit.js";
+import { withHash } from "./testkit.js";
 
 /** Like a bbolt file, it begins with the number of page 0, and consists of whole pages. */
 const DATABASE = Buffer.alloc(4096).fill("page", 8);

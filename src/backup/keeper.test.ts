@@ -492,7 +492,13 @@ describe("a survey", () => {
         message: "keeping backups that are not provably this cluster's",
         location: "memory",
         count: 102,
-        names: [OWN_ARCHIVE, ...minutes.slice(2).reverse().map(nameAt)].join(" "),
+        names: [
+          OWN_ARCHIVE,
+          ...minutes
+            .slice(2)
+            .reverse()
+            .map((minute) => nameAt(minute)),
+        ].join(" "),
         remedy:
           "if this cluster has lost its data, restore it from them; otherwise move or delete them once no cluster needs them",
       },
@@ -532,7 +538,7 @@ describe("pruning", () => {
     const tried: string[] = [];
     store.faultOf = (operation, name) =>
       operation === "delete" && tried.push(name) > 0 ? "fail" : undefined;
-    expect([await keeper.prune(), tried]).toEqual([0, [4, 3, 2].map(nameAt)]);
+    expect([await keeper.prune(), tried]).toEqual([0, [4, 3, 2].map((minute) => nameAt(minute))]);
   });
 
   test("warns again of a failure only after it has deleted a backup in between", async () => {

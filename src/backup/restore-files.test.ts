@@ -11,17 +11,10 @@ import { compactedRevisionOf, metaNumber, OfflineError, readDatabase } from "#of
 import { type BucketName, EntryType, messageBytes, rpcpb, withStandbyMark } from "#proto";
 import { ownerOf } from "#server";
 import { CommittedReader, type DatabaseChanges, metadataOfWal, NodeDisk, validSnapshots } from "#storage";
+import { openDescriptors, testDirectory } from "#testing";
 import { segmentPath } from "./archive/names.js";
 import { checkRevision, type RestoreOptions, restoreBackup } from "./restore.js";
-import {
-  databaseWith,
-  nameAt,
-  openFilesIn,
-  recordingLogger,
-  testDirectory,
-  useSmallWal,
-  withHash,
-} from "./testkit.js";
+import { databaseWith, nameAt, recordingLogger, useSmallWal, withHash } from "./testkit.js";
 
 const CLUSTER_ID = 0xef37ad9dc622a7c4n;
 const IDS = [0x8211f1d0f64f3269n, 0x91bc3c398fb3c146n, 0xfd422379fda50e48n];
@@ -229,7 +222,7 @@ test("a bump only warns of higher revisions if the other members of this restore
 
 test.runIf(process.platform === "linux")("a restore leaves no file open", async () => {
   await restore();
-  expect(openFilesIn(root)).toEqual([]);
+  expect(openDescriptors(root)).toEqual([]);
 });
 
 // biome-ignore format: a table, one case a line

@@ -3,8 +3,8 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { testDirectory } from "#testing";
 import { checkRestorable, whileMarked } from "./restore-mark.js";
-import { testDirectory } from "./testkit.js";
 
 const LEFTOVER = "member.tmp-0123abcd";
 

@@ -2,9 +2,6 @@
 // a number of minutes since 1970, and a history is a hexadecimal letter.
 
 import { createHash } from "node:crypto";
-import { mkdtempSync, readdirSync, readlinkSync, realpathSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { onTestFinished, vi } from "vitest";
 import { type Logger, SILENT } from "#base";
 import type { History } from "#cluster";
@@ -17,7 +14,7 @@ import type { ArchiveDirectory, Holdings, Owner } from "./ownership.js";
 export const MINUTE = 60_000;
 
 export const idOf = (letter: string): string => letter.repeat(16);
-export const nameAt = (minute: number): string => backupName("c", minute * MINUTE);
+export const nameAt = (minute: number, clusterId = "c"): string => backupName(clusterId, minute * MINUTE);
 export const stemAt = (minute: number): string => stemOf(nameAt(minute));
 /** Returns the name of a directory of the archive that is named after a history. */
 export const directoryOf = (letter: string): string => `000001-new-${letter.repeat(8)}`;
@@ -27,9 +24,14 @@ export function historyOf(letter: string, cause: History["cause"] = "bootstrap",
   return { id: idOf(letter), cause, createdMs: 0, ancestors: [...ancestors].map(idOf) };
 }
 
-/** Returns the path of a backup's label. Without a letter, it records that the cluster had no history ID. */
+/** Returns the path of a backup's label. Without an ID, it records that the cluster had none. */
+export function labelOf(backup: string, id?: string, index?: number, nonce = "1"): string {
+  return backupLabelPath({ backup, id, spanMs: 0, nonce, index });
+}
+
+/** Like `labelOf`, for the backup of a minute and the history of a letter. */
 export function labelAt(minute: number, letter?: string, index?: number, nonce = "1"): string {
-  return backupLabelPath({ backup: nameAt(minute), id: letter && idOf(letter), spanMs: 0, nonce, index });
+  return labelOf(nameAt(minute), letter && idOf(letter), index, nonce);
 }
 
 /** @param paths those of the backups, oldest first, and of the labels */
@@ -66,27 +68,6 @@ export function recordingLogger(): Logger & { readonly lines: Record<string, unk
   const at = (level: string) => (message: string, fields?: object) =>
     void lines.push({ level, message, ...fields });
   return { ...SILENT, lines, info: at("info"), warn: at("warn") };
-}
-
-/** Creates a directory that is removed when the test ends. */
-export function testDirectory(): string {
-  const root = mkdtempSync(join(tmpdir(), "etcd-backup-test-"));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
-  return root;
-}
-
-/** Returns the files in a directory that this process has open. It needs Linux. */
-export function openFilesIn(directory: string): string[] {
-  const targetOf = (fd: string): string => {
-    try {
-      return readlinkSync(`/proc/self/fd/${fd}`);
-    } catch {
-      return ""; // It has been closed since the listing.
-    }
-  };
-  return readdirSync("/proc/self/fd")
-    .map(targetOf)
-    .filter((path) => path.startsWith(realpathSync(directory)));
 }
 
 /** Until the test ends, a new WAL gets small segments. Filling one of the usual size is most of a restore's time. */

@@ -7,9 +7,10 @@ import { gzipSync } from "node:zlib";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { utf8 } from "#base";
 import { Operation } from "#proto";
+import { testDirectory } from "#testing";
 import { Recording } from "./replay/testkit.js";
 import { DirectoryStore } from "./store/directory-store.js";
-import { databaseWith, nameAt, testDirectory, useSmallWal, withHash } from "./testkit.js";
+import { databaseWith, nameAt, useSmallWal, withHash } from "./testkit.js";
 import { verifyLocation, verifySnapshot } from "./verify.js";
 
 let location: string;

@@ -86,19 +86,30 @@ test("a member that no longer keeps entries has to take them from Raft's log aga
   expect(committedEntries).toHaveBeenLastCalledWith(6, 8, 1e6);
 });
 
+const orPending = (result: Promise<unknown>): Promise<unknown> =>
+  Promise.race([result, turns(1).then(() => "pending")]);
+
 test.each<[string, boolean, (read: Read) => void, boolean]>([
   ["succeeds with a linearizable read", true, (read) => read.onReady(), true],
   ["fails with that read", true, (read) => read.onFailed(ErrTimeout), false],
-  ["fails after 500 ms without a response", true, () => {}, false],
   ["is not tried without a leader", false, (read) => read.onReady(), false],
 ])("a confirmation %s", async (_, hasLeader, respond, isConfirmed) => {
-  const { clock, log, replica } = memberOf();
+  const { log, replica } = memberOf();
   replica.hasLeader = hasLeader;
   replica.read.mockImplementation(respond);
+  expect(await orPending(log.confirm())).toBe(isConfirmed);
+});
+
+test("a confirmation fails after 500 ms without a response", async () => {
+  const { clock, log, replica } = memberOf();
+  replica.hasLeader = true;
+  replica.read.mockImplementation(() => {});
   const confirming = log.confirm();
   await turns(1);
-  clock.advance(500);
-  expect(await confirming).toBe(isConfirmed);
+  clock.advance(499);
+  expect(await orPending(confirming)).toBe("pending");
+  clock.advance(1);
+  expect(await orPending(confirming)).toBe(false);
 });
 
 test("the request that changes nothing is a listing of the alarms", () => {
@@ -114,8 +125,10 @@ test("an announcement is published for the peers, and theirs have 300 ms to arri
   tasks.askPeerStatus.mockResolvedValueOnce({ lastSegment: "theirs" }).mockReturnValue(new Promise(() => {}));
   const answers = Promise.all(["10", "30"].map((id) => log.announcementOf(id)));
   await turns(1);
-  clock.advance(300);
-  expect(await answers).toEqual(["theirs", undefined]);
+  clock.advance(299);
+  expect(await orPending(answers)).toBe("pending");
+  clock.advance(1);
+  expect(await orPending(answers)).toEqual(["theirs", undefined]);
   expect(tasks.askPeerStatus.mock.calls).toEqual([[0x10n], [0x30n]]);
 });
 

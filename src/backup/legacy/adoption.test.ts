@@ -9,7 +9,7 @@ import { BACKGROUND_CLOCK, SILENT, utf8 } from "#base";
 import { writeRevisionKey } from "#proto";
 import { HISTORY_KEY, historyBytes, type Server } from "#server";
 import { NodeDisk, rewriteDatabase } from "#storage";
-import { ManualClock } from "#testing";
+import { ManualClock, testDirectory } from "#testing";
 import { MemoryStore } from "../../sim/recovery/memory-store.js";
 import { backupName, backupOf, stemOf } from "../backup-files.js";
 import { backupLabelPath, labelsOf } from "../labels.js";
@@ -17,22 +17,14 @@ import { BucketStore } from "../store/bucket-store.js";
 import { DirectoryStore } from "../store/directory-store.js";
 import { BackupFileError, type BackupStore } from "../store/index.js";
 import { FakeBucket, httpError } from "../store/testkit.js";
-import {
-  archiveOf,
-  databaseWith,
-  directoryOf,
-  historyOf,
-  holdingsOf,
-  recordingLogger,
-  testDirectory,
-} from "../testkit.js";
+import { archiveOf, databaseWith, directoryOf, historyOf, holdingsOf, recordingLogger } from "../testkit.js";
 import { Adoption, verdictsOf } from "./adoption.js";
 import { contradicts, sampleOf, sampleOfStream } from "./sample.js";
 
-const nameAt = (second: number): string => backupName("c", second * 1000);
-const stemAt = (second: number): string => stemOf(nameAt(second));
+const nameAtSecond = (second: number): string => backupName("c", second * 1000);
+const stemAt = (second: number): string => stemOf(nameAtSecond(second));
 const label = (second: number, id?: string): string =>
-  backupLabelPath({ backup: nameAt(second), id, spanMs: 1, nonce: "1" });
+  backupLabelPath({ backup: nameAtSecond(second), id, spanMs: 1, nonce: "1" });
 
 const history = { id: "a".repeat(16), ancestors: [], cause: "upgrade", createdMs: 5000 };
 const owner = { clusterId: "c", history, written: new Set<string>(), followed: new Set<string>() };
@@ -49,9 +41,15 @@ test.each([
   ["the archive has another log", [], { old: "foreign" }, "3 9", "old"],
   ["an earlier process has found other data", [`.histories/diverged-c-${stemAt(2)}`], {}, "3 9", ""],
 ] as const)("the files that are adopted if %s", (_, paths, contents, adopted, foreign) => {
-  const bases = [1, 2].map((at) => ({ path: "", name: nameAt(at), index: at, revision: at, timeMs: at }));
+  const bases = [1, 2].map((at) => ({
+    path: "",
+    name: nameAtSecond(at),
+    index: at,
+    revision: at,
+    timeMs: at,
+  }));
   const holdings = {
-    backups: [1, 2, 3, 9].map((at) => backupOf(nameAt(at), 1000)!),
+    backups: [1, 2, 3, 9].map((at) => backupOf(nameAtSecond(at), 1000)!),
     unrecognized: [],
     directories: [{ name: "old", bases, tip: undefined }],
     labels: labelsOf(paths),
@@ -120,7 +118,7 @@ test.each([
   ],
 ])("a backup in a bucket %s", async (_, status, rounds) => {
   const bucket = new FakeBucket();
-  for (const n of [1, 2]) bucket.objects.set(nameAt(n), readFileSync(await databaseOf(1, n)));
+  for (const n of [1, 2]) bucket.objects.set(nameAtSecond(n), readFileSync(await databaseOf(1, n)));
   const server = {
     history: { isUpgraded: true, current: null },
     state: { store: { currentRevision: 2, compactedRevision: 0 } },
@@ -135,7 +133,7 @@ test.each([
     clock: BACKGROUND_CLOCK,
     logger: SILENT,
   });
-  const backups = [1, 2].map((at) => backupOf(nameAt(at), 1000)!);
+  const backups = [1, 2].map((at) => backupOf(nameAtSecond(at), 1000)!);
   const holdings = { backups, unrecognized: [], directories: [], labels: labelsOf([]) };
   const { deliver } = bucket;
   bucket.deliver = () => {
@@ -148,7 +146,7 @@ test.each([
 });
 
 test("a backup that records the lack of an ID is adopted, unless it is dated after the cluster got one", () => {
-  const holdings = holdingsOf([nameAt(5), label(5)]);
+  const holdings = holdingsOf([nameAtSecond(5), label(5)]);
   for (const one of [owner, { ...owner, history: null }])
     expect([...verdictsOf(holdings, one, new Map()).adopted]).toEqual([stemAt(5)]);
 });
@@ -207,10 +205,10 @@ describe("an upgraded member", () => {
 
   test("reads each unlabeled backup once, after a confirmation, unless it is encrypted", async () => {
     const [plain, compressed, encrypted, labeled] = [
-      nameAt(1),
-      `${nameAt(2)}.gz`,
-      `${nameAt(3)}.age`,
-      nameAt(4),
+      nameAtSecond(1),
+      `${nameAtSecond(2)}.gz`,
+      `${nameAtSecond(3)}.age`,
+      nameAtSecond(4),
     ];
     const store = new MemoryStore(
       new Map([
@@ -231,13 +229,13 @@ describe("an upgraded member", () => {
   test("is the only kind that adopts anything", async () => {
     const { judge, facts } = memberOn(new MemoryStore());
     facts.isUpgraded = false;
-    expect(await judge([`${nameAt(1)}.age`])).toEqual({ adopted: [], foreign: [] });
+    expect(await judge([`${nameAtSecond(1)}.age`])).toEqual({ adopted: [], foreign: [] });
   });
 
   test("compares nothing while it installs a snapshot", async () => {
-    const { judge, timeline } = memberOn(new MemoryStore(new Map([[nameAt(1), await holding("own")]])));
+    const { judge, timeline } = memberOn(new MemoryStore(new Map([[nameAtSecond(1), await holding("own")]])));
     timeline.mark = () => undefined;
-    await expect(judge([nameAt(1)])).rejects.toThrow("the member is installing a snapshot");
+    await expect(judge([nameAtSecond(1)])).rejects.toThrow("the member is installing a snapshot");
   });
 
   test.each([
@@ -259,7 +257,7 @@ describe("an upgraded member", () => {
     const store = Object.assign(new MemoryStore(), { localPath: () => path });
     const cause = Object.assign(new Error("denied"), { code: "EACCES" });
     store.faultOf = () => Promise.reject(new BackupFileError("file", "it is denied", cause));
-    const [name, { judge, lines }] = [`${nameAt(1)}.gz`, memberOn(store)];
+    const [name, { judge, lines }] = [`${nameAtSecond(1)}.gz`, memberOn(store)];
     await judge([name]);
     expect((await judge([name])).adopted.includes(stemAt(1))).toBe(path === undefined);
     expect(lines).toEqual(
@@ -275,17 +273,20 @@ describe("an upgraded member", () => {
         key: utf8(HISTORY_KEY),
         value: historyBytes(historyOf(letter)),
       } as const;
-      writeFileSync(join(root, nameAt(i)), await databaseWith([utf8("own")], { entries: [entry] }));
+      writeFileSync(join(root, nameAtSecond(i)), await databaseWith([utf8("own")], { entries: [entry] }));
     }
     const { judge, lines } = memberOn(new DirectoryStore(root));
-    expect(await judge([0, 1, 2].map(nameAt))).toEqual({ adopted: [stemAt(0), "old"], foreign: [stemAt(1)] });
-    expect(lines).toMatchObject([{ message: "keeping a backup that cannot be read", name: nameAt(2) }]);
+    expect(await judge([0, 1, 2].map(nameAtSecond))).toEqual({
+      adopted: [stemAt(0), "old"],
+      foreign: [stemAt(1)],
+    });
+    expect(lines).toMatchObject([{ message: "keeping a backup that cannot be read", name: nameAtSecond(2) }]);
   });
 
   test("does not wait for a local file once it stops", async () => {
     const root = testDirectory();
     const { judge, adoption } = memberOn(new DirectoryStore(root));
     adoption.close();
-    await expect(judge([nameAt(1)])).rejects.toThrow(`the access to ${root} was canceled`);
+    await expect(judge([nameAtSecond(1)])).rejects.toThrow(`the access to ${root} was canceled`);
   });
 });

@@ -1,11 +1,10 @@
 // Tests what a recovery and a restore conclude from the responses of the other members.
 
-import { once } from "node:events";
-import { createServer } from "node:http";
-import type { AddressInfo, Socket } from "node:net";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { History } from "#cluster";
+import { PeerHttpClient } from "#peer";
 import type { HistoryRecord } from "#server";
+import { turns } from "#testing";
 import { historyOf } from "../testkit.js";
 import { type AskPeers, askPeers, runningMembers, withPeerClient } from "./ask-peers.js";
 
@@ -108,19 +107,17 @@ test.each<[string, History | null, History | null, object]>([
   expect(await askPeers(peer, { ...OWN, history: own }, [MEMBER])).toEqual([{ member: MEMBER, ...expected }]);
 });
 
-test("the connections to the peers are closed once they have been asked", async () => {
-  const server = createServer({ keepAliveTimeout: 0 }, (_, response) => response.writeHead(404).end());
-  onTestFinished(() => void server.close());
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const closed = new Promise((resolve) =>
-    server.on("connection", (socket: Socket) => socket.on("close", resolve)),
-  );
-  const peerUrls = [`http://127.0.0.1:${(server.address() as AddressInfo).port}`];
-  expect(
-    await withPeerClient(
-      () => ({}),
-      (ask) => ask.autoJoinReport(peerUrls),
-    ),
-  ).toEqual({ state: "unsupported" });
-  await closed;
+test.each<[string, () => Promise<string>]>([
+  ["succeeded", async () => "outcome"],
+  ["failed", () => Promise.reject(new Error("outcome"))],
+])("the connections to the peers are closed once the questions have %s", async (_, end) => {
+  const close = vi.spyOn(PeerHttpClient.prototype, "close");
+  onTestFinished(() => close.mockRestore());
+  const use = async (): Promise<string> => {
+    await turns(1);
+    expect(close).not.toHaveBeenCalled();
+    return end();
+  };
+  const outcome = await withPeerClient(() => ({}), use).catch((error: Error) => error.message);
+  expect([outcome, close.mock.calls.length]).toEqual(["outcome", 1]);
 });

@@ -5,34 +5,15 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { testDirectory } from "#testing";
 import { basePath } from "../archive/names.js";
 import { backupName } from "../backup-files.js";
 import { backupLabelPath, historyLabelPath } from "../labels.js";
 import { loadIdentities } from "../store/index.js";
+import { MINUTE, nameAt } from "../testkit.js";
 import { checkBump } from "./check-bump.js";
-import {
-  addNames,
-  NO_HASH_TEXT,
-  newDirectory,
-  orMessage,
-  overwrite,
-  record,
-  stripHash,
-} from "./testing/locations.js";
-import {
-  A,
-  archive,
-  B,
-  backupAt,
-  C,
-  ID_A,
-  ID_B,
-  ID_C,
-  inventoryWith,
-  labeled,
-  MINUTE,
-  origin,
-} from "./testing/names.js";
+import { addNames, NO_HASH_TEXT, orMessage, overwrite, record, stripHash } from "./testing/locations.js";
+import { A, archive, B, C, ID_A, ID_B, ID_C, inventoryWith, labeled, origin } from "./testing/names.js";
 import { Recording } from "./testkit.js";
 
 type Bump = Parameters<typeof checkBump>[0];
@@ -140,7 +121,7 @@ async function outcomeOf(file: string, request: Partial<Bump>, listed?: string[]
 /** Checks a restore of the backup of minute 1 beside other files, by their names alone. */
 function outcomeBeside(names: string[], request: Partial<Bump> = {}, nowMs = 1e9): Promise<unknown[]> {
   const now = vi.spyOn(Date, "now").mockReturnValue(nowMs);
-  const outcome = outcomeOf(`memory/${backupAt(1)}`, request, [backupAt(1), ...names]);
+  const outcome = outcomeOf(`memory/${nameAt(1)}`, request, [nameAt(1), ...names]);
   return outcome.finally(() => now.mockRestore());
 }
 
@@ -151,7 +132,7 @@ function problem(seen: number | string, amount: number, bumped = 150): string {
   );
 }
 
-const RESTORED = [labeled(backupAt(1), ID_A)[1], origin(ID_B, "restore", [ID_A])];
+const RESTORED = [labeled(nameAt(1), ID_A)[1], origin(ID_B, "restore", [ID_A])];
 const UPGRADED = [...archive(C, [400], "", "d"), origin(ID_C, "upgrade", [], "d")];
 
 // biome-ignore format: a table, one case a line
@@ -163,9 +144,9 @@ test.each<[string, string[], Partial<Bump>, unknown[]]>([
   ["only a warning for a cluster that may be unrelated", UPGRADED, {}, [50, `${problem(400, 350)}, unless cluster d has other clients`]],
   ["an error if that cluster has the new cluster's ID", UPGRADED, { newClusterId: "d" }, [problem(400, 350)]],
   ["an error if it has the backup's cluster ID", [...archive(C, [400]), origin(ID_C, "upgrade")], { newClusterId: "e" }, [problem(400, 350)]],
-  ["an error if it shares the backup's history", [...UPGRADED, labeled(backupAt(1), ID_C)[1]], {}, [problem(400, 350)]],
+  ["an error if it shares the backup's history", [...UPGRADED, labeled(nameAt(1), ID_C)[1]], {}, [problem(400, 350)]],
   ["an error if no label shows its origin", archive(C, [400], "", "d"), {}, [problem(400, 350)]],
-  ["a warning for a backup in an unknown format", [`${backupAt(9)}.zst`], {}, [50, `--bump-revision is not checked against ${backupAt(9)}.zst: it is in an unknown format`]],
+  ["a warning for a backup in an unknown format", [`${nameAt(9)}.zst`], {}, [50, `--bump-revision is not checked against ${nameAt(9)}.zst: it is in an unknown format`]],
 ])("the check of an amount gives %s", async (_, names, request, expected) => {
   expect(await outcomeBeside(names, request)).toEqual(expected);
 });
@@ -202,24 +183,24 @@ test.each([
 
 test.each([
   ["has another name", "s3://bucket/snapshot.db"],
-  ["is not listed", `s3://bucket/${backupAt(2)}`],
+  ["is not listed", `s3://bucket/${nameAt(2)}`],
 ])("a file that %s is not compared with the backups beside it", async (_, file) => {
-  expect(await outcomeOf(file, {}, [backupAt(1), ...OTHERS])).toEqual([50]);
+  expect(await outcomeOf(file, {}, [nameAt(1), ...OTHERS])).toEqual([50]);
 });
 
 test("a symbolic link is checked as the backup that it stands for, unlike a copy", async () => {
-  const [location, elsewhere] = [newDirectory(), newDirectory()];
-  addNames(location, backupAt(1), "copy.db", ...OTHERS);
-  symlinkSync(join(location, backupAt(1)), join(elsewhere, "latest.db"));
+  const [location, elsewhere] = [testDirectory(), testDirectory()];
+  addNames(location, nameAt(1), "copy.db", ...OTHERS);
+  symlinkSync(join(location, nameAt(1)), join(elsewhere, "latest.db"));
   expect(await outcomeOf(join(elsewhere, "latest.db"), {})).toEqual([problem(200, 150)]);
   expect(await outcomeOf(join(location, "copy.db"), {})).toEqual([50]);
 });
 
 test.each([
   ["a file", "latest.db", (file: string) => `the location of ${file}`],
-  ["a location", backupAt(1), dirname],
+  ["a location", nameAt(1), dirname],
 ])("%s that cannot be examined only causes a warning", async (_, name, evidenceOf) => {
-  const file = join(newDirectory(), "missing", name);
+  const file = join(testDirectory(), "missing", name);
   const warning = `--bump-revision is not checked against ${evidenceOf(file)}: `;
   expect(await outcomeOf(file, {})).toEqual([50, expect.stringContaining(warning)]);
 });
@@ -257,7 +238,7 @@ test("later backups that are encrypted are read with the private keys of the res
   const { location } = await record("put put lone", { recipient });
   const identities = await loadIdentities([overwrite(location, "key", identity)]);
   const request = { revision: 1, bumpRevision: 1, identities };
-  expect(await outcomeOf(overwrite(location, backupAt(0)), request)).toEqual([
+  expect(await outcomeOf(overwrite(location, nameAt(0)), request)).toEqual([
     expect.stringContaining("clients have seen revision 3:"),
   ]);
 });

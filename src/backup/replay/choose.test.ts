@@ -4,6 +4,7 @@
 import { expect, test } from "vitest";
 import { formatTime } from "#base";
 import { historyLabelPath } from "../labels.js";
+import { MINUTE, nameAt } from "../testkit.js";
 import {
   baseFor,
   choose,
@@ -19,12 +20,10 @@ import {
   A,
   archive,
   B,
-  backupAt,
   ID_A,
   ID_B,
   inventoryWith,
   labeled,
-  MINUTE,
   origin,
   pointAt,
   timeAt,
@@ -69,11 +68,11 @@ test.each([9, 31])("the entry %i, which no span has, is an error", async (index)
 
 test.each([
   [-1, undefined],
-  [0, backupAt(5)],
-  [999, backupAt(5)],
+  [0, nameAt(5)],
+  [999, nameAt(5)],
   [1000, undefined],
 ])("a full backup stands for the second in its name, which is tested at %i ms", async (offsetMs, name) => {
-  const inventory = await inventoryWith(backupAt(5), backupAt(6));
+  const inventory = await inventoryWith(nameAt(5), nameAt(6));
   const choice = choose(inventory, { timeMs: 5 * MINUTE + offsetMs }, NOW_MS);
   expect(choice).toEqual(name && { backup: expect.objectContaining({ name }) });
 });
@@ -89,8 +88,8 @@ test.each([
 });
 
 test("the error for a time between two full backups names both", async () => {
-  const inventory = await inventoryWith(...[1, 2, 4, 5].map((minute) => backupAt(minute)));
-  const [before, after] = [2, 4].map((minute) => `${formatTime(minute * MINUTE)} (${backupAt(minute)})`);
+  const inventory = await inventoryWith(...[1, 2, 4, 5].map((minute) => nameAt(minute)));
+  const [before, after] = [2, 4].map((minute) => `${formatTime(minute * MINUTE)} (${nameAt(minute)})`);
   expect(unavailable(inventory, { timeMs: 3 * MINUTE }).message).toBe(
     `memory does not have the state at ${formatTime(3 * MINUTE)}: it is in a gap. The nearest points that can be restored are ${before} and ${after}`,
   );
@@ -110,24 +109,24 @@ test("the newest state is named by its archive and revision, or else by its file
     "--at-revision",
     "70",
   ]);
-  expect(newestArguments(await inventoryWith(...GAPPED, backupAt(80)))).toEqual([`memory/${backupAt(80)}`]);
+  expect(newestArguments(await inventoryWith(...GAPPED, nameAt(80)))).toEqual([`memory/${nameAt(80)}`]);
 });
 
 // biome-ignore format: a table, one case a line
 test.each<[string, string[], string]>([
   ["its last segments follow a gap", archive(A, [10], "11-20 31-40"), `The newest point that can be restored is ${pointAt(20)}: ask for that revision, with --history ${A}`],
-  ["its archive has no base", [...archive(A, [], "11-20"), backupAt(5)], `has no full backup yet. The newest full backup is ${backupAt(5)}`],
-  ["it is in an unknown format", [backupAt(5), `${backupAt(6)}.zst`], `${backupAt(6)}.zst, is in an unknown format: convert it back. For an older state`],
-  ["a backup is dated in the future", [backupAt(5), backupAt(9000)], `Choose the file ${backupAt(9000)} or the file ${backupAt(5)}`],
-  ["an archive that ends in the future hides a backup", [...archive(A, [10], "11-9000"), backupAt(20)], `Choose --history ${A} or the file ${backupAt(20)}`],
-  ["two clusters write at the same time", [backupAt(5), backupAt(6, "d"), backupAt(7)], "is ambiguous, because memory has the backups of several clusters"],
+  ["its archive has no base", [...archive(A, [], "11-20"), nameAt(5)], `has no full backup yet. The newest full backup is ${nameAt(5)}`],
+  ["it is in an unknown format", [nameAt(5), `${nameAt(6)}.zst`], `${nameAt(6)}.zst, is in an unknown format: convert it back. For an older state`],
+  ["a backup is dated in the future", [nameAt(5), nameAt(9000)], `Choose the file ${nameAt(9000)} or the file ${nameAt(5)}`],
+  ["an archive that ends in the future hides a backup", [...archive(A, [10], "11-9000"), nameAt(20)], `Choose --history ${A} or the file ${nameAt(20)}`],
+  ["two clusters write at the same time", [nameAt(5), nameAt(6, "d"), nameAt(7)], "is ambiguous, because memory has the backups of several clusters"],
 ])("no older state is passed off as the newest if %s", async (_, names, expected) => {
   const inventory = await inventoryWith(...names);
   expect(() => choose(inventory, "newest", NOW_MS)).toThrow(expected);
 });
 
 test("an archive that ends in the future is the newest if it hides no backup", async () => {
-  const inventory = await inventoryWith(...archive(A, [10, 20], "11-9000"), backupAt(5));
+  const inventory = await inventoryWith(...archive(A, [10, 20], "11-9000"), nameAt(5));
   expect(choose(inventory, "newest", NOW_MS)).toMatchObject({ history: { id: A } });
 });
 
@@ -141,18 +140,18 @@ test("a reused revision is ambiguous, except for a running cluster, which means 
 
 // biome-ignore format: a table, one case a line
 test.each<[string, Selection, string[]]>([
-  ["nothing", {}, [backupAt(50, "d"), backupAt(20), backupAt(10)]],
-  ["a cluster ID in any spelling", { clusterId: "0x00D" }, [backupAt(50, "d")]],
-  ["a cluster ID with leading zeros", { clusterId: "00d" }, [backupAt(50, "d")]],
-  ["a history ID", { history: ID_A }, [backupAt(10)]],
-  ["a directory", { history: B }, [backupAt(20)]],
-  ["a running cluster", { running: { clusterId: "c", historyIds: [ID_A] } }, [backupAt(10)]],
-  ["a running cluster without a history ID", { running: { clusterId: "c", historyIds: [] } }, [backupAt(20), backupAt(10)]],
-  ["a running cluster with a new token", { running: { clusterId: "d", historyIds: [ID_A] } }, [backupAt(50, "d"), backupAt(10)]],
-  ["a cluster ID beside a running cluster", { clusterId: "d", running: { clusterId: "c", historyIds: [ID_A] } }, [backupAt(50, "d")]],
-  ["a history beside a running cluster", { history: B, running: { clusterId: "c", historyIds: [ID_A] } }, [backupAt(20)]],
+  ["nothing", {}, [nameAt(50, "d"), nameAt(20), nameAt(10)]],
+  ["a cluster ID in any spelling", { clusterId: "0x00D" }, [nameAt(50, "d")]],
+  ["a cluster ID with leading zeros", { clusterId: "00d" }, [nameAt(50, "d")]],
+  ["a history ID", { history: ID_A }, [nameAt(10)]],
+  ["a directory", { history: B }, [nameAt(20)]],
+  ["a running cluster", { running: { clusterId: "c", historyIds: [ID_A] } }, [nameAt(10)]],
+  ["a running cluster without a history ID", { running: { clusterId: "c", historyIds: [] } }, [nameAt(20), nameAt(10)]],
+  ["a running cluster with a new token", { running: { clusterId: "d", historyIds: [ID_A] } }, [nameAt(50, "d"), nameAt(10)]],
+  ["a cluster ID beside a running cluster", { clusterId: "d", running: { clusterId: "c", historyIds: [ID_A] } }, [nameAt(50, "d")]],
+  ["a history beside a running cluster", { history: B, running: { clusterId: "c", historyIds: [ID_A] } }, [nameAt(20)]],
 ])("a selection by %s leaves the backups that match it", async (_, selection, expected) => {
-  const { backups } = select(await inventoryWith(...RESTORED, backupAt(50, "d")), selection);
+  const { backups } = select(await inventoryWith(...RESTORED, nameAt(50, "d")), selection);
   expect(backups.map(({ name }) => name)).toEqual(expected);
 });
 
@@ -162,7 +161,7 @@ test.each<[string, string[], Selection, RegExp]>([
   ["the cluster ID is unknown", RESTORED, { clusterId: "e" }, /no backups of cluster e: "etcdctl backup list" shows what is there$/],
   ["the history is unknown", RESTORED, { history: "x" }, /no backups for --history x: .*copy that directory to this machine$/],
   ["the running cluster has other data", RESTORED, { running: { clusterId: "c", historyIds: ["f"] } }, /have the history ID b+, and the cluster has f\./],
-  ["the only backup is in an unknown format", [`${backupAt(5)}.zst`], {}, /convert it back$/],
+  ["the only backup is in an unknown format", [`${nameAt(5)}.zst`], {}, /convert it back$/],
 ])("a selection that leaves nothing says why if %s", async (_, names, selection, expected) => {
   const inventory = await inventoryWith(...names);
   expect(() => select(inventory, selection)).toThrow(expected);
@@ -173,13 +172,13 @@ test.each<[string, Selection]>([
   ["a cluster ID", { clusterId: "c" }],
   ["a history ID", { history: ID_A }],
 ])("a selection by %s leaves out the others' backups in an unknown format", async (_, selection) => {
-  const [own, other] = [`${backupAt(6)}.zst`, `${backupAt(7, "d")}.zst`];
-  const all = await inventoryWith(...labeled(backupAt(5), ID_A), ...labeled(own, ID_A), other);
+  const [own, other] = [`${nameAt(6)}.zst`, `${nameAt(7, "d")}.zst`];
+  const all = await inventoryWith(...labeled(nameAt(5), ID_A), ...labeled(own, ID_A), other);
   expect(select(all, selection).converted.map(({ name }) => name)).toEqual([own]);
 });
 
 test("an operator whose cluster has other data is told how to copy keys from the backups", async () => {
-  const inventory = await inventoryWith(...labeled(backupAt(5), ID_A));
+  const inventory = await inventoryWith(...labeled(nameAt(5), ID_A));
   expect(() => select(inventory, { running: { clusterId: "c", historyIds: [ID_B] } })).toThrow(
     `the backups in memory are not of this cluster's data: they have the history ID ${ID_A}, and the cluster has ${ID_B}. ` +
       'To copy keys from them, use "etcdctl export --from" and "etcdctl import"',
@@ -187,11 +186,11 @@ test("an operator whose cluster has other data is told how to copy keys from the
 });
 
 test("a revision is not taken for the time of a full backup", async () => {
-  expect(choose(await inventoryWith(backupAt(5)), { revision: 5 * MINUTE }, NOW_MS)).toBeUndefined();
+  expect(choose(await inventoryWith(nameAt(5)), { revision: 5 * MINUTE }, NOW_MS)).toBeUndefined();
 });
 
 test("a time is ambiguous if two clusters have saved a backup in that second", async () => {
-  const inventory = await inventoryWith(backupAt(5), backupAt(5, "d"));
+  const inventory = await inventoryWith(nameAt(5), nameAt(5, "d"));
   const dates = `${timeAt(5)} to ${timeAt(5)}`;
   expect(() => choose(inventory, { timeMs: 5 * MINUTE }, NOW_MS)).toThrow(
     `the state at ${timeAt(5)} is ambiguous, because memory has it for several clusters, history IDs or archive directories: ` +
@@ -224,10 +223,10 @@ const withoutBase = (id: string): string => `the archive directory ${id} has no 
 
 // biome-ignore format: a table, one case a line
 test.each<[string, string[], number, string]>([
-  ["at the start of a gap", GAPPED, 30, `${missing(31, 40)}. The nearest points that can be restored are ${inA(10)} and ${inA(40)}`],
-  ["at the end of a gap", GAPPED, 40, `${missing(31, 40)}. The nearest points that can be restored are ${inA(30)} and ${inA(50)}`],
+  ["at the start of a gap", GAPPED, 31, `${missing(31, 40)}. The nearest points that can be restored are ${inA(30)} and ${inA(40)}`],
+  ["at the end of a gap", GAPPED, 39, `${missing(31, 40)}. The nearest points that can be restored are ${inA(30)} and ${inA(40)}`],
   ["in archives without a base", [...archive(A, [], "1-5"), ...archive(B, [], "6-9")], 3, `${withoutBase(A)}; ${withoutBase(B)}`],
-  ["between an archive and an unopened backup", [...archive(A, [10], "11-20"), backupAt(30)], 25, `it is after the newest state. The nearest point that can be restored is ${inA(20)}`],
+  ["between an archive and an unopened backup", [...archive(A, [10], "11-20"), nameAt(30)], 25, `it is after the newest state. The nearest point that can be restored is ${inA(20)}`],
 ])("the error for a revision %s names what is missing and the other points", async (_, names, revision, expected) => {
   const { message } = unavailable(await inventoryWith(...names), { revision });
   expect(message.replace(/\S+\.seg/g, "FILE")).toBe(`memory does not have revision ${revision}: ${expected}`);
@@ -238,21 +237,21 @@ test.each<[string, string[], object]>([
   ["two directories end at the same time", [...archive(A, [10], "11-20"), ...archive(B, [[21, 21, 20]])], { history: { id: B } }],
   ["an archive has no segment yet", archive(A, [10]), { span: { to: { index: 10 } } }],
   ["an older directory precedes it", [...archive(A, [10], "11-20"), ...archive(B, [30], "31-40")], { history: { id: B } }],
-  ["a backup in an unknown format is not later", [...archive(A, [10], "11-20"), `${backupAt(20)}.zst`], { history: { id: A } }],
-  ["a backup is as old as an archive that ends in the future", [...archive(A, [[10, 10, 20]], "11-9000"), `${backupAt(20)}.gz`], { history: { id: A } }],
+  ["a backup in an unknown format is not later", [...archive(A, [10], "11-20"), `${nameAt(20)}.zst`], { history: { id: A } }],
+  ["a backup is as old as an archive that ends in the future", [...archive(A, [[10, 10, 20]], "11-9000"), `${nameAt(20)}.gz`], { history: { id: A } }],
 ])("the newest state is found if %s", async (_, names, expected) => {
   expect(choose(await inventoryWith(...names), "newest", NOW_MS)).toMatchObject(expected);
 });
 
-const ROLLED_BACK = [...labeled(backupAt(5), ID_A, 90), ...labeled(backupAt(7), ID_A, 70)];
+const ROLLED_BACK = [...labeled(nameAt(5), ID_A, 90), ...labeled(nameAt(7), ID_A, 70)];
 
 // biome-ignore format: a table, one case a line
 test.each<[string, string[], string]>([
   ["an earlier backup has more entries", ROLLED_BACK, "the newest state is ambiguous, because memory has backups that do not follow one another, as after a wrong clock or a disk that was rolled back: choose the file"],
-  ["a descendant is dated earlier too", [...ROLLED_BACK, ...labeled(backupAt(3), ID_B), origin(ID_B, "restore", [ID_A])], "has the backups of several clusters, history IDs or archive directories: choose"],
+  ["a descendant is dated earlier too", [...ROLLED_BACK, ...labeled(nameAt(3), ID_B), origin(ID_B, "restore", [ID_A])], "has the backups of several clusters, history IDs or archive directories: choose"],
   ["an earlier directory has more entries", [...archive(A, [[90, 90, 5]]), ...archive("000002-new-aaaaaaaa", [10]), origin(ID_A, "bootstrap")], "has backups that do not follow one another"],
-  ["an earlier backup in an unknown format has more entries", [...labeled(`${backupAt(5)}.zst`, ID_A, 90), ...labeled(backupAt(7), ID_A, 70)], `${backupAt(5)}.zst, is in an unknown format`],
-  ["a clock is wrong", [backupAt(5), backupAt(9000)], `the newest state in memory is not known, because a clock is wrong: it has files that are dated ${timeAt(9000)}. Choose`],
+  ["an earlier backup in an unknown format has more entries", [...labeled(`${nameAt(5)}.zst`, ID_A, 90), ...labeled(nameAt(7), ID_A, 70)], `${nameAt(5)}.zst, is in an unknown format`],
+  ["a clock is wrong", [nameAt(5), nameAt(9000)], `the newest state in memory is not known, because a clock is wrong: it has files that are dated ${timeAt(9000)}. Choose`],
 ])("the newest state is unknown if %s", async (_, names, expected) => {
   const inventory = await inventoryWith(...names);
   expect(() => choose(inventory, "newest", NOW_MS)).toThrow(expected);

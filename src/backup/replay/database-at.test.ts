@@ -8,13 +8,14 @@ import { SILENT, utf8 } from "#base";
 import type { History } from "#cluster";
 import { readDatabase } from "#offline";
 import { Operation } from "#proto";
+import { testDirectory } from "#testing";
 import { historyLabelPath } from "../labels.js";
+import { nameAt } from "../testkit.js";
 import { withDatabaseAt } from "./database-at.js";
 import {
   addNames,
   compress,
   NO_HASH_TEXT,
-  newDirectory,
   newRecording,
   orMessage,
   overwrite,
@@ -22,7 +23,7 @@ import {
   secondAt,
   stripHash,
 } from "./testing/locations.js";
-import { A, archive, B, backupAt, ID_A, ID_B, ID_C, labeled, origin } from "./testing/names.js";
+import { A, archive, B, ID_A, ID_B, ID_C, labeled, origin } from "./testing/names.js";
 import type { RestorePoint } from "./types.js";
 
 type Request = Parameters<typeof withDatabaseAt>[0];
@@ -38,7 +39,7 @@ interface Used {
 
 /** Returns the point, what the callback was given, and the warnings. No temporary file may remain. */
 async function restore(snapshotPath: string, request: Partial<Request> = {}) {
-  const scratchParent = newDirectory();
+  const scratchParent = testDirectory();
   const warnings: unknown[][] = [];
   const logger = { ...SILENT, warn: (...line: unknown[]) => void warnings.push(line) };
   const defaults = {
@@ -164,7 +165,7 @@ test.each<[string, string, string[], object | undefined]>([
 
 // biome-ignore format: a table, one case a line
 test.each<[string, string[], string]>([
-  ["its history ID, if no other directory has that", [...archive("000000-new-00000000", [0]), ...labeled(backupAt(9), ID_A)], ID_A],
+  ["its history ID, if no other directory has that", [...archive("000000-new-00000000", [0]), ...labeled(nameAt(9), ID_A)], ID_A],
   ["its directory, if another has the same history ID", archive("000002-gap-aaaaaaaa", [9]), A],
 ])("an archive is pinned by %s", async (_, names, expected) => {
   const { location } = await record("put begin");

@@ -7,11 +7,12 @@ import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { EMPTY_BYTES, utf8, utf8Text } from "#base";
 import { Entry, EntryType, Operation } from "#proto";
+import { HAS_PROC, openDescriptors, testDirectory } from "#testing";
 import { FullBackup } from "./full-backup.js";
 import { RelevantKeys } from "./relevant-keys.js";
 import { Replayer } from "./replayer.js";
 import { Scratch } from "./scratch.js";
-import { HAS_PROC, newDirectory, openFilesIn, overwrite, record } from "./testing/locations.js";
+import { overwrite, record } from "./testing/locations.js";
 import { Recording } from "./testkit.js";
 
 let root: string;
@@ -93,7 +94,7 @@ test("a backup has the index, the term and the revisions of its database", async
 });
 
 test("no log contradicts a backup that does not record its term", async () => {
-  const recording = await Recording.open(newDirectory(), 1);
+  const recording = await Recording.open(testDirectory(), 1);
   recording.term = 0;
   recording.elect();
   await recording.begin();
@@ -107,7 +108,7 @@ test("no log contradicts a backup that does not record its term", async () => {
 });
 
 test("the decoded copy of a compressed backup exists until it is discarded", async () => {
-  const file = overwrite(newDirectory(), "backup.db.gz", gzipSync(readFileSync(backup.path)));
+  const file = overwrite(testDirectory(), "backup.db.gz", gzipSync(readFileSync(backup.path)));
   const opened = await FullBackup.open(file, scratch, [], "required");
   expect([opened.source, existsSync(opened.path)]).toEqual([file, true]);
   opened.discard();
@@ -116,10 +117,10 @@ test("the decoded copy of a compressed backup exists until it is discarded", asy
 });
 
 test("a decoded copy that is no database is deleted, and the error names only the source", async () => {
-  const parent = newDirectory();
+  const parent = testDirectory();
   const own = new Scratch(parent);
   onTestFinished(own.close);
-  const file = overwrite(newDirectory(), "backup.db.gz", gzipSync("no database"));
+  const file = overwrite(testDirectory(), "backup.db.gz", gzipSync("no database"));
   await expect(FullBackup.open(file, own, [], "ignored")).rejects.toThrow(
     `cannot use the backup ${file}: database image ${file} is damaged at byte 0: no valid meta page`,
   );
@@ -127,7 +128,7 @@ test("a decoded copy that is no database is deleted, and the error names only th
 });
 
 test("the error for a wrong SHA-256 does not list the bytes of the hashes", async () => {
-  const file = overwrite(newDirectory(), "backup.db", readFileSync(backup.path).fill(1, 100, 200));
+  const file = overwrite(testDirectory(), "backup.db", readFileSync(backup.path).fill(1, 100, 200));
   await expect(FullBackup.open(file, scratch, [], "required")).rejects.toMatchObject({
     message: `cannot use the backup ${file}: it is corrupt, because its SHA-256 does not match`,
   });
@@ -135,7 +136,7 @@ test("the error for a wrong SHA-256 does not list the bytes of the hashes", asyn
 
 test.runIf(HAS_PROC)("no file stays open after a copy", async () => {
   await backup.copyTo(scratch.path(), 5, undefined);
-  expect(openFilesIn(root)).toEqual([]);
+  expect(openDescriptors(root)).toEqual([]);
 });
 
 test("a missing file is reported with the code of the system's error", async () => {

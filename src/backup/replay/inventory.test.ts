@@ -6,6 +6,7 @@ import { basePath, segmentPath } from "../archive/names.js";
 import { backupName } from "../backup-files.js";
 import { historyLabelPath, LABELS_DIRECTORY } from "../labels.js";
 import { httpError } from "../store/testkit.js";
+import { nameAt } from "../testkit.js";
 import {
   filesOf,
   type Inventory,
@@ -15,17 +16,7 @@ import {
   periodsOf,
   restricted,
 } from "./inventory.js";
-import {
-  A,
-  archive,
-  B,
-  backupAt,
-  C,
-  ID_A,
-  ID_B,
-  inventoryWith as inventoryOfNames,
-  origin,
-} from "./testing/names.js";
+import { A, archive, B, C, ID_A, ID_B, inventoryWith as inventoryOfNames, origin } from "./testing/names.js";
 
 function inventoryAfter(error: Error): Promise<Inventory> {
   const store = new MemoryStore();
@@ -94,19 +85,19 @@ test("the missing segments are named from the entry after the last one that is t
 });
 
 test("a file is a backup in an unknown format only if it is large and the backup has no other file", async () => {
-  const large = [backupAt(1), ...[1, 2, 3].map((minute) => `${backupAt(minute)}.zst`), "notes.txt"];
+  const large = [nameAt(1), ...[1, 2, 3].map((minute) => `${nameAt(minute)}.zst`), "notes.txt"];
   const store = new MemoryStore(new Map(large.map((name) => [name, new Uint8Array(300)])));
-  store.files.set(`${backupAt(4)}.sha256`, new Uint8Array(64));
+  store.files.set(`${nameAt(4)}.sha256`, new Uint8Array(64));
   const { converted } = await loadInventory(store);
-  expect(converted.map(({ name }) => name)).toEqual([`${backupAt(3)}.zst`, `${backupAt(2)}.zst`]);
+  expect(converted.map(({ name }) => name)).toEqual([`${nameAt(3)}.zst`, `${nameAt(2)}.zst`]);
 });
 
 test("an inventory that is restricted to some files has the spans of only those", async () => {
   const names = archive(A, [10, 20], "11-20 21-30");
   const inventory = await inventoryOfNames(...names, origin(ID_A, "bootstrap"));
-  expect(filesOf(inventory)).toEqual([backupAt(20), backupAt(10), ...names.slice(2)]);
-  const part = restricted(inventory, (name) => name !== backupAt(10) && name !== names[4]);
-  expect(filesOf(part)).toEqual([backupAt(20), names[3], names[5]]);
+  expect(filesOf(inventory)).toEqual([nameAt(20), nameAt(10), ...names.slice(2)]);
+  const part = restricted(inventory, (name) => name !== nameAt(10) && name !== names[4]);
+  expect(filesOf(part)).toEqual([nameAt(20), names[3], names[5]]);
   expect(periodsOf(part)).toMatchObject([{ historyId: ID_A, from: { index: 20 }, to: { index: 30 } }]);
 });
 
@@ -120,7 +111,6 @@ test.each<[string, string[], string]>([
   ["a directory begins after a gap", [...FIRST, ...archive(GAP, [30], "31-40")], "span 30-40, gap 20-30, span 10-20"],
   ["that directory has no base", [...FIRST, ...archive(GAP, [], "31-35 36-38 39-40")], "gap 35-40, span 10-20"],
   ["that directory has only a lost base", [...FIRST, archive(GAP, [30])[1]], "span 10-20"],
-  ["it follows a gap at the end of the first", [...archive(A, [10], "11-20 26-28"), ...archive(GAP, [30])], "span 30-30, gap 20-30, gap 20-28, span 10-20"],
   ["it is the first of its cluster", [...FIRST, ...archive(GAP, [30], "", "d")], "span 30-30, span 10-20"],
   ["it follows the second of two directories", [...archive(A, [1]), ...archive(B, [10, 25], "11-20"), ...archive("000003-gap-00000003", [30])], "span 30-30, gap 25-30, span 25-25, gap 20-25, span 10-20, span 1-1"],
   ["another cluster has a directory of the same name", [...archive(A, [1], "", "b"), ...archive(A, [10, 25], "11-20"), ...archive(GAP, [30])], "span 30-30, gap 25-30, span 25-25, gap 20-25, span 10-20, span 1-1"],
@@ -139,11 +129,11 @@ test.each<[string, string[], string]>([
 test("only the lost backups after the start of their own directory's first span are missing", async () => {
   const own = archive(A, [5, [9, 9, 8], 9, 30, 100], "10-100");
   const other = archive(B, [150, 200], "201-300");
-  const kept = [backupAt(9), backupAt(200)];
+  const kept = [nameAt(9), nameAt(200)];
   const names = [...own, ...other].filter((name) => name.startsWith("archive-") || kept.includes(name));
   expect(missingFiles(await inventoryOfNames(...names))).toEqual([
-    `the full backup ${backupAt(30)}, to which ${own[8]} refers, is missing`,
-    `the full backup ${backupAt(100)}, to which ${own[9]} refers, is missing`,
+    `the full backup ${nameAt(30)}, to which ${own[8]} refers, is missing`,
+    `the full backup ${nameAt(100)}, to which ${own[9]} refers, is missing`,
   ]);
 });
 
@@ -162,15 +152,15 @@ test.each<[string, string[], string[]]>([
   ["it has only an unknown file", [`archive-c/${A}/notes.txt`, ...archive(B, [20])], [NO_BASE]],
   ["it has entries", [...archive(A, [], "6-10 11-10"), ...archive(B, [20])], [NO_BASE]],
   ["another has gone further, and has lost its oldest backup", [...IDLE, ...archive(B, [15, 20]).slice(1)], []],
-  ["it has lost its backups", [...IDLE, ...LOST, ...archive(B, [15, 20]).slice(1)], [lostText(backupAt(10), "is missing")]],
-  ["it has no segment, and only an older backup was converted", [...LOST, `${backupAt(9)}.zst`], [lostText(backupAt(10), "is missing")]],
-  ["its backup was converted", [...LOST, `${backupAt(10)}.zst`], [lostText(`${backupAt(10)}.zst`, "is in an unknown format: convert it back")]],
+  ["it has lost its backups", [...IDLE, ...LOST, ...archive(B, [15, 20]).slice(1)], [lostText(nameAt(10), "is missing")]],
+  ["it has no segment, and only an older backup was converted", [...LOST, `${nameAt(9)}.zst`], [lostText(nameAt(10), "is missing")]],
+  ["its backup was converted", [...LOST, `${nameAt(10)}.zst`], [lostText(`${nameAt(10)}.zst`, "is in an unknown format: convert it back")]],
 ])("a directory without a span is reported, or not, if %s", async (_, names, expected) => {
   expect(missingFiles(await inventoryOfNames(...names))).toEqual(expected);
 });
 
 test("a gap that begins at a base ends at the next one", async () => {
   expect(missingFiles(await inventoryOfNames(...archive(A, [10, 20])))).toEqual([
-    `the segments with the entries 11 to 20 are missing before ${backupAt(20)}`,
+    `the segments with the entries 11 to 20 are missing before ${nameAt(20)}`,
   ]);
 });

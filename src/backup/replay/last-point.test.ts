@@ -2,9 +2,10 @@
 
 import { expect, test } from "vitest";
 import { ArchiveError } from "../archive/index.js";
+import { nameAt } from "../testkit.js";
 import { lastPointText } from "./last-point.js";
 import { BadBackupError } from "./segment-reader.js";
-import { A, backupAt, ID_A, ID_B, inventoryWith, labeled, origin, timeAt } from "./testing/names.js";
+import { A, ID_A, ID_B, inventoryWith, labeled, origin, timeAt } from "./testing/names.js";
 import { archiveOf } from "./testing/segments.js";
 
 const START = "The last point before it that can be restored is";
@@ -22,14 +23,14 @@ async function filesWith(failed: string, error: Error, ...script: string[]) {
 
 // biome-ignore format: a table, one case a line
 test.each<[string, string[], number | undefined]>([
-  ["the one before it, and no later one", [1, 2, 9].flatMap((minute) => labeled(backupAt(minute), ID_A)), 2],
-  ["one of its parent", [...labeled(backupAt(2), ID_B), origin(ID_A, "restore", [ID_B])], 2],
-  ["none of an unrelated history", [...labeled(backupAt(1), ID_A), ...labeled(backupAt(2), ID_B)], 1],
-  ["none of another cluster", [backupAt(2, "d")], undefined],
+  ["the one before it, and no later one", [1, 2, 9].flatMap((minute) => labeled(nameAt(minute), ID_A)), 2],
+  ["one of its parent", [...labeled(nameAt(2), ID_B), origin(ID_A, "restore", [ID_B])], 2],
+  ["none of an unrelated history", [...labeled(nameAt(1), ID_A), ...labeled(nameAt(2), ID_B)], 1],
+  ["none of another cluster", [nameAt(2, "d")], undefined],
 ])("a corrupt backup is replaced by %s", async (_, names, minute) => {
-  const inventory = await inventoryWith(...labeled(backupAt(5), ID_A), ...names);
-  const text = await lastPointText(await filesWith(backupAt(5), CORRUPT), inventory, backupAt(5), CORRUPT);
-  expect(text).toBe(minute && `${START} revision 7 at ${timeAt(minute)}: name the file /backups/${backupAt(minute)}`);
+  const inventory = await inventoryWith(...labeled(nameAt(5), ID_A), ...names);
+  const text = await lastPointText(await filesWith(nameAt(5), CORRUPT), inventory, nameAt(5), CORRUPT);
+  expect(text).toBe(minute && `${START} revision 7 at ${timeAt(minute)}: name the file /backups/${nameAt(minute)}`);
 });
 
 // biome-ignore format: a table, one case a line
@@ -53,9 +54,9 @@ test("the point is the base itself if the intact segments have no later mark", a
 });
 
 test.each([
-  ["a backup", backupAt(0), "put@1"],
+  ["a backup", nameAt(0), "put@1"],
   ["a segment", "", "put@1 unavailable"],
 ])("the search ends if the location fails at %s", async (_, failed, script) => {
   const files = await filesWith(failed, new Error("the destination is unavailable"), script);
-  await expect(lastPointText(files, files.inventory, backupAt(0), CORRUPT)).rejects.toThrow("is unavailable");
+  await expect(lastPointText(files, files.inventory, nameAt(0), CORRUPT)).rejects.toThrow("is unavailable");
 });

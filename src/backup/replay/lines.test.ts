@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import type { History } from "../archive/index.js";
 import { stemOf } from "../backup-files.js";
 import { divergedLabelPath, labelsOf, NO_LABELS } from "../labels.js";
+import { MINUTE, nameAt } from "../testkit.js";
 import type { Inventory } from "./inventory.js";
 import {
   areDistinct,
@@ -22,13 +23,11 @@ import {
 import {
   A,
   archive as archiveNames,
-  backupAt,
   ID_A,
   ID_B,
   ID_C,
   inventoryWith,
   labeled,
-  MINUTE,
   origin,
 } from "./testing/names.js";
 import type { RestorePoint } from "./types.js";
@@ -103,7 +102,7 @@ const DIVERGED = { hasDiverged: true };
 const TIME = { timeMs: 0 };
 
 const backupOf = (minute: number, clusterId = "c") => ({
-  name: backupAt(minute, clusterId),
+  name: nameAt(minute, clusterId),
   clusterId,
   madeAt: minute * MINUTE,
   bytes: 1,
@@ -123,8 +122,8 @@ test("a label marks one directory or backup of one cluster as diverged", async (
   const inventory = await inventoryWith(
     ...archiveNames(A, [10]),
     ...archiveNames(A, [10], "", "d"),
-    ...[20, 30].map((minute) => backupAt(minute)),
-    ...[A, stemOf(backupAt(20))].map((name) => divergedLabelPath("c", name)),
+    ...[20, 30].map((minute) => nameAt(minute)),
+    ...[A, stemOf(nameAt(20))].map((name) => divergedLabelPath("c", name)),
   );
   expect(linesOf(inventory).map(({ hasDiverged }) => hasDiverged)).toEqual([true, false, false, true]);
 });
@@ -144,7 +143,7 @@ test.each<[(number | undefined)[], number[][]]>([
     [[3, 2], [1]],
   ],
 ])("backups with the indexes %j form lines in which no index falls", async (indexes, expected) => {
-  const names = indexes.flatMap((index, i) => labeled(backupAt(i + 1), ID_A, index));
+  const names = indexes.flatMap((index, i) => labeled(nameAt(i + 1), ID_A, index));
   const lines = linesOf(await inventoryWith(...names));
   expect(lines.map(({ backups }) => backups.map(({ madeAt }) => madeAt / MINUTE))).toEqual(expected);
 });
@@ -198,39 +197,39 @@ test.each<[string, boolean, RestorePoint, Line, Line, Line[]]>([
   expect(rivals.includes(other)).toBe(expected);
 });
 
-const BASES = [1, 2, 3].map((index) => ({ path: "", name: backupAt(index), index, revision: 1, timeMs: 0 }));
+const BASES = [1, 2, 3].map((index) => ({ path: "", name: nameAt(index), index, revision: 1, timeMs: 0 }));
 const WITH_BASES = { history: { ...archive(1, 1), bases: BASES } };
 
 // biome-ignore format: a table, one case a line
 test.each<[string, boolean, Partial<Line>, Partial<Line>, string[]]>([
-  ["its newest base is labelled as having none", true, WITH_BASES, OWN, labeled(backupAt(3), undefined)],
-  ["only an older base is", false, WITH_BASES, OWN, labeled(backupAt(2), undefined)],
-  ["its labels name two IDs", false, WITH_BASES, OWN, [ID_A, ID_B].flatMap((id) => labeled(backupAt(3), id))],
-  ["it has got an ID since", false, { ...WITH_BASES, ...CHILD }, OWN, labeled(backupAt(3), undefined)],
-  ["it has no base", false, ARCHIVED, OWN, labeled(backupAt(3), undefined)],
-  ["the earlier line has none either", false, WITH_BASES, {}, labeled(backupAt(3), undefined)],
-])("whether an archive is rivalled for its lack of a history ID if %s: %s", (_, expected, own, earlier, labels) => {
+  ["its newest base is labelled as having none", true, WITH_BASES, OWN, labeled(nameAt(3), undefined)],
+  ["only an older base is", false, WITH_BASES, OWN, labeled(nameAt(2), undefined)],
+  ["its labels name two IDs", false, WITH_BASES, OWN, [ID_A, ID_B].flatMap((id) => labeled(nameAt(3), id))],
+  ["it has got an ID since", false, { ...WITH_BASES, ...CHILD }, OWN, labeled(nameAt(3), undefined)],
+  ["it has no base", false, ARCHIVED, OWN, labeled(nameAt(3), undefined)],
+  ["the earlier line has none either", false, WITH_BASES, {}, labeled(nameAt(3), undefined)],
+])("an earlier line may rival an archive without a history ID: if %s, that is %s", (_, expected, own, earlier, labels) => {
   expect(isRivalForNewest(lineAt(1, earlier), lineAt(2, own), labelsOf(labels))).toBe(expected);
 });
 
 // biome-ignore format: a table, one case a line
 test.each<[string, boolean, string[]]>([
-  ["an earlier relative", true, [...labeled(backupAt(5), ID_B), origin(ID_B, "restore", [ID_A])]],
-  ["a later cluster without a history ID", true, [backupAt(20, "d")]],
-  ["a later cluster in an unknown format", true, [`${backupAt(20, "d")}.zst`]],
-  ["a later history that began with existing data", true, [...labeled(backupAt(20), ID_B), origin(ID_B, "upgrade")]],
-  ["a later history that began empty", false, [...labeled(backupAt(20), ID_B), origin(ID_B, "bootstrap")]],
-  ["a later history of unknown descent", false, labeled(backupAt(20), ID_B)],
-  ["an earlier cluster without a history ID", false, [backupAt(5, "d")]],
-  ["a cluster that ran at the same time", false, [backupAt(10, "d")]],
+  ["an earlier relative", true, [...labeled(nameAt(5), ID_B), origin(ID_B, "restore", [ID_A])]],
+  ["a later cluster without a history ID", true, [nameAt(20, "d")]],
+  ["a later cluster in an unknown format", true, [`${nameAt(20, "d")}.zst`]],
+  ["a later history that began with existing data", true, [...labeled(nameAt(20), ID_B), origin(ID_B, "upgrade")]],
+  ["a later history that began empty", false, [...labeled(nameAt(20), ID_B), origin(ID_B, "bootstrap")]],
+  ["a later history of unknown descent", false, labeled(nameAt(20), ID_B)],
+  ["an earlier cluster without a history ID", false, [nameAt(5, "d")]],
+  ["a cluster that ran at the same time", false, [nameAt(10, "d")]],
 ])("whether %s may share the clients of a backup: %s", async (_, expected, names) => {
-  const inventory = await inventoryWith(...labeled(backupAt(10), ID_A), ...names);
-  const found = successorsOf(inventory, backupAt(10)).map(({ backups }) => backups[0].name);
-  expect(new Set(found)).toEqual(new Set(expected ? [backupAt(10), names[0]] : [backupAt(10)]));
+  const inventory = await inventoryWith(...labeled(nameAt(10), ID_A), ...names);
+  const found = successorsOf(inventory, nameAt(10)).map(({ backups }) => backups[0].name);
+  expect(new Set(found)).toEqual(new Set(expected ? [nameAt(10), names[0]] : [nameAt(10)]));
 });
 
 test("a backup without a history ID shares the clients of its own line", async () => {
-  expect(successorsOf(await inventoryWith(backupAt(10)), backupAt(10))).toHaveLength(1);
+  expect(successorsOf(await inventoryWith(nameAt(10)), nameAt(10))).toHaveLength(1);
 });
 
 test.each([
@@ -260,12 +259,12 @@ test("each line is offered by the simplest argument that selects only it", () =>
   expect(choicesText(lines).split(" or ")).toEqual([
     `--cluster-id d (cluster d, ${dates})`,
     `--history ${A} (cluster c, ${dates}, up to revision 8)`,
-    `the file ${backupAt(30)} (cluster c, ${dates}, up to entry 7)`,
+    `the file ${nameAt(30)} (cluster c, ${dates}, up to entry 7)`,
     `--history ${ID_B} (cluster c, ${dates})`,
     `--history 1 (cluster c, ${dates}, up to entry 5)`,
   ]);
   expect(choicesText([lineAt(0, { backups: [backupOf(30)] }), lineAt(0, OWN)])).toContain(
-    `the file ${backupAt(30)}`,
+    `the file ${nameAt(30)}`,
   );
 });
 
@@ -316,6 +315,6 @@ test.each<[string, boolean, string, number | undefined]>([
   ["an unknown index", false, ID_A, undefined],
   ["a higher index in another history", false, ID_B, 11],
 ])("whether a backup with %s is beyond a line: %s", (_, expected, id, index) => {
-  const labels = labelsOf(labeled(backupAt(5), id, index));
+  const labels = labelsOf(labeled(nameAt(5), id, index));
   expect(isBeyond(labels, backupOf(5), lineAt(1, { ...OWN, lastIndex: 10 }))).toBe(expected);
 });

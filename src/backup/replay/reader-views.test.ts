@@ -4,21 +4,22 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { testDirectory } from "#testing";
 import { stemOf } from "../backup-files.js";
 import { divergedLabelPath } from "../labels.js";
+import { MINUTE, nameAt } from "../testkit.js";
 import { type BackupReader, openBackups } from "./reader.js";
 import {
   addNames,
   KEYS,
   NO_HASH_TEXT,
-  newDirectory,
   orMessage,
   overwrite,
   record,
   secondAt,
   stripHash,
 } from "./testing/locations.js";
-import { A, archive, B, backupAt, C, ID_A, ID_B, ID_C, labeled, MINUTE, origin } from "./testing/names.js";
+import { A, archive, B, C, ID_A, ID_B, ID_C, labeled, origin } from "./testing/names.js";
 import type { Beginning, RestorePoint } from "./types.js";
 
 async function open(...args: Parameters<typeof openBackups>): Promise<BackupReader> {
@@ -96,12 +97,12 @@ test("a view of a backup has the whole span that it begins, or else only its own
 // biome-ignore format: a table, one case a line
 test.each<[string, boolean, string[]]>([
   ["nothing else", false, []],
-  ["a backup of the same log", false, [backupAt(0)]],
+  ["a backup of the same log", false, [nameAt(0)]],
   ["a label that calls the archive diverged", true, [divergedLabelPath("c", A)]],
-  ["a diverged backup", true, [backupAt(0), divergedLabelPath("c", stemOf(backupAt(0)))]],
+  ["a diverged backup", true, [nameAt(0), divergedLabelPath("c", stemOf(nameAt(0)))]],
   ["a diverged archive of another cluster", false, [...archive(A, [0], "", "b"), divergedLabelPath("b", A)]],
 ])("whether a location that has %s shows several copies of the data: %s", async (_, expected, names) => {
-  const location = newDirectory();
+  const location = testDirectory();
   addNames(location, ...archive(A, [5]), ...names);
   expect(await (await open(location)).hasCopiesAt({ revision: 5 })).toBe(expected);
 });
@@ -129,17 +130,17 @@ test("the beginning lists what precedes it, and what related clusters had saved 
   });
   addNames(
     recording.location,
-    ...[...archive(A, [10, 40], "11-20 41-50"), origin(ID_A, "bootstrap"), backupAt(5)],
-    ...[backupAt(60, "d"), ...labeled(backupAt(61, "e"), ID_A)],
-    ...labeled(backupAt(62, "f"), ID_B),
-    ...[backupAt(63, "1"), backupAt(100, "1")],
+    ...[...archive(A, [10, 40], "11-20 41-50"), origin(ID_A, "bootstrap"), nameAt(5)],
+    ...[nameAt(60, "d"), ...labeled(nameAt(61, "e"), ID_A)],
+    ...labeled(nameAt(62, "f"), ID_B),
+    ...[nameAt(63, "1"), nameAt(100, "1")],
   );
   const reader = await open(recording.location, { clusterId: "c" });
   const { revision, earlier, underOtherIds } = await reader.beginning("newest");
   expect([revision, namesOf(earlier), namesOf(underOtherIds)]).toEqual([
     2,
-    ["span 40", "span 10", backupAt(5)],
-    [backupAt(61, "e"), backupAt(60, "d")],
+    ["span 40", "span 10", nameAt(5)],
+    [nameAt(61, "e"), nameAt(60, "d")],
   ]);
 });
 
@@ -188,7 +189,7 @@ test.each<[string, string[], string]>([
   ["another directory", archive(B, [9]), `revision 1 is in the archive directory ${A}, but the last change is in ${B}: choose one with --history`],
   ["another cluster", archive(A, [9], "", "d"), "revision 1 is of cluster c, but the last change is of cluster d: choose one with --cluster-id"],
 ])("changes do not continue into %s", async (_, names, expected) => {
-  const location = newDirectory();
+  const location = testDirectory();
   addNames(location, ...archive(A, [1]), ...names);
   await expect(changesOf(await open(location), { revision: 1 })).rejects.toThrow(expected);
 });
@@ -206,7 +207,7 @@ test("keys and changes both report a corrupt backup with the last point before i
 
 test("no database remains after keys or changes were read, and no directory after the reader is closed", async () => {
   const { location } = await record("put lone");
-  const temporary = newDirectory();
+  const temporary = testDirectory();
   vi.stubEnv("TMPDIR", temporary);
   onTestFinished(() => void vi.unstubAllEnvs());
   const reader = await open(location);

@@ -1,13 +1,12 @@
 // Compares what the reader returns with what a recorded member had. The reader loads only some keys, so these
 // tests also show that the keys which it leaves out never change the outcome.
 
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { KeyRanges, SeededRandom, utf8, utf8Text } from "#base";
 import { Operation } from "#proto";
-import { seeds } from "#testing";
+import { seeds, testDirectory } from "#testing";
 import { DirectoryStore } from "../store/directory-store.js";
 import { BackupFileError } from "../store/index.js";
 import { verifyLocation } from "../verify.js";
@@ -16,12 +15,6 @@ import { describeKey, Recording, START_MS } from "./testkit.js";
 import type { RestorePoint } from "./types.js";
 
 const RANGE = { key: utf8("/a/"), rangeEnd: utf8("/a0") };
-
-function newDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), "reader-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  return directory;
-}
 
 async function open(...args: Parameters<typeof openBackups>): Promise<BackupReader> {
   const reader = await openBackups(...args);
@@ -61,7 +54,7 @@ async function follow(
 }
 
 test.each(seeds(1, 4))("keys and changes equal those of the member, seed %i", async (seed) => {
-  const recording = await (await Recording.open(newDirectory(), seed)).record(3);
+  const recording = await (await Recording.open(testDirectory(), seed)).record(3);
   const reader = await open(recording.location);
   const random = new SeededRandom(seed);
   const marks = recording.marks.slice(-30);
@@ -83,7 +76,7 @@ test.each(seeds(1, 4))("keys and changes equal those of the member, seed %i", as
 });
 
 test("each archived change names the operation that caused it", async () => {
-  const recording = await Recording.open(newDirectory(), 1);
+  const recording = await Recording.open(testDirectory(), 1);
   await recording.begin();
   const key = utf8("/a/1");
   recording.apply(Operation.Put, { key });
@@ -105,7 +98,7 @@ test("each archived change names the operation that caused it", async () => {
 });
 
 test("an undo and a verification each read every segment once", async () => {
-  const recording = await (await Recording.open(newDirectory(), 1)).record(3);
+  const recording = await (await Recording.open(testDirectory(), 1)).record(3);
   const read = vi.spyOn(DirectoryStore.prototype, "read");
   onTestFinished(() => read.mockRestore());
   const segmentsRead = (): string[] =>
@@ -123,7 +116,7 @@ test("an undo and a verification each read every segment once", async () => {
 });
 
 test.each([403, 412])("a verification passes over a deleted file that gets the status %d", async (status) => {
-  const recording = await (await Recording.open(newDirectory(), 1)).record(3);
+  const recording = await (await Recording.open(testDirectory(), 1)).record(3);
   const last = recording.segments.at(-1);
   const { read } = DirectoryStore.prototype;
   let isDeleted = false;
@@ -142,7 +135,7 @@ test.each([403, 412])("a verification passes over a deleted file that gets the s
 });
 
 test("full backups serve the revisions that their own history holds", async () => {
-  const recording = await Recording.open(newDirectory(), 1);
+  const recording = await Recording.open(testDirectory(), 1);
   const ends: number[] = [];
   for (let i = 0; i < 2; i++) {
     recording.run(30);
@@ -174,7 +167,7 @@ test("full backups serve the revisions that their own history holds", async () =
 });
 
 test("an archive reaches back to its first full backup, and a lone backup to its compaction", async () => {
-  const recording = await Recording.open(newDirectory(), 1);
+  const recording = await Recording.open(testDirectory(), 1);
   const compacted: number[] = [];
   for (let i = 0; i < 2; i++) {
     recording.apply(Operation.Put, { key: utf8("/a/1") });
@@ -194,7 +187,7 @@ test("an archive reaches back to its first full backup, and a lone backup to its
 });
 
 test("histories and clusters are not mixed", async () => {
-  const location = newDirectory();
+  const location = testDirectory();
   const old = await (await Recording.open(location, 1)).record(1);
   const later = { history: "000002-new-00000002", startMs: START_MS + 3_600_000 };
   const restored = await (await Recording.open(location, 2, later)).record(1);
@@ -230,7 +223,7 @@ test("histories and clusters are not mixed", async () => {
 });
 
 test("a view of one full backup has only the changes in its own history, without times or users", async () => {
-  const recording = await Recording.open(newDirectory(), 1);
+  const recording = await Recording.open(testDirectory(), 1);
   recording.apply(Operation.Put, { key: utf8("/a/1") });
   recording.apply(Operation.DeleteRange, { key: utf8("/a/1") });
   for (let i = 0; i < 2; i++) {
@@ -252,8 +245,8 @@ test("a view of one full backup has only the changes in its own history, without
 });
 
 test("temporary files are removed when a caller stops early, and when the reader is closed", async () => {
-  const recording = await (await Recording.open(newDirectory(), 1)).record(1);
-  const temporary = newDirectory();
+  const recording = await (await Recording.open(testDirectory(), 1)).record(1);
+  const temporary = testDirectory();
   vi.stubEnv("TMPDIR", temporary);
   onTestFinished(() => void vi.unstubAllEnvs());
   const files = (): string[] => readdirSync(temporary, { recursive: true, encoding: "utf8" });
@@ -281,7 +274,7 @@ test.each(seeds(1, 20))("a set of ranges has exactly their keys, seed %i", (seed
 test.each(["inside a segment", "at the end of a segment"])(
   "a full backup of a discarded log is not mixed with the log that has its index %s",
   async (place) => {
-    const location = newDirectory();
+    const location = testDirectory();
     const discarded = await Recording.open(location, 1);
     await discarded.begin();
     discarded.elect();

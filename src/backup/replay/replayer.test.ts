@@ -4,9 +4,10 @@ import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { EMPTY_BYTES, utf8, utf8Text } from "#base";
 import { Entry, EntryType, encodeCaller, Operation } from "#proto";
+import { HAS_PROC, openDescriptors, testDirectory } from "#testing";
 import { RelevantKeys } from "./relevant-keys.js";
 import { Replayer } from "./replayer.js";
-import { HAS_PROC, KEYS, newDirectory, openFilesIn } from "./testing/locations.js";
+import { KEYS } from "./testing/locations.js";
 import { addition, election, entryOf, newBackend } from "./testing/segments.js";
 
 const put = (key: string, bytes = 0, lease = 0n): Entry =>
@@ -107,11 +108,11 @@ test("only the leases that keys refer to and that do not exist are granted again
 });
 
 test.runIf(HAS_PROC)("a database is closed again if its state cannot be loaded", async () => {
-  const directory = newDirectory();
+  const directory = testDirectory();
   const relevant = new RelevantKeys(KEYS);
   vi.spyOn(relevant, "filter").mockImplementation(() => {
     throw new Error("unreadable");
   });
   await expect(Replayer.open(join(directory, "db"), relevant)).rejects.toThrow("unreadable");
-  expect(openFilesIn(directory)).toEqual([]);
+  expect(openDescriptors(directory)).toEqual([]);
 });

@@ -5,22 +5,11 @@ import { MemoryStore } from "../../sim/recovery/memory-store.js";
 import { basePath } from "../archive/names.js";
 import { backupName, stemOf } from "../backup-files.js";
 import { divergedLabelPath, historyLabelPath } from "../labels.js";
+import { nameAt } from "../testkit.js";
 import { type Inventory, loadInventory } from "./inventory.js";
 import { assertNoCopyHas, withoutAncestors } from "./running.js";
 import { BadBackupError } from "./segment-reader.js";
-import {
-  A,
-  archive,
-  B,
-  backupAt,
-  C,
-  ID_A,
-  ID_B,
-  ID_C,
-  inventoryWith,
-  labeled,
-  origin,
-} from "./testing/names.js";
+import { A, archive, B, C, ID_A, ID_B, ID_C, inventoryWith, labeled, origin } from "./testing/names.js";
 
 const [PARENT, OWN, GONE] = ["a", "b", "c"].map((letter) => letter.repeat(16));
 
@@ -63,7 +52,7 @@ test("no backup of the oldest history at the location is opened, even if it has 
 
 /** Fakes full backups by their minutes. Each has a range of revisions, or fails. No other may be opened. */
 function filesWith(backups: Record<number, [oldest: number, newest: number] | Error>) {
-  const byName = new Map(Object.entries(backups).map(([minute, one]) => [backupAt(Number(minute)), one]));
+  const byName = new Map(Object.entries(backups).map(([minute, one]) => [nameAt(Number(minute)), one]));
   return {
     async fullBackup(name: string) {
       const found = byName.get(name) ?? new Error(`${name} was opened`);
@@ -78,9 +67,9 @@ const CORRUPT = new BadBackupError("corrupt");
 const GENERATIONS = [
   ...[...archive(A, [10]), origin(ID_A, "bootstrap")],
   ...[...archive(B, [20, 30]), origin(ID_B, "restore", [ID_A])],
-  ...[40, 50].flatMap((minute) => labeled(backupAt(minute), ID_C)),
+  ...[40, 50].flatMap((minute) => labeled(nameAt(minute), ID_C)),
   origin(ID_C, "restore", [ID_B]),
-  backupAt(60),
+  nameAt(60),
 ];
 
 // biome-ignore format: a table, one case a line
@@ -108,9 +97,9 @@ const COPIED = [
   ...archive(C, [5]),
   ...archive("000004-new-aaaaaaaa", [10], "11-30"),
   origin(ID_A, "bootstrap"),
-  ...labeled(backupAt(40), ID_A),
-  divergedLabelPath("c", stemOf(backupAt(40))),
-  ...labeled(backupAt(50), ID_B),
+  ...labeled(nameAt(40), ID_A),
+  divergedLabelPath("c", stemOf(nameAt(40))),
+  ...labeled(nameAt(50), ID_B),
 ];
 
 // biome-ignore format: a table, one case a line
@@ -124,14 +113,16 @@ test.each<[string, boolean, [number, number] | Error]>([
   const inventory = { ...all, running: { clusterId: "c", historyIds: [ID_A] } };
   const check = assertNoCopyHas(filesWith({ 40: copy }), inventory, all.histories[1], 20);
   const choices = /^revision 20 is ambiguous.*: choose --history 000004-new-aaaaaaaa \([^)]*\) or the file \S+ \([^)]*\)$/;
-  await (isAmbiguous ? expect(check).rejects.toThrow(choices) : check);
+  await (isAmbiguous ? expect(check).rejects.toThrow(choices) : expect(check).resolves.toBeUndefined());
 });
 
 test("the backups of a copy are not opened without a running cluster, or if its archive begins earlier", async () => {
   const all = await inventoryWith(...COPIED);
-  await assertNoCopyHas(filesWith({}), all, all.histories[1], 20);
+  await expect(assertNoCopyHas(filesWith({}), all, all.histories[1], 20)).resolves.toBeUndefined();
   const copy = "000002-new-aaaaaaaa";
   const names = [...archive(A, [10], "11-30"), ...archive(copy, [15]), divergedLabelPath("c", copy)];
   const inventory = { ...(await inventoryWith(...names)), running: { clusterId: "c", historyIds: [] } };
-  await assertNoCopyHas(filesWith({}), inventory, inventory.histories[0], 20);
+  await expect(
+    assertNoCopyHas(filesWith({}), inventory, inventory.histories[0], 20),
+  ).resolves.toBeUndefined();
 });

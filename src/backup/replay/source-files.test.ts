@@ -7,6 +7,7 @@ import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { EMPTY_BYTES, utf8 } from "#base";
 import { Operation } from "#proto";
+import { testDirectory } from "#testing";
 import { LABELS_DIRECTORY } from "../labels.js";
 import { DirectoryStore } from "../store/directory-store.js";
 import { loadIdentities } from "../store/index.js";
@@ -17,7 +18,6 @@ import {
   MISNAMED,
   MISNAMED_TEXT,
   NO_HASH_TEXT,
-  newDirectory,
   newRecording,
   openSource,
   orMessage,
@@ -32,7 +32,7 @@ import type { RestorePoint } from "./types.js";
 const INSTEAD = "The archive is replayed on an older backup instead";
 
 test("of all local paths, only a directory is a location", async () => {
-  const directory = newDirectory();
+  const directory = testDirectory();
   const paths = [directory, overwrite(directory, "file"), join(directory, "missing")];
   expect(await Promise.all(paths.map((path) => isLocation(path)))).toEqual([true, false, false]);
   await expect(openSource(paths[2])).rejects.toMatchObject({ code: "ENOENT" });
@@ -50,7 +50,7 @@ test("only a location can be restricted to a history", async () => {
 test("the store is closed if a location has no backups", async () => {
   const close = vi.spyOn(DirectoryStore.prototype, "close");
   onTestFinished(() => close.mockRestore());
-  await expect(openSource(newDirectory())).rejects.toThrow("contains no backups");
+  await expect(openSource(testDirectory())).rejects.toThrow("contains no backups");
   expect(close).toHaveBeenCalledOnce();
 });
 

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { stemOf } from "../backup-files.js";
 import { divergedLabelPath } from "../labels.js";
+import { nameAt } from "../testkit.js";
 import type { SourceOptions } from "./source.js";
 import {
   addNames,
@@ -18,7 +19,7 @@ import {
   type ScriptOptions,
   secondAt,
 } from "./testing/locations.js";
-import { A, archive, B, backupAt, ID_A, ID_B } from "./testing/names.js";
+import { A, archive, B, ID_A, ID_B } from "./testing/names.js";
 import type { RestorePoint } from "./types.js";
 
 const LATER_MS = 100_000;
@@ -105,10 +106,10 @@ const IN_ARCHIVE = expect.objectContaining({
 
 // biome-ignore format: a table, one case a line
 test.each<[string, string, string[], unknown]>([
-  ["is searched in a backlog, whose name may understate it", "begin put put backlog", [backupAt(9)], IN_ARCHIVE],
+  ["is searched in a backlog, whose name may understate it", "begin put put backlog", [nameAt(9)], IN_ARCHIVE],
   ["is rejected if the last entry has a mark", "begin put segment", [], expect.stringContaining("it is after the newest state")],
   ["is not searched if there are several directories", "begin put put backlog", archive(B, [[1, 1, 9]]), expect.stringContaining("does not have revision 3")],
-  ["is ambiguous if another cluster ran at the same time", "begin put put backlog", [backupAt(0, "d"), backupAt(9, "d")], expect.stringMatching(/^revision 3 is ambiguous.*: choose --cluster-id c /)],
+  ["is ambiguous if another cluster ran at the same time", "begin put put backlog", [nameAt(0, "d"), nameAt(9, "d")], expect.stringMatching(/^revision 3 is ambiguous.*: choose --cluster-id c /)],
   ["is rejected if the archive has no base", "put lone", archive(A, [], "1-2"), expect.stringContaining("has no full backup yet")],
 ])("a revision after the end of the archive %s", async (_, script, names, expected) => {
   const { location } = await record(script);

@@ -47,7 +47,7 @@ test.each<[string, boolean, string | undefined]>([
   ["s3://bucket/etcd.dbs", true, "etcd-c-20260101T000000Z.db"],
   ["s3://bucket/prefix", true, "archive-c/file"],
   ["s3://bucket/prefix", false, undefined],
-])("whether %s is a location is %s, by its form or else by what it lists: %s", async (url, expected, name) => {
+])("the form of a URL, or else its listing, tells whether it is a location: %s gives %s if it lists %s", async (url, expected, name) => {
   const store = new MemoryStore(new Map(["notes.txt", name ?? "other"].map((one) => [one, new Uint8Array()])));
   vi.mocked(openStore).mockReturnValue(store);
   expect(await isLocation(url)).toBe(expected);

@@ -3,11 +3,11 @@
 import { readdirSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { utf8, utf8Text } from "#base";
+import { HAS_PROC, openDescriptors, testDirectory } from "#testing";
 import { Scratch } from "./scratch.js";
 import { Spool } from "./spool.js";
-import { HAS_PROC, newDirectory, openFilesIn } from "./testing/locations.js";
 
-function newSpool(parent = newDirectory()): Spool {
+function newSpool(parent = testDirectory()): Spool {
   const scratch = new Scratch(parent);
   const spool = new Spool(scratch);
   onTestFinished(() => {
@@ -18,7 +18,7 @@ function newSpool(parent = newDirectory()): Spool {
 }
 
 test("each name keeps its first content, in a file that no directory lists", () => {
-  const parent = newDirectory();
+  const parent = testDirectory();
   const spool = newSpool(parent);
   spool.add("a", utf8("one"));
   spool.add("a", utf8("another"));
@@ -48,10 +48,10 @@ test("a closed spool has nothing, and ignores a download that ends late", () => 
 });
 
 test.runIf(HAS_PROC)("the spool holds one descriptor until it is closed", () => {
-  const parent = newDirectory();
+  const parent = testDirectory();
   const spool = newSpool(parent);
   for (const name of "ab") spool.add(name, utf8("x"));
-  expect(openFilesIn(parent)).toHaveLength(1);
+  expect(openDescriptors(parent)).toHaveLength(1);
   spool.close();
-  expect(openFilesIn(parent)).toEqual([]);
+  expect(openDescriptors(parent)).toEqual([]);
 });

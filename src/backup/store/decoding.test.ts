@@ -64,15 +64,16 @@ test("a header is given up after 4 MiB", async () => {
 });
 
 test("a file that cannot be decrypted is closed before its end", async () => {
-  let isClosed = false;
+  let [isClosed, linesRead] = [false, 0];
   const chunks = function* (): Generator<Uint8Array> {
     try {
       yield VERSION_LINE;
-      for (let i = 0; i < 100; i++) yield Buffer.from("no stanza\n");
+      for (; linesRead < 100; linesRead++) yield Buffer.from("no stanza\n");
     } finally {
       isClosed = true;
     }
   };
   await expect(buffer(decoded("a.age", chunks()))).rejects.toThrow("its age header is invalid");
   expect(isClosed).toBe(true);
+  expect(linesRead).toBeLessThan(10);
 });

@@ -15,9 +15,8 @@ import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { DataReserve } from "#storage";
-import { ManualClock } from "#testing";
+import { ManualClock, openDescriptors } from "#testing";
 import { DirectoryStore } from "./directory-store.js";
-import { descriptorsIn } from "./testkit.js";
 
 const DRAFT = ".etcd-00000000-0000-0000-0000-000000000000.partial";
 const HOUR_MS = 3_600_000;
@@ -72,9 +71,9 @@ test.runIf(process.platform === "linux")("a file is closed when its reader stops
   create("file");
   const chunks = new DirectoryStore(root).read("file");
   await chunks.next();
-  expect(descriptorsIn(root)).toBe(1);
+  expect(openDescriptors(root)).toHaveLength(1);
   await chunks.return();
-  expect(descriptorsIn(root)).toBe(0);
+  expect(openDescriptors(root)).toHaveLength(0);
 });
 
 test("a file that would use the space reserved for the member's data is refused", async () => {

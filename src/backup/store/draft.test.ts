@@ -16,11 +16,10 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type Disk, ifReadable } from "#base";
 import { MemoryDisk, NodeDisk } from "#storage";
-import { ManualClock } from "#testing";
+import { ManualClock, openDescriptors } from "#testing";
 import { Deadlines } from "./deadlines.js";
 import { DirectoryCalls } from "./directory-calls.js";
 import { Draft, syncParent } from "./draft.js";
-import { descriptorsIn } from "./testkit.js";
 
 const MIB = 1 << 20;
 let root: string;
@@ -91,11 +90,11 @@ test.runIf(process.platform === "linux").each([
     await draft.create();
     const hasDirect = ifReadable(() => closeSync(openSync(draft.path, constants.O_DIRECT)) ?? true);
     await draft.fill([Buffer.alloc(mebibytes * MIB)]);
-    const counts = [descriptorsIn(root)];
+    const counts = [openDescriptors(root).length];
     await draft.readBack(() => {});
-    counts.push(descriptorsIn(root));
+    counts.push(openDescriptors(root).length);
     await draft[end](join(root, "final"));
-    expect([...counts, descriptorsIn(root)]).toEqual(hasDirect ? [2, 3, 0] : [1, 1, 0]);
+    expect([...counts, openDescriptors(root).length]).toEqual(hasDirect ? [2, 3, 0] : [1, 1, 0]);
   },
 );
 

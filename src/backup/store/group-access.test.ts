@@ -3,7 +3,6 @@ import {
   chownSync,
   mkdirSync,
   mkdtempSync,
-  realpathSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -13,9 +12,9 @@ import { type FileHandle, open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { openDescriptors } from "#testing";
 import { DirectoryStore } from "./directory-store.js";
 import { shareWithGroup } from "./group-access.js";
-import { descriptorsIn } from "./testkit.js";
 
 let root: string;
 beforeEach(() => {
@@ -108,5 +107,5 @@ test.runIf(process.platform === "linux")("sharing a file leaves no descriptor op
   chmodSync(root, 0o770);
   writeFileSync(join(root, "file"), "");
   await shareWithGroup(root, join(root, "file"));
-  expect(descriptorsIn(realpathSync(root))).toBe(0);
+  expect(openDescriptors(root)).toHaveLength(0);
 });

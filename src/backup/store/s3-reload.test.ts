@@ -73,10 +73,25 @@ test.each<[string | undefined, Settings, string | undefined]>([
 );
 
 test.each([
-  ["a rejected key is read again, and the request is repeated", httpError(403, "no"), 5000, [1, 2, 2]],
-  ["a rejected key is not read again yet", httpError(403, "no"), 4999, [1, 1]],
-  ["a missing response makes the next request read it again", new Error("no"), 5000, [1, 2]],
-  ["a failure of the server does not concern it", httpError(500, "no"), 5000, [1, 1]],
+  [
+    "a rejected key makes the client read its configuration again, and repeat the request",
+    httpError(403, "no"),
+    5000,
+    [1, 2, 2],
+  ],
+  [
+    "a rejected key does not make the client read a recent configuration again",
+    httpError(403, "no"),
+    4999,
+    [1, 1],
+  ],
+  ["a missing response makes the next request read the configuration again", new Error("no"), 5000, [1, 2]],
+  [
+    "a failure of the server does not make the client read its configuration again",
+    httpError(500, "no"),
+    5000,
+    [1, 1],
+  ],
 ])("%s (%s, with a configuration from %i ms ago)", async (_, error, ageMs, expected) => {
   const { attempts, clock, respond, send } = clientOf();
   respond.mockImplementationOnce(() => {

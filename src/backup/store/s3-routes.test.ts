@@ -32,7 +32,10 @@ async function portOf(server: Server): Promise<number> {
 
 /** Starts a server and a proxy. The server responds to the path "/" at once, and to any other never. */
 async function network(proxyDoes: "forward" | "refuse" | "nothing" = "forward") {
-  const server = createServer(({ url }, response) => url === "/" && response.end("ok"));
+  const server = createServer(
+    { keepAliveTimeout: 0 },
+    ({ url }, response) => url === "/" && response.end("ok"),
+  );
   const port = await portOf(server);
   /** The login that came with each request for a tunnel. */
   const tunnels: unknown[] = [];
@@ -67,12 +70,16 @@ test.each<[Route, boolean, number]>([
   "the route %s (a proxy is set: %s) opens %i tunnels, and leaves no timer",
   async (route, hasProxy, count) => {
     const { clock, connections, request, tunnels } = await routeOf(route, hasProxy);
-    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     expect(connections).toMatchObject({ hasProxy: false, isSilent: false });
+    const [set, clear] = [vi.spyOn(globalThis, "setTimeout"), vi.spyOn(globalThis, "clearTimeout")];
+    onTestFinished(() => clear.mockRestore());
     const response = request();
+    const timers = set.mock.results.map(({ value }) => value);
+    set.mockRestore();
     expect(connections).toMatchObject({ hasProxy, isSilent: true });
     expect([await response, connections.isSilent]).toEqual(["ok", false]);
-    expect([tunnels, vi.getTimerCount(), clock.pending]).toEqual([Array(count).fill(undefined), 0, 0]);
+    const areCleared = timers.map((timer) => clear.mock.calls.some(([cleared]) => cleared === timer));
+    expect([tunnels, areCleared, clock.pending]).toEqual([Array(count).fill(undefined), [true], 0]);
   },
 );
 
@@ -89,6 +96,7 @@ test.each<[Route, boolean, number, string]>([
   expect(vi.getTimerCount()).toBe(1);
   vi.advanceTimersByTime(1);
   expect(vi.getTimerCount()).toBe(0);
+  vi.useRealTimers();
   expect(await response).toBe(message);
 });
 

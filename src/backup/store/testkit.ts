@@ -3,9 +3,7 @@
 
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { readdirSync, readlinkSync } from "node:fs";
 import { Readable } from "node:stream";
-import { ifReadable } from "#base";
 import type { S3Fields, S3Library } from "./s3-client.js";
 
 /** A bucket in memory that lists two objects at a time. */
@@ -119,12 +117,4 @@ export class FakeBucket {
 
 export function httpError(httpStatusCode: number, message: string): Error {
   return Object.assign(new Error(message), { $metadata: { httpStatusCode } });
-}
-
-/** Counts this process's open files in a directory. It needs Linux, and a path without symlinks. */
-export function descriptorsIn(directory: string): number {
-  const paths = readdirSync("/proc/self/fd").map((fd) =>
-    ifReadable(() => readlinkSync(`/proc/self/fd/${fd}`)),
-  );
-  return paths.filter((path) => path?.startsWith(`${directory}/`)).length;
 }

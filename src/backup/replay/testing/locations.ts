@@ -1,24 +1,13 @@
 // Test helper: a small backup directory with real files, written from a short script. It is removed after the
 // test.
 
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  readlinkSync,
-  realpathSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { onTestFinished } from "vitest";
 import { formatTime, utf8 } from "#base";
 import { Operation } from "#proto";
+import { testDirectory } from "#testing";
 import { BackupSource, type SourceOptions } from "../source.js";
 import { Recording, type RecordingOptions } from "../testkit.js";
 import { A } from "./names.js";
@@ -33,11 +22,7 @@ export const NO_HASH_TEXT = "it has no SHA-256 at its end, so it is truncated or
 
 export const secondAt = (second: number): string => formatTime(1000 * second);
 
-export function newDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), "replay-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  return directory;
-}
+const STEPS = ["begin", "put", "compact", "elect", "base", "lone", "segment", "lost", "stale", "backlog"];
 
 export interface ScriptOptions extends RecordingOptions {
   /** The history ID in the database. */
@@ -64,11 +49,12 @@ export async function newRecording(
   script: string,
   { carried, label, ...options }: ScriptOptions = {},
 ): Promise<Recording> {
-  const location = newDirectory();
+  const location = testDirectory();
   const recording = await Recording.open(location, 1, { clusterId: "c", history: A, startMs: 0, ...options });
   if (carried !== undefined) recording.carry(carried);
   let archived = { revision: 1, timeMs: 0 };
-  for (const step of script.split(" ")) {
+  for (const step of script.split(" ").filter(Boolean)) {
+    if (!STEPS.includes(step)) throw new Error(`unknown step "${step}" in "${script}"`);
     const { revision, timeMs } = recording;
     if (step === "put") recording.apply(Operation.Put, { key: utf8(`/a/${revision + 1}`) });
     if (step === "compact") recording.apply(Operation.Compaction, { revision: BigInt(revision) });
@@ -100,7 +86,7 @@ const recorded = new Map<string, Files>();
 /** Writes the files of `newRecording` to a location, which is a new one by default. */
 export async function record(
   script: string,
-  { location = newDirectory(), ...options }: ScriptOptions & { location?: string } = {},
+  { location = testDirectory(), ...options }: ScriptOptions & { location?: string } = {},
 ): Promise<Pick<Recording, "location" | "backups" | "segments">> {
   const key = JSON.stringify([script, options]);
   if (!recorded.has(key)) recorded.set(key, filesOf(await newRecording(script, options)));
@@ -126,7 +112,7 @@ export async function openSource(
   purpose: { isForKeys?: boolean; isOnePass?: boolean } = {},
 ): Promise<{ source: BackupSource; warnings: string[]; scratchParent: string }> {
   const warnings: string[] = [];
-  const scratchParent = newDirectory();
+  const scratchParent = testDirectory();
   const source = await BackupSource.open(
     path,
     { ...options, warn: (message) => warnings.push(message) },
@@ -158,25 +144,6 @@ export function compress(location: string, name: string): string {
   const content = gzipSync(readFileSync(join(location, name)));
   rmSync(join(location, name));
   return overwrite(location, `${name}.gz`, content);
-}
-
-/** Whether `openFilesIn` works on this system. */
-export const HAS_PROC = existsSync("/proc/self/fd");
-
-/** Returns the files below a directory that this process has open, including deleted ones. */
-export function openFilesIn(directory: string): string[] {
-  const targetOf = (fd: string): string[] => {
-    try {
-      return [readlinkSync(`/proc/self/fd/${fd}`)];
-    } catch {
-      // The descriptor of the listing itself is closed by now.
-      return [];
-    }
-  };
-  const prefix = `${realpathSync(directory)}/`;
-  return readdirSync("/proc/self/fd")
-    .flatMap(targetOf)
-    .filter((path) => path.startsWith(prefix));
 }
 
 /** Returns the message with which a call is rejected, or else its result. */

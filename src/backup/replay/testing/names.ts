@@ -4,16 +4,14 @@
 import { formatTime } from "#base";
 import { MemoryStore } from "../../../sim/recovery/memory-store.js";
 import { basePath, segmentPath } from "../../archive/names.js";
-import { backupName } from "../../backup-files.js";
-import { backupLabelPath, historyLabelPath } from "../../labels.js";
+import { historyLabelPath } from "../../labels.js";
+import { idOf, labelOf, MINUTE, nameAt } from "../../testkit.js";
 import { type Inventory, loadInventory } from "../inventory.js";
 
-export const MINUTE = 60_000;
 /** Three directories of an archive, and the history IDs after which they are named. */
 export const [A, B, C] = ["000001-new-aaaaaaaa", "000002-new-bbbbbbbb", "000003-new-cccccccc"];
-export const [ID_A, ID_B, ID_C] = ["a", "b", "c"].map((letter) => letter.repeat(16));
+export const [ID_A, ID_B, ID_C] = ["a", "b", "c"].map(idOf);
 
-export const backupAt = (minute: number, clusterId = "c"): string => backupName(clusterId, minute * MINUTE);
 export const timeAt = (minute: number): string => formatTime(minute * MINUTE);
 export const pointAt = (minute: number): string => `revision ${minute} at ${timeAt(minute)}`;
 
@@ -27,7 +25,7 @@ export function archive(id: string, bases: (number | Position)[], segments = "",
   const directory = `archive-${clusterId}/${id}`;
   const refs = bases.map((base) => {
     const [index, revision, minute] = typeof base === "number" ? [base, base, base] : base;
-    return { index, revision, timeMs: minute * MINUTE, name: backupAt(minute, clusterId) };
+    return { index, revision, timeMs: minute * MINUTE, name: nameAt(minute, clusterId) };
   });
   const paths = (segments.match(/\S+/g) ?? []).map((text, sequence) => {
     const [first, last, revision = last, minute = last] = text.split("-").map(Number);
@@ -44,7 +42,7 @@ export function origin(id: string, cause: string, ancestors: string[] = [], clus
 
 /** Returns a full backup and its label. */
 export function labeled(backup: string, id: string | undefined, index?: number): string[] {
-  return [backup, backupLabelPath({ backup, id, index, spanMs: 0, nonce: "1" })];
+  return [backup, labelOf(backup, id, index)];
 }
 
 const CONTENT = new Uint8Array(20_000);

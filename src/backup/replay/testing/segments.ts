@@ -60,6 +60,8 @@ const ENTRIES: Readonly<Record<string, ((index: number) => Entry) | undefined>> 
   add: addition,
 };
 
+const OTHER_WORDS = ["late", "backup", "dated", "overlapping", "unmarked", "corrupt", "lost", "unavailable"];
+
 export interface Archive {
   readonly store: MemoryStore;
   readonly inventory: Inventory;
@@ -91,10 +93,12 @@ export async function archiveOf(...segments: string[]): Promise<Archive> {
   };
   backUp(0);
   for (const [sequence, script] of segments.entries()) {
-    const words = script.split(" ");
+    const words = script.split(" ").filter(Boolean);
     const first = entries.length + (words.includes("overlapping") ? -1 : 1);
     let datedMs: number | undefined;
     for (const [word, seconds] of words.map((text) => text.split("@"))) {
+      if (!(word in ENTRIES || OTHER_WORDS.includes(word)))
+        throw new Error(`unknown word "${word}" in "${script}"`);
       const timeMs = seconds === undefined ? undefined : Math.round(1000 * Number(seconds));
       if (word === "late") Object.assign(allMarks.at(-1)!, { isLate: true });
       if (word === "backup") backUp(timeMs ?? nowMs);
