@@ -115,7 +115,7 @@ test("a reader reports the time that is certain, and rejects a time before a lat
     recording.mark();
   }
   Object.assign(recording.marks.at(-1)!, { isLate: true });
-  await recording.archive(false, { timeMs: recording.timeMs });
+  await recording.archive(false, { timeMs: recording.timeMs, hasMarks: true });
   const reader = await openBackups(location);
   onTestFinished(() => reader.close());
 
