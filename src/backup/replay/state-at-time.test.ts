@@ -1,12 +1,10 @@
 // Tests when an archive shows the state at a time, and when its dates leave doubt. Times are in seconds after the
 // first full backup, which has revision 1. Each case asks for the state at 5 seconds, and is run at 1000.
 
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { utf8 } from "#base";
 import { Operation } from "#proto";
+import { testDirectory } from "#testing";
 import { baseFor, choose, type InHistory } from "./choose.js";
 import { openBackups } from "./reader.js";
 import { findStateAtTime, type StateAtTime } from "./state-at-time.js";
@@ -52,6 +50,7 @@ test.each<[string, string[], string]>([
   ["an empty segment is at most a minute ahead of this machine", ["put@1", "dated@1060"], "revision 2 until 5"],
   ["an empty segment is at most five seconds ahead of the next", ["put@1", "dated@15", "put@10"], "revision 2 until 5"],
   ["an empty segment is further ahead of the next, and so proves nothing", ["put@1", "dated@16", "put@10"], "revision 2 until 1"],
+  ["only a full backup is dated ahead, as by another member's clock", ["put@1 backup@100", "put@3", "put@10"], "revision 3 until 3"],
   ["a later full backup has no further entry", ["put@1 backup@10"], "revision 2 until 5"],
   ["only a membership change follows", ["put@1 add@10 late"], "revision 2 until 5"],
   ["the next segment begins with an election, but has no marks", ["put@1 put@10", "elect@10.1 put@20 unmarked"], "revision 2 until 1"],
@@ -77,7 +76,6 @@ test.each<[string, string[], RegExp]>([
   ["only housekeeping follows, which is dated in the future", ["put@1", "checkpoint@2000 unmarked"], /no file of the archive confirms/],
   ["the location fails before a restart is ruled out", ["put@1 put@10", "put@20 unavailable"], /the destination is unavailable/],
   ["the cluster was idle when it first passed that time", ["put@1 backup@100", "put@3 backup", "put@10"], /was set back.*has revision 2 at .*the last state is revision 3 at /],
-  ["only a full backup of an idle cluster shows the first pass", ["put@1 backup@100", "put@3", "put@10"], /was set back.*has revision 2 at .*the last state is revision 3 at /],
   ["only an empty segment shows the first pass", ["put@1", "dated@100", "put@3 backup", "put@10"], /was set back.*has revision 2 at .*the last state is revision 3 at /],
 ])("the state at a time is not known if %s", async (_, segments, expected) => {
   expect(await stateOf(segments)).toMatch(expected);
@@ -105,8 +103,7 @@ test("a time that is passed twice may precede the oldest full backup by the firs
 });
 
 test("a reader reports the time that is certain, and rejects a time before a late mark", async () => {
-  const location = mkdtempSync(join(tmpdir(), "state-at-time-"));
-  onTestFinished(() => rmSync(location, { recursive: true }));
+  const location = testDirectory();
   const recording = await Recording.open(location, 1);
   await recording.begin();
   for (const seconds of [10, 20, 30]) {

@@ -66,7 +66,7 @@ export async function findStateAtTime(
   nowMs: number,
 ): Promise<StateAtTime> {
   const { chain, count, reached, rest } = await readUpTo(reader, history, base, timeMs);
-  await assertPassedOnce(reader, history, reached, timeMs, nowMs);
+  await assertPassedOnce(reader, history, base, reached, timeMs, nowMs);
   const read = Math.max(chain[count - 1]?.last ?? 0, base.index);
   const ceilingMs = ceilingFrom(history, rest.next?.mark.index ?? read + 1, nowMs);
   const completeMs = endsOf(history)
@@ -128,20 +128,21 @@ async function readUpTo(
 
 /**
  * Nothing shows whether a clock was wrong before it was set back or after that, unless the earlier dates are
- * still in the future. A state that is dated too early would have writes from after the time.
- * @throws OfflineError if a file with fewer entries than `reached` is dated after the time
+ * still in the future. A base that is dated too early would bring writes from after the time.
+ * @throws OfflineError if a file with fewer entries than `base` is dated after the time
  */
 async function assertPassedOnce(
   reader: SegmentReader,
   history: History,
+  base: Base,
   reached: Mark,
   timeMs: number,
   nowMs: number,
 ): Promise<void> {
   const passed = endsOf(history)
     .filter((end) => end.timeMs > timeMs + MEMBER_SKEW_MS && !isInFuture(end.timeMs, nowMs))
-    .reduce((least, { last }) => Math.min(least, last), reached.index);
-  if (passed === reached.index) return;
+    .reduce((least, { last }) => Math.min(least, last), base.index);
+  if (passed === base.index) return;
   const earlier = history.bases.findLast((one) => one.index <= passed && one.timeMs <= timeMs);
   // In an idle cluster, only a full backup or an empty segment has passed the time, and no mark ends the reading.
   const first = earlier && (await readUpTo(reader, history, earlier, timeMs, passed)).reached;
