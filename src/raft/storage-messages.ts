@@ -33,12 +33,10 @@ export function onStorageAppendResponse(raft: Raft, { index, logTerm, snapshot, 
 }
 
 /** Called when a snapshot has replaced the application's state. */
-export function onInstalled(raft: Raft, snapshot: Snapshot): void {
-  const { log, tracker } = raft;
+export function onInstalled({ log }: Raft, snapshot: Snapshot): void {
   // Keep `newSnapshot` if a newer one has arrived meanwhile.
   if (log.newSnapshot?.index === snapshot.index) log.newSnapshot = undefined;
   log.appliedTo(Math.max(snapshot.index, log.applied), 0);
-  if (tracker.configuration.autoLeave) leaveJoint(raft);
 }
 
 /** The application has applied these entries. */
