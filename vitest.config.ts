@@ -125,6 +125,7 @@ const HEAVY = [
   "test/security/advisories/advisories.test.ts",
   "test/security/advisories/surroundings.test.ts",
 ];
+const LEFT_OUT = process.env.npm_lifecycle_event === "test" && !process.env.CI ? HEAVY : [];
 
 /** Test files that replace a module. They get a process each; the others share those of the workers, and load the sources once. */
 const REPLACING = readdirSync("src", { recursive: true, encoding: "utf8" })
@@ -191,17 +192,13 @@ export default defineConfig({
           name: "main",
           isolate: false,
           include: ["src/**/*.test.ts", "test/**/*.test.ts"],
-          exclude: [
-            ...LONG.map((directory) => `${directory}/**`),
-            ...REPLACING,
-            ...(process.env.npm_lifecycle_event === "test" && !process.env.CI ? HEAVY : []),
-          ],
+          exclude: [...LONG.map((directory) => `${directory}/**`), ...REPLACING, ...LEFT_OUT],
         },
       },
       {
         resolve,
         ssr: { resolve },
-        test: { ...common, name: "main-replacing", include: REPLACING, globalSetup: [] },
+        test: { ...common, name: "main-replacing", include: REPLACING, exclude: LEFT_OUT, globalSetup: [] },
       },
       ...LONG.map((directory) => ({
         resolve,
