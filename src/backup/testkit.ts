@@ -67,7 +67,7 @@ export function recordingLogger(): Logger & { readonly lines: Record<string, unk
   const lines: Record<string, unknown>[] = [];
   const at = (level: string) => (message: string, fields?: object) =>
     void lines.push({ level, message, ...fields });
-  return { ...SILENT, lines, info: at("info"), warn: at("warn") };
+  return { ...SILENT, lines, info: at("info"), warn: at("warn"), error: at("error") };
 }
 
 /** Until the test ends, a new WAL gets small segments. Filling one of the usual size is most of a restore's time. */

@@ -1,4 +1,4 @@
-// Tests the kinds of peer URL that `getRaw` has to handle without Node's HTTP client.
+// Tests the kinds of peer URL that `getRaw` has to handle without Node's HTTP client, and how connections end.
 
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -129,4 +129,17 @@ test("a source address selects the IP version of a host name, and is not used fo
     );
     expect(response.text, source).toBe("127.0.0.1");
   }
+});
+
+test("closing the client ends a request that the peer has not answered", async () => {
+  const server = createServer();
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const client = new PeerHttpClient();
+  const request = { method: "GET", path: "/version", silenceMs: 3_600_000 } as const;
+  const response = client.exchange(url, request, new Uint8Array());
+  await once(server, "request");
+  client.close();
+  expect(await response).toMatchObject({ status: 0, text: expect.stringContaining("socket hang up") });
 });

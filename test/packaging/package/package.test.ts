@@ -86,7 +86,7 @@ describe("the published package", () => {
     );
     expect(
       files.filter((name) =>
-        /\.map$|\.built$|\.precompiled$|bundle\/compiled|^dist\/sim|^dist\/.*\.test\.|^src\/.*\.ts$|testkit/.test(
+        /\.map$|\.built$|\.precompiled$|bundle\/compiled|^dist\/sim|^dist\/.*\.test\.|^src\/.*\.ts$|testkit|^dist\/(.*\/)?testing\//.test(
           name,
         ),
       ),
