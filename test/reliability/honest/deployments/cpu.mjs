@@ -1,5 +1,5 @@
 // Lets one deployment at a time start its programs and send its bursts, so that they do not distort each
-// other's times. Any number of them can wait for an event to pass.
+// other's times. Any number of them can wait for an outage to pass, or for a client to recover.
 
 export class Cpu {
   #isTaken = false;

@@ -11,7 +11,8 @@ const MOVE_LEADER_MS = 30_000;
 /**
  * @typedef {object} Event
  * @property {number} leaseSeconds a TTL with which a lease can survive the event
- * @property {boolean} disrupts whether calls may fail meanwhile. Such an event mostly waits.
+ * @property {boolean} disrupts whether calls may fail meanwhile
+ * @property {boolean} [onlyWaits] whether other deployments may use the CPU meanwhile, because no member starts
  * @property {(deployment: import("./deployment.mjs").Deployment, watched: number) => Promise<unknown>} [run]
  *   `watched` is the index of the member that serves the idle watch
  */
@@ -26,7 +27,7 @@ export const EVENTS = {
   },
   restart: { leaseSeconds: 45, disrupts: true, run: restartAll },
   "power-loss": { leaseSeconds: 45, disrupts: true, run: losePower },
-  outage: { leaseSeconds: 120, disrupts: true, run: dropClientPackets },
+  outage: { leaseSeconds: 120, disrupts: true, onlyWaits: true, run: dropClientPackets },
 };
 
 /** @type {Event["run"]} */

@@ -20,7 +20,7 @@ const SET_UP_MS = 120_000;
 const ATTEMPT_MS = 10_000;
 /** Acknowledgements and pings follow the last event of a watch. After this time, its connection is idle. */
 const QUIET_MS = 2000;
-/** After a harmless event, a check that takes longer is waiting for a timer. */
+/** After an event, a check that takes longer is waiting for a timer. */
 const QUICK_CHECKS_MS = 1000;
 /** With as many successes in a row, a client that takes the members in turn has used each twice. */
 const RECOVERED_PUTS = 10;
@@ -51,7 +51,8 @@ export class Script {
       throw new Error(`set-up: ${cause.message}`, { cause });
     });
     await this.#sendTraffic();
-    await (this.event.disrupts ? this.cpu.without(() => this.#disrupt()) : this.#passHarmlessEvent());
+    if (this.event.onlyWaits) await this.cpu.without(() => this.#waitOutEvent());
+    else await this.#passEvent();
     await this.#require("later puts", (signal) => this.#burst(LATER, signal));
     await this.#require("later list", (signal) => this.#list(LATER, signal));
   }
@@ -118,23 +119,31 @@ export class Script {
     this.#idleRevisions.push(header.revision);
   }
 
+  async #waitOutEvent() {
+    await this.#checkSurvivors(await this.#disrupt());
+  }
+
+  /** Keeps the CPU until the checks only wait, because a member that starts would slow down another's bursts. */
+  async #passEvent() {
+    const sinceMs = await (this.event.disrupts ? this.#disrupt() : this.#writeDuringEvent());
+    const checks = this.#checkSurvivors(sinceMs);
+    await Promise.race([checks, sleep(QUICK_CHECKS_MS)]);
+    await this.cpu.without(() => checks);
+  }
+
+  /** @returns {Promise<number>} when the event began */
   async #disrupt() {
     // This restarts the keepalive timers of the idle connections, however long the bursts have taken.
     await this.#writeIdleKey();
     await sleep(QUIET_MS);
     const sinceMs = performance.now();
     await this.event.run(this.deployment, this.watched);
-    await this.#checkSurvivors(sinceMs);
+    return sinceMs;
   }
 
-  async #passHarmlessEvent() {
-    if (this.event.run) await this.#writeDuringEvent();
-    const checks = this.#checkSurvivors(performance.now());
-    await Promise.race([checks, sleep(QUICK_CHECKS_MS)]);
-    await this.cpu.without(() => checks);
-  }
-
+  /** @returns {Promise<number>} when the event ended */
   async #writeDuringEvent() {
+    if (this.event.run === undefined) return performance.now();
     let isOver = false;
     const write = async (signal) => {
       while (!isOver) await together(5, () => this.writer.call("put /steady 1", signal));
@@ -143,11 +152,12 @@ export class Script {
       isOver = true;
     });
     await Promise.all([event, this.#step("puts during the event", write)]);
+    return performance.now();
   }
 
   /**
    * TCP and the libraries double their backoff from the first failure on, so these steps are timed from there.
-   * @param {number} sinceMs when the event began
+   * @param {number} sinceMs when the disruption began
    */
   async #checkSurvivors(sinceMs) {
     await this.#writeIdleKey();
