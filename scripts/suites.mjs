@@ -194,7 +194,7 @@ export const SUITES = {
     shows:
       "What works on the Go etcd works here, for every pair of client, proxy, security, cluster size, load and network event.",
     needs: "Go, root on Debian, a memory cgroup, /dev/net/tun",
-    takes: "30 minutes; 70 seconds with --short",
+    takes: "40 minutes; 80 seconds with --short",
     command: "node test/reliability/honest/deployments/run.mjs",
     short: "--rows 1,2,3,4,5 --go-if-failed",
   },

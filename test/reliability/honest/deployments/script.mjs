@@ -51,7 +51,7 @@ export class Script {
       throw new Error(`set-up: ${cause.message}`, { cause });
     });
     await this.#sendTraffic();
-    if (this.event.onlyWaits) await this.cpu.without(() => this.#waitOutEvent());
+    if (this.event.onlyWaits) await this.#lendCpuDuring(() => this.#waitOutEvent());
     else await this.#passEvent();
     await this.#require("later puts", (signal) => this.#burst(LATER, signal));
     await this.#require("later list", (signal) => this.#list(LATER, signal));
@@ -128,7 +128,15 @@ export class Script {
     const sinceMs = await (this.event.disrupts ? this.#disrupt() : this.#writeDuringEvent());
     const checks = this.#checkSurvivors(sinceMs);
     await Promise.race([checks, sleep(QUICK_CHECKS_MS)]);
-    await this.cpu.without(() => checks);
+    await this.#lendCpuDuring(() => checks);
+  }
+
+  /**
+   * A deployment with other clients keeps the CPU, because they upload or reconnect while the script waits.
+   * @param {() => Promise<void>} wait @returns {Promise<void>}
+   */
+  #lendCpuDuring(wait) {
+    return this.deployment.row.others === "alone" ? this.cpu.without(wait) : wait();
   }
 
   /** @returns {Promise<number>} when the event began */
