@@ -15,6 +15,10 @@ interface Repair {
 const FIFTY_CALLS = "for (let i = 0; i < 50 && members.size < 3; i++)";
 const AWAIT_HANDSHAKES =
   'while (members.size < 3) members.add((await client.kv.get("a", { serializable: true })).header.memberId); members.clear();';
+const GUARDED_WRITE = "await lock.whileHeld(";
+const AWAIT_ALL_HOLDERS = "await expect.poll(() => most >= holders || lock.remainingMs <= 0).toBe(true);";
+const THREE_WRITES = `for (let i = 0; i < 3; i++) ${GUARDED_WRITE}`;
+const AWAIT_THREE_HOLDERS = "await expect.poll(() => most).toBeGreaterThanOrEqual(3);";
 
 const REPAIRS: readonly Repair[] = [
   // The test expects each job to run once, but retries the transaction that creates it while members are
@@ -40,6 +44,19 @@ const REPAIRS: readonly Repair[] = [
     file: "cluster.test.ts",
     replacements: [[FIFTY_CALLS, `${AWAIT_HANDSHAKES} ${FIFTY_CALLS}`] as const],
   })),
+  // The tests expect to see a semaphore full, but its brief holders can take turns and never meet.
+  ...RELEASES.slice(RELEASES.indexOf("8d5462df")).flatMap((release): Repair[] => [
+    {
+      release,
+      file: "places.test.ts",
+      replacements: [[GUARDED_WRITE, `${AWAIT_ALL_HOLDERS} ${GUARDED_WRITE}`]],
+    },
+    {
+      release,
+      file: "recipes.test.ts",
+      replacements: [[THREE_WRITES, `${AWAIT_THREE_HOLDERS} ${THREE_WRITES}`]],
+    },
+  ]),
 ];
 
 /** Repairs the tests of a release that has been unpacked into `directory`. */

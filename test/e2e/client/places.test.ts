@@ -18,6 +18,8 @@ async function contest(name: string, holders: number, connect: () => Client): Pr
     inside.add(lock);
     // A holder that has learnt of its loss has left.
     most = Math.max(most, [...inside].filter(({ remainingMs }) => remainingMs > 0).length);
+    // The first holder stays until every place is taken. Brief holders could take turns and never meet.
+    await expect.poll(() => most >= holders || lock.remainingMs <= 0).toBe(true);
     // Fails at a member that is killed.
     await lock.whileHeld([op.put("data", "x")], { repeatable: true }).catch(() => {});
     inside.delete(lock);

@@ -145,6 +145,7 @@ describe.each(selectedTargets())("recipes against %s", (target) => {
       Array.from({ length: 12 }, () =>
         client.lock("s/many", places, async (lock) => {
           most = Math.max(most, ++holders);
+          await expect.poll(() => most).toBeGreaterThanOrEqual(3);
           // With three inside, the next one would come while this one writes.
           for (let i = 0; i < 3; i++) await lock.whileHeld([op.put("s/data", "x")]);
           holders--;
