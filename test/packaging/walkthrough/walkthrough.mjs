@@ -259,6 +259,18 @@ const OTHER_DEPLOYMENTS = {
     await expectCluster(["m1"]);
   },
 
+  async "a move of the only member is completed after an interruption"() {
+    site.ip("m1", "address add fd00::12/64 dev eth0 nodad");
+    site.ip("m1", "address delete fd00::11/64 dev eth0");
+    change("etcdutl setup m1=fd00::12 --standby s1=fd00::5", "resume m1=fd00::12");
+    run("admin", ". etcd-cluster/admin/etcdctl.env");
+    const list = await eventually("m1 serves", () => run("admin", "etcdctl member list | grep ' m1,'"));
+    run("admin", `etcdctl member update ${list.split(",")[0]} --peer-urls 'https://[fd00::12]:2380'`);
+    run("m1", "systemctl stop etcd");
+    run("admin", APPLY);
+    await expectCluster(["m1"]);
+  },
+
   async "a wrong data directory of the only member is taken back"() {
     run("admin", `etcdutl setup --env ETCD_DATA_DIR=/var/lib/etcd/wrong; ! ${APPLY} --timeout 10`);
     change("etcdutl setup --env ETCD_DATA_DIR=/var/lib/etcd/default");

@@ -97,7 +97,7 @@ do_rbac() {
 
 do_repair() {
   lookup "$host"; inspect
-  is down || { [ "$role" = voter ] && is outdated && ! healthy "$url" >/dev/null; } || return 0
+  is down || is in-transit || { [ "$role" = voter ] && is outdated && ! healthy "$url" >/dev/null; } || return 0
   if ! is data && [ "$started" = started ]; then
     say "has lost its data, so its member $id is removed"
     retry "cannot remove the member" remove_id "$id"

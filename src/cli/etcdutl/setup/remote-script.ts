@@ -6,7 +6,7 @@ import { SHARED_FUNCTIONS } from "./install-script.js";
 export const REMOTE_SCRIPT = String.raw`#!/bin/sh
 # apply.sh runs this as root, beside a temporary copy of the machine's files.
 # Usage: sh remote.sh ADDRESS TOKEN TIMEOUT PACKAGE COMMAND [ARGUMENT...]
-set -eu
+set -euf
 host=$1 token=$2 timeout=$3 deb=$4 command=$5
 shift 5
 here=$(dirname "$0")
@@ -16,12 +16,14 @@ ${SHARED_FUNCTIONS}
 name=$(setting ETCD_NAME "$here/etcd.env")
 CAS="ca.pem ca.peer.pem"
 OWN="$name.key $name.pem $name.peer.key $name.peer.pem"
+IN_TRANSIT="# These settings apply until the cluster has the new address."
 
 install_files() { output=$(sh "$here/install.sh" "$@"); }
 installed_host() { host_in ETCD_INITIAL_ADVERTISE_PEER_URLS $SETTINGS; }
 is_installed() { [ "$(setting ETCD_INITIAL_CLUSTER_TOKEN $SETTINGS)" = "$token" ]; }
 differs() { for file; do cmp -s "$here/$file" "$(target "$file")" || return 0; done; return 1; }
 is_running() { is_installed && [ "$(setting ETCD_NAME $SETTINGS)" = "$name" ] && [ "$(main_pid)" != 0 ]; }
+is_alone() { ! setting ETCD_INITIAL_CLUSTER $SETTINGS | tr , '\n' | grep -qv "^$name="; }
 is_standby() { [ "$(setting ETCD_INITIAL_CLUSTER_STATE $SETTINGS)" = existing ] && [ -z "$(setting ETCD_AUTO_JOIN $SETTINGS)" ]; }
 
 # Succeeds if the process is older than its settings or its executable.
@@ -77,6 +79,19 @@ install_only() {
   if differs "$@"; then install_files; fi
 }
 
+# A sole voter must run before the cluster can record its new address. If it has a standby, only its former address
+# proves that the data is its own and not a copy. It therefore advertises both until its update.
+keep_former_urls() {
+  urls=$(setting ETCD_INITIAL_ADVERTISE_PEER_URLS "$here/etcd.env")
+  members=$(setting ETCD_INITIAL_CLUSTER "$here/etcd.env")
+  for url in $(setting ETCD_INITIAL_ADVERTISE_PEER_URLS $SETTINGS | tr , ' '); do
+    case ,$urls, in *,"$url",*) continue ;; esac
+    urls=$urls,$url members=$members,$name=$url
+    printf '\n%s\n' "$IN_TRANSIT" "ETCD_INITIAL_ADVERTISE_PEER_URLS=$urls" \
+      "ETCD_INITIAL_CLUSTER=$members" >>"$here/etcd.env"
+  done
+}
+
 # A command of an interrupted run may still be at work.
 exec 9>/run/etcd-setup.lock
 flock -w "$timeout" 9 || fail "another installation is still running on this machine"
@@ -87,7 +102,8 @@ state)
   ! has_data "$current" || echo data
   systemctl --quiet is-active etcd && has_listen_address $SETTINGS || echo down
   ! is_installed || systemctl --quiet is-enabled etcd || echo disabled
-  setting ETCD_INITIAL_CLUSTER $SETTINGS | tr , '\n' | grep -qv "^$name=" || echo alone
+  ! is_alone || echo alone
+  ! grep -qsxF "$IN_TRANSIT" $SETTINGS || echo in-transit
   echo "at=$(installed_host)"
   [ -f "$here/etcd.env" ] || exit 0
   echo "peer-urls=$(setting ETCD_INITIAL_ADVERTISE_PEER_URLS "$here/etcd.env")"
@@ -120,6 +136,7 @@ certificates)
   install_only $OWN
   ;;
 start)
+  if is_installed && is_alone && has_data $SETTINGS; then keep_former_urls; fi
   install_files
   restart_if_needed
   echo "$host: starting"
