@@ -276,6 +276,23 @@ const OTHER_DEPLOYMENTS = {
     change("etcdutl setup --env ETCD_DATA_DIR=/var/lib/etcd/default");
     await expectCluster(["m1"]);
   },
+
+  async "the only member moves again before its move is complete, and the cluster grows at the same time"() {
+    site.ip("m1", "address add fd00::13/64 dev eth0 nodad");
+    site.ip("m1", "address delete fd00::12/64 dev eth0");
+    change("etcdutl setup m1=fd00::13 --standby s1=fd00::5", "resume m1=fd00::13");
+    run("admin", ". etcd-cluster/admin/etcdctl.env");
+    await eventually("m1 reaches the standby", () => {
+      const { header } = JSON.parse(run("admin", "etcdctl put moved 13 -w json"));
+      const status = "ETCDCTL_ENDPOINTS='https://[fd00::5]:2379'; sleep 1; etcdctl endpoint status -w json";
+      return JSON.parse(run("admin", status))[0].Status.header.revision >= header.revision;
+    });
+    site.ip("m1", "address add fd00::14/64 dev eth0 nodad");
+    for (const name of ["m2", "m3"]) await site.boot(name);
+    change("etcdutl setup m1=fd00::14 m2=fd00::2 m3=fd00::3 --standby s1=fd00::5");
+    run("admin", ". etcd-cluster/admin/etcdctl.env");
+    await expectCluster(VOTERS);
+  },
 };
 
 try {

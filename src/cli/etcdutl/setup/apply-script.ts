@@ -276,7 +276,10 @@ is_moving() {
   former=$(echo "$list" | awk -F', ' -v name="$name" -v at="//$(bracketed "$host"):" '
     $3 == name && index($5, at) && !index($4, at) { sub(/^[a-z]*:..\[?/, "", $4); sub(/]?:[0-9]*$/, "", $4); print $4 }')
   [ -n "$former" ] || former=$(echo "$state" | sed -n 's/^at=//p')
-  is data && [ -n "$former" ] && [ "$former" != "$host" ] && (lookup "$former" && [ -n "$id" ])
+  for former in $former; do
+    if is data && [ "$former" != "$host" ] && (lookup "$former" && [ -n "$id" ]); then return 0; fi
+  done
+  return 1
 }
 
 say() { echo "$name: $*"; }

@@ -20,6 +20,7 @@ IN_TRANSIT="# These settings apply until the cluster has the new address."
 
 install_files() { output=$(sh "$here/install.sh" "$@"); }
 installed_host() { host_in ETCD_INITIAL_ADVERTISE_PEER_URLS $SETTINGS; }
+installed_urls() { setting ETCD_INITIAL_ADVERTISE_PEER_URLS $SETTINGS | tr -d ' ' | tr , '\n'; }
 is_installed() { [ "$(setting ETCD_INITIAL_CLUSTER_TOKEN $SETTINGS)" = "$token" ]; }
 differs() { for file; do cmp -s "$here/$file" "$(target "$file")" || return 0; done; return 1; }
 is_running() { is_installed && [ "$(setting ETCD_NAME $SETTINGS)" = "$name" ] && [ "$(main_pid)" != 0 ]; }
@@ -82,14 +83,14 @@ install_only() {
 # A sole voter must run before the cluster can record its new address. If it has a standby, only its former address
 # proves that the data is its own and not a copy. It therefore advertises both until its update.
 keep_former_urls() {
-  urls=$(setting ETCD_INITIAL_ADVERTISE_PEER_URLS "$here/etcd.env")
+  urls=$(setting ETCD_INITIAL_ADVERTISE_PEER_URLS "$here/etcd.env" | tr -d ' ')
+  former=$(installed_urls | grep -vxF "$(echo "$urls" | tr , '\n')") || return 0
   members=$(setting ETCD_INITIAL_CLUSTER "$here/etcd.env")
-  for url in $(setting ETCD_INITIAL_ADVERTISE_PEER_URLS $SETTINGS | tr , ' '); do
-    case ,$urls, in *,"$url",*) continue ;; esac
-    urls=$urls,$url members=$members,$name=$url
-    printf '\n%s\n' "$IN_TRANSIT" "ETCD_INITIAL_ADVERTISE_PEER_URLS=$urls" \
-      "ETCD_INITIAL_CLUSTER=$members" >>"$here/etcd.env"
-  done
+  for url in $former; do urls=$urls,$url members=$members,$name=$url; done
+  # It must not connect from the former address, which the machine may no longer have.
+  gates=$(setting ETCD_FEATURE_GATES "$here/etcd.env" | sed 's/\(SetMemberLocalAddr=\)[^,]*/\1false/')
+  printf '\n%s\n' "$IN_TRANSIT" "ETCD_INITIAL_ADVERTISE_PEER_URLS=$urls" "ETCD_INITIAL_CLUSTER=$members" \
+    "ETCD_FEATURE_GATES=$gates" >>"$here/etcd.env"
 }
 
 # A command of an interrupted run may still be at work.
@@ -103,8 +104,12 @@ state)
   systemctl --quiet is-active etcd && has_listen_address $SETTINGS || echo down
   ! is_installed || systemctl --quiet is-enabled etcd || echo disabled
   ! is_alone || echo alone
-  ! grep -qsxF "$IN_TRANSIT" $SETTINGS || echo in-transit
-  echo "at=$(installed_host)"
+  if grep -qsxF "$IN_TRANSIT" $SETTINGS; then
+    echo in-transit
+    installed_urls | sed 's|.*//|at=|; s|:[0-9]*$||' | tr -d '[]'
+  else
+    echo "at=$(installed_host)"
+  fi
   [ -f "$here/etcd.env" ] || exit 0
   echo "peer-urls=$(setting ETCD_INITIAL_ADVERTISE_PEER_URLS "$here/etcd.env")"
   if differs etcd.env || needs_restart || needs_package; then echo outdated; fi
