@@ -185,6 +185,23 @@ describe("the embedding API", () => {
       expect((await watch.all()).status.message).toBe("etcdserver: server stopped");
   });
 
+  test("a stop closes the connection of a JSON lease renewal, instead of adding an error line", async () => {
+    const etcd = await start(configFor("a"));
+    const url = `http://127.0.0.1:${etcd.clientPort()}/v3/lease/keepalive`;
+    const renewal = request(url, { method: "POST" }).on("error", () => {});
+    renewal.write('{"ID":1}');
+    const [response] = await once(renewal, "response");
+    let body = "";
+    response.on("data", (chunk: Buffer) => (body += chunk));
+    const ended = once(response, "end").then(
+      () => "complete",
+      (error) => error.code,
+    );
+    await etcd.stop();
+    expect(await ended).toBe("ECONNRESET");
+    expect(JSON.parse(body)).toMatchObject({ result: { ID: "1" } });
+  });
+
   test("rejects a second member on the same data directory, and an address in use, and leaves nothing open", async () => {
     const first = await start(configFor("a"));
     await expect(start(configFor("a"))).rejects.toThrow(/cannot access data directory: .*already locked/);

@@ -9,7 +9,7 @@ import type { Socket } from "node:net";
 import type { DescMessage, DescMethod } from "@bufbuild/protobuf";
 import { EMPTY_BYTES, NODE_CLOCK, SILENT } from "#base";
 import { pathOf } from "#client";
-import { ErrRequestMemory, StatusCode } from "#proto";
+import { ErrRequestMemory, rpcpb, StatusCode } from "#proto";
 import {
   type CallOptions,
   type ClientCall,
@@ -144,7 +144,10 @@ export class JsonGateway {
     const isSingle = method.methodKind === "server_streaming";
     const single = isSingle ? [await this.oneMessage(method.input, request, served)] : undefined;
     link.hasStreamed = true;
-    const stream = new GatewayStream(method, response, link, this.memory);
+    // etcd completes a renewal before it stops. Patroni takes an error line for the loss of its lease and demotes
+    // PostgreSQL, but after a closed connection it retries on another member.
+    const isCutOnError = () => method === rpcpb.Lease.method.leaseKeepAlive && this.rpc.isStopping;
+    const stream = new GatewayStream(method, response, link, this.memory, isCutOnError);
     const call = await connection.stream(pathOf(method), stream, options);
     await stream.run(call, single ?? this.allMessages(method.input, request, served, call));
   }

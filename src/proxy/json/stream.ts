@@ -34,11 +34,13 @@ export class GatewayStream implements ClientObserver {
   /** Resumes the sender that is waiting for the call to drain. */
   private resume: (() => void) | undefined;
 
+  /** @param isCutOnError returns true if an error is to close the HTTP connection, and not be written as a line */
   constructor(
     private readonly method: DescMethod,
     private readonly response: ServerResponse,
     private readonly link: ReplyLink,
     private readonly memory: FreeMemory | undefined,
+    private readonly isCutOnError: () => boolean,
   ) {}
 
   /** Sends the client's messages. `messages` ends at the end of the body, or at the first invalid input. */
@@ -83,6 +85,7 @@ export class GatewayStream implements ClientObserver {
 
   private end(status: CallStatus): void {
     if (status.code !== 0) {
+      if (this.isCutOnError()) return void this.response.destroy();
       this.begin(httpStatusOf(status), {});
       this.write(`{"error":${errorJson(status)}}\n`);
     }

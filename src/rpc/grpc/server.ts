@@ -111,6 +111,10 @@ export class RpcServer {
     });
   }
 
+  get isStopping(): boolean {
+    return this.draining;
+  }
+
   /** Closes all connections at once, and cancels the open calls. */
   close(): void {
     for (const connection of this.connections) {
