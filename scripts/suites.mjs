@@ -117,7 +117,7 @@ export const SUITES = {
     shows:
       "Kubernetes' storage layer and custom resources, Patroni, systemd, Docker and S3 servers work with etcd-ts. --only NAME selects one directory.",
     needs: "root, Go, scripts/s3, and the application; a test that lacks it is skipped",
-    takes: "minutes; 20 seconds with --short, which runs SeaweedFS",
+    takes: "30 minutes; 20 seconds with --short, which runs SeaweedFS",
     command: "node test/ecosystem/applications/run.mjs",
     short: "--only s3/seaweedfs",
   },
@@ -245,7 +245,7 @@ export const SUITES = {
     shows:
       "The commands of docs/production.md set up and recover a cluster, on Debian machines with systemd.",
     needs: "root, debootstrap, iproute2",
-    takes: "up to 10 minutes; --short leaves out the later changes, standbys and IPv6",
+    takes: "20 minutes; --short leaves out the later changes, standbys and IPv6",
     prepare: RELEASE,
     command: "test/packaging/walkthrough/run",
     short: "--short",

@@ -22,8 +22,9 @@ Without arguments, it runs the steps of every commit, and those of the turn that
 const LOGS = ".cache/ci";
 /** Steps use their cores in bursts, so a plan for exactly the machine's cores would leave them idle. */
 const CAPACITY = 1.25 * availableParallelism();
-/** This limit only ends a step that hangs. */
+/** These limits only end a step that hangs. The whole suites of a release take up to half an hour each. */
 const STEP_MINUTES_MAX = 35;
+const RELEASE_STEP_MINUTES_MAX = 70;
 /** How much of a failed step's output is printed again at the end. */
 const REPEATED_LINES = 80;
 
@@ -73,7 +74,8 @@ async function runAll(steps) {
     console.log(
       `=== ${step.name} starts at ${process.uptime().toFixed()} s; its output is in ${logPathOf(step)}`,
     );
-    const timer = setTimeout(() => controller.abort("timed out"), STEP_MINUTES_MAX * 60_000);
+    const minutes = step.when === "release" ? RELEASE_STEP_MINUTES_MAX : STEP_MINUTES_MAX;
+    const timer = setTimeout(() => controller.abort("timed out"), minutes * 60_000);
     const result = await runStep(step, logPathOf(step), controller.signal);
     clearTimeout(timer);
     console.log(`\n=== ${describe(step, result)}\n${readFileSync(logPathOf(step), "utf8")}`);

@@ -103,6 +103,7 @@ export const STEPS = [
   check("exploration", SPARE, "node tools/explore.mjs"),
 
   short("walkthrough", 0.8, { when: 1 }),
+  check("all-walkthrough", 0.8, commandOf("walkthrough", []), { when: "release", includes: ["walkthrough"] }),
   short("years", 1.5, { when: 1 }),
   check("patroni", 0.5, `${APPLICATIONS} patroni/patroni`, { when: 2 }),
   whole("languages", 1.5, { when: 2 }),
@@ -150,7 +151,6 @@ export const STEPS = [
     ].join("; "),
     { when: "release", onSystemNode: true, includes: ["oldest-node"] },
   ),
-  check("all-walkthrough", 0.8, commandOf("walkthrough", []), { when: "release", includes: ["walkthrough"] }),
   check("all-helm", ALONE, commandOf("helm", ["--jobs=2"]), { when: "release", includes: ["helm"] }),
   check("all-kubernetes", ALONE, commandOf("kubernetes", []), { when: "release", includes: ["kubernetes"] }),
 ];
