@@ -280,7 +280,11 @@ const OTHER_DEPLOYMENTS = {
   async "the only member moves again before its move is complete, and the cluster grows at the same time"() {
     site.ip("m1", "address add fd00::13/64 dev eth0 nodad");
     site.ip("m1", "address delete fd00::12/64 dev eth0");
-    change("etcdutl setup m1=fd00::13 --standby s1=fd00::5", "resume m1=fd00::13");
+    for (const name of ["m2", "m3"]) await site.boot(name);
+    const others = "m2=fd00::2 m3=fd00::3 --standby s1=fd00::5";
+    change(`etcdutl setup m1=fd00::13 ${others}`, "resume m1=fd00::13");
+    run("m1", "systemctl stop etcd");
+    run("admin", `${APPLY} resume m1=fd00::13`);
     run("admin", ". etcd-cluster/admin/etcdctl.env");
     await eventually("m1 reaches the standby", () => {
       const { header } = JSON.parse(run("admin", "etcdctl put moved 13 -w json"));
@@ -288,8 +292,7 @@ const OTHER_DEPLOYMENTS = {
       return JSON.parse(run("admin", status))[0].Status.header.revision >= header.revision;
     });
     site.ip("m1", "address add fd00::14/64 dev eth0 nodad");
-    for (const name of ["m2", "m3"]) await site.boot(name);
-    change("etcdutl setup m1=fd00::14 m2=fd00::2 m3=fd00::3 --standby s1=fd00::5");
+    change(`etcdutl setup m1=fd00::14 ${others}`);
     run("admin", ". etcd-cluster/admin/etcdctl.env");
     await expectCluster(VOTERS);
   },

@@ -144,7 +144,7 @@ do_remove() {
   leave
   if ! state=$(remote state 2>/dev/null); then
     echo "Warning: $host cannot be reached. If that machine returns, run: sh $script remove $name=$host" >&2
-  elif is installed && is "at=$host"; then
+  elif is installed && is "at=$host" && ! is in-transit; then
     require_idle
     run retire
   fi

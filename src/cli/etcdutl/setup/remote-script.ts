@@ -25,6 +25,7 @@ is_installed() { [ "$(setting ETCD_INITIAL_CLUSTER_TOKEN $SETTINGS)" = "$token" 
 differs() { for file; do cmp -s "$here/$file" "$(target "$file")" || return 0; done; return 1; }
 is_running() { is_installed && [ "$(setting ETCD_NAME $SETTINGS)" = "$name" ] && [ "$(main_pid)" != 0 ]; }
 is_alone() { ! setting ETCD_INITIAL_CLUSTER $SETTINGS | tr , '\n' | grep -qv "^$name="; }
+is_in_transit() { grep -qsxF "$IN_TRANSIT" $SETTINGS; }
 is_standby() { [ "$(setting ETCD_INITIAL_CLUSTER_STATE $SETTINGS)" = existing ] && [ -z "$(setting ETCD_AUTO_JOIN $SETTINGS)" ]; }
 
 # Succeeds if the process is older than its settings or its executable.
@@ -104,7 +105,7 @@ state)
   systemctl --quiet is-active etcd && has_listen_address $SETTINGS || echo down
   ! is_installed || systemctl --quiet is-enabled etcd || echo disabled
   ! is_alone || echo alone
-  if grep -qsxF "$IN_TRANSIT" $SETTINGS; then
+  if is_in_transit; then
     echo in-transit
     installed_urls | sed 's|.*//|at=|; s|:[0-9]*$||' | tr -d '[]'
   else
@@ -141,7 +142,7 @@ certificates)
   install_only $OWN
   ;;
 start)
-  if is_installed && is_alone && has_data $SETTINGS; then keep_former_urls; fi
+  if is_installed && { is_alone || is_in_transit; } && has_data $SETTINGS; then keep_former_urls; fi
   install_files
   restart_if_needed
   echo "$host: starting"
