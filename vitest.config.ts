@@ -3,6 +3,7 @@ import { availableParallelism } from "node:os";
 import { basename, join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
+import { SHELL_SCRIPTS } from "./scripts/shell-scripts.mjs";
 import { TimesReporter } from "./test/support/times-reporter.js";
 
 /** Suites with a command of their own: they take minutes, or need clusters, browsers or other languages. */
@@ -166,6 +167,7 @@ class LongestFirst extends BaseSequencer {
 
 // The modules are imported as `#module`; under test they resolve to the sources, not to dist.
 const resolve = { conditions: ["source"] };
+const sources = { resolve, ssr: { resolve }, plugins: [SHELL_SCRIPTS] };
 const common = {
   globalSetup: ["test/support/global-setup.ts"],
   setupFiles: ["test/support/cpu-time.ts", "test/support/property-seed.ts"],
@@ -185,8 +187,7 @@ export default defineConfig({
     reporters: process.env.CI ? ["default", new TimesReporter()] : ["default"],
     projects: [
       {
-        resolve,
-        ssr: { resolve },
+        ...sources,
         test: {
           ...common,
           name: "main",
@@ -196,13 +197,11 @@ export default defineConfig({
         },
       },
       {
-        resolve,
-        ssr: { resolve },
+        ...sources,
         test: { ...common, name: "main-replacing", include: REPLACING, exclude: LEFT_OUT, globalSetup: [] },
       },
       ...LONG.map((directory) => ({
-        resolve,
-        ssr: { resolve },
+        ...sources,
         test: { ...common, name: basename(directory), include: [`${directory}/**/*.test.ts`] },
       })),
     ],

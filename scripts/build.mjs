@@ -15,6 +15,7 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { writeShellModules } from "./shell-scripts.mjs";
 
 const root = resolve(dirname(fileURLToPath(import.meta.url)), "..");
 const dist = join(root, "dist");
@@ -86,6 +87,7 @@ if (timeOf(built) <= newestInput() || readFileSync(built, "utf8") !== name) {
     ...(isPublished ? ["--sourceMap", "false"] : []),
   );
   writeName(name);
+  writeShellModules(join(root, "src"), dist);
   run("scripts/bundle.mjs");
   run("scripts/commonjs.mjs");
   writeFileSync(built, name);

@@ -71,7 +71,7 @@ const WHOLE_MODULE_IMPORT = /^import (?!type )(?:\w+|\* as \w+)\b[^;]*"(node:(?!
 /** Matches tests and their helpers. tsconfig.build.json excludes the same files. */
 const TEST_CODE = /\.test\.ts$|\/testkit\.ts$|\/testing\//;
 /** Matches entry points, which are run by path and therefore not imported. */
-const ENTRY = /\/public\.ts$|(^|\/)(index|main|[\w-]*worker)\.ts$/;
+const ENTRY = /\/public\.ts$|\.d\.ts$|(^|\/)(index|main|[\w-]*worker)\.ts$/;
 
 function* walk(dir) {
   for (const name of readdirSync(dir).sort()) {

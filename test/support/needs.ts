@@ -39,6 +39,7 @@ export type NeedName =
   | "age"
   | "openssl"
   | "patchelf"
+  | "shellcheck"
   | "helm"
   | "mount"
   | "freeze"
@@ -98,6 +99,12 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
     get: "apt install patchelf",
     projects: ["main"],
     isThere: () => process.platform === "linux" && runs("patchelf", ["--version"]),
+  },
+  shellcheck: {
+    what: "ShellCheck",
+    get: "apt install shellcheck, or brew install shellcheck",
+    projects: ["main"],
+    isThere: () => runs("shellcheck", ["--version"]),
   },
   helm: {
     what: "Helm",

@@ -6,6 +6,7 @@ import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { BaseSequencer, createVitest } from "vitest/node";
+import { SHELL_SCRIPTS } from "../../../scripts/shell-scripts.mjs";
 import { report } from "./report.cjs";
 
 const input = createInterface({ input: process.stdin }).on("close", () => process.exit(1));
@@ -58,7 +59,7 @@ const test = {
 const vitest = await createVitest(
   "test",
   { config: false },
-  { test, resolve: source, ssr: { resolve: source } },
+  { test, resolve: source, ssr: { resolve: source }, plugins: [SHELL_SCRIPTS] },
 );
 await vitest.standalone();
 
