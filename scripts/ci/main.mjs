@@ -5,20 +5,22 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
+import { findChanges } from "./changes.mjs";
 import { runStep } from "./run-step.mjs";
-import { nextStep, select, turnOf } from "./schedule.mjs";
-import { STEPS, TURNS } from "./steps.mjs";
+import { chooseSuites, everything, nextStep, select } from "./schedule.mjs";
+import { STEPS } from "./steps.mjs";
 
 /** @import { Step } from "./steps.mjs" */
 
-const USAGE = `usage: .ci/run [--list] [--all | --turn N | STEP...]
+const USAGE = `usage: .ci/run [--list] [--all | --since REVISION | STEP...]
 
-Without arguments, it runs the steps of every commit, and those of the turn that the commit's hash selects.
+Without arguments, it runs the steps of every commit, and the long suites that the changed files can affect.
 
-  --all      runs all tests, as before a release
-  --turn N   runs turn N, from 1 to ${TURNS}, instead of the commit's
-  STEP...    runs these steps, and the steps that they need
-  --list     prints the selected steps and their commands, and runs nothing`;
+  --all              runs every suite, as before a release
+  --since REVISION   finds the changed files by a comparison with this revision. The default is the branch's
+                     upstream if the branch is ahead of it, and otherwise the commit of a day before.
+  STEP...            runs these steps, and the steps that they need
+  --list             prints the selected steps and their commands, and runs nothing`;
 const LOGS = ".cache/ci";
 /** Steps use their cores in bursts, so a plan for exactly the machine's cores would leave them idle. */
 const CAPACITY = 1.25 * availableParallelism();
@@ -33,26 +35,26 @@ function parseCommandLine() {
   const flag = { type: "boolean", default: false };
   const { values, positionals } = parseArgs({
     allowPositionals: true,
-    options: { all: flag, list: flag, help: flag, turn: { type: "string" } },
+    options: { all: flag, list: flag, help: flag, since: { type: "string" } },
   });
   if (values.help) {
     console.log(USAGE);
     process.exit(0);
   }
-  if ([values.all, values.turn !== undefined, positionals.length > 0].filter(Boolean).length > 1)
-    throw new Error("give only one of --all, --turn and the names of steps");
+  if ([values.all, values.since !== undefined, positionals.length > 0].filter(Boolean).length > 1)
+    throw new Error("give only one of --all, --since and the names of steps");
   const choose = (title, isWanted) => ({ title, steps: select(STEPS, isWanted), isListing: values.list });
-  const included = values.list ? [] : STEPS.flatMap(({ includes = [] }) => includes);
-  if (values.all) return choose("all steps", ({ name }) => !included.includes(name));
+  if (values.all) return choose("all steps", (step) => values.list || everything(STEPS).includes(step));
 
   const unknown = positionals.find((name) => !STEPS.some((step) => step.name === name));
   if (unknown !== undefined) throw new Error(`there is no step ${unknown}; --list --all prints the steps`);
   if (positionals.length > 0) return choose(positionals.join(", "), ({ name }) => positionals.includes(name));
 
-  const turn = Number(values.turn ?? turnOf(execFileSync("git", ["rev-parse", "HEAD"]).toString(), TURNS));
-  if (!Number.isInteger(turn) || turn < 1 || turn > TURNS)
-    throw new Error(`--turn must be from 1 to ${TURNS}`);
-  return choose(`turn ${turn} of ${TURNS}`, ({ when }) => when === "always" || when === turn);
+  const { paths, base } = findChanges(".", values.since);
+  const suites = chooseSuites(STEPS, paths, execFileSync("git", ["rev-parse", "HEAD"]).toString());
+  console.log(`=== ${paths.length} files have changed since ${base}`);
+  for (const [{ name }, reason] of suites) console.log(`${name} is selected, because ${reason}`);
+  return choose("a regular run", (step) => step.when === "always" || suites.has(step));
 }
 
 /** @param {Step} step */
@@ -137,8 +139,6 @@ try {
 if (selection.isListing) {
   for (const { name, when, command, includes } of selection.steps) {
     const note = includes === undefined ? "" : `  # with --all, instead of ${includes.join(", ")}`;
-    console.log(
-      `${name.padEnd(24)}${(typeof when === "number" ? `turn ${when}` : when).padEnd(11)}${command}${note}`,
-    );
+    console.log(`${name.padEnd(24)}${when.padEnd(11)}${command}${note}`);
   }
 } else await runAndReport(selection.steps, selection.title);

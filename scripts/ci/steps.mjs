@@ -2,6 +2,7 @@
 
 import { LAST_RELEASE } from "../last-release.mjs";
 import { commandOf } from "../suites.mjs";
+import { API, CLIENT, FORMATS, LIFECYCLE, PACKAGING, SETUP, SHARES, TOOLS } from "./paths.mjs";
 
 /**
  * @typedef {object} Step
@@ -9,12 +10,14 @@ import { commandOf } from "../suites.mjs";
  * @property {string} command for bash
  * @property {number} cores its CPU time divided by its wall time, on a machine that runs nothing else
  * @property {readonly string[]} needs the earlier steps that must have passed
- * @property {"always" | number | "release" | "if needed"} when a number is a turn; `release` needs `--all`
+ * @property {"always" | "if changed" | "release" | "if needed"} when `release` needs `--all`
+ * @property {readonly string[]} [paths] of a step that runs `if changed`: the beginnings of the paths that it tests
+ * @property {number} [minutes] what such a step adds to a run on two cores. A `release` step that has it is the
+ *   whole form of the step that it includes, and replaces that step if there is time.
  * @property {string} [lock] steps with the same lock never run at the same time
  * @property {readonly string[]} [includes] the steps whose tests this one runs too, so that `--all` leaves them out
  */
 
-export const TURNS = 7;
 /** For suites that judge whether a member keeps up, and so must have the machine to themselves. */
 const ALONE = Number.POSITIVE_INFINITY;
 /** For work that only computes. It runs at the lowest priority, in the time that other steps leave idle. */
@@ -26,6 +29,18 @@ const MIXED = "test/compatibility/mixed";
 const UPGRADES = `${MIXED}/upgrade.test.ts`;
 const APPLICATIONS = `TARGETS=process ${VITEST} --no-file-parallelism --project applications`;
 const ON_RELEASE_NODE = 'PATH="$(scripts/current-node printenv PATH)"';
+const ON_SYSTEM_NODE = { onSystemNode: true };
+/** The modules that depend on Node's I/O. */
+const USING_NODE = ["auth", "certificates", "client", "embed", "observability", "peer", "rpc", "storage"];
+const PACKAGE_TESTS = "test/packaging/package/";
+/** What the suites on Kubernetes nodes run. */
+const ON_NODES = [...PACKAGING, ...LIFECYCLE, ...TOOLS, "src/backup/", "test/ecosystem/kubernetes/"];
+const DIAGNOSIS = [
+  "src/diagnosis/",
+  "src/cli/etcdctl/doctor/",
+  "tools/alert-rules.ts",
+  "test/e2e/diagnosis/",
+];
 const BUILT = ["build", "etcd-3.5", "conda-packages"];
 
 /**
@@ -48,6 +63,8 @@ function check(name, cores, command, { needs = [], onSystemNode = false, ...opti
 
 const whole = (name, cores, options) => check(name, cores, commandOf(name, []), options);
 const short = (name, cores, options) => check(name, cores, commandOf(name, ["--short"]), options);
+/** The options of a long suite, which runs when one of its paths has changed, and otherwise takes turns. */
+const ifChanged = (minutes, paths, options) => ({ when: "if changed", minutes, paths, ...options });
 const against = (version) =>
   `REFERENCE_ETCD_BIN="$(scripts/reference-etcd-${version})"; export REFERENCE_ETCD_BIN`;
 const releasedClients = (project) => commandOf("released-clients", [`--project=${project}`]);
@@ -102,28 +119,48 @@ export const STEPS = [
   short("recipes", SPARE),
   check("exploration", SPARE, "node tools/explore.mjs"),
 
-  short("walkthrough", 0.8, { when: 1 }),
-  check("all-walkthrough", 0.8, commandOf("walkthrough", []), { when: "release", includes: ["walkthrough"] }),
-  short("years", 1.5, { when: 1 }),
-  check("patroni", 0.5, `${APPLICATIONS} patroni/patroni`, { when: 2 }),
-  whole("languages", 1.5, { when: 2 }),
-  whole("takeover", 1, { when: 2 }),
-  short("reproducible", 1, { when: 2, onSystemNode: true }),
-  check("older-released-clients", 1.2, releasedClients(`!${LAST_RELEASE.commit}`), {
-    when: 3,
-    lock: "ports",
-    onSystemNode: true,
+  short("walkthrough", 0.8, ifChanged(2, [...SETUP, "test/packaging/walkthrough/"])),
+  short("years", 1.5, ifChanged(3, [...SETUP, "test/packaging/years/", "test/packaging/walkthrough/"])),
+  check("all-walkthrough", 0.8, commandOf("walkthrough", []), {
+    when: "release",
+    minutes: 9,
+    includes: ["walkthrough"],
   }),
+  check(
+    "upgrades",
+    0.8,
+    commandOf("mixed", [UPGRADES]),
+    ifChanged(1.5, [...FORMATS, ...LIFECYCLE, "src/server/", "src/rpc/", "scripts/last-release.mjs", MIXED]),
+  ),
+  short("helm", 1.5, ifChanged(2.5, [...ON_NODES, "contrib/helm/", "docs/helm", "test/ecosystem/helm/"])),
+  short("kubernetes", 1, ifChanged(1.5, [...ON_NODES, "docs/kubernetes.md"])),
+  whole("package", 1.2, ifChanged(1, [...PACKAGING, ...CLIENT, "src/embed/", PACKAGE_TESTS], ON_SYSTEM_NODE)),
+  whole("takeover", 1, ifChanged(1, [...PACKAGING, "src/cli/etcd/", PACKAGE_TESTS])),
+  short("reproducible", 1, ifChanged(1, [...PACKAGING, PACKAGE_TESTS], ON_SYSTEM_NODE)),
+  check(
+    "patroni",
+    0.5,
+    `${APPLICATIONS} patroni/patroni`,
+    ifChanged(0.5, [...API, "src/lease/", "src/proxy/", "test/ecosystem/applications/patroni/"]),
+  ),
+  whole("languages", 1.5, ifChanged(1.5, [...API, "test/ecosystem/languages/"])),
+  whole("sharing", 1, ifChanged(1.5, [...SHARES, "docs/sharing.md", "test/ecosystem/sharing/"])),
+  check(
+    "older-released-clients",
+    1.2,
+    releasedClients(`!${LAST_RELEASE.commit}`),
+    ifChanged(2, [...CLIENT, "test/compatibility/releases/"], { ...ON_SYSTEM_NODE, lock: "ports" }),
+  ),
   check(
     "oldest-node",
     1.5,
-    `TARGETS=process ${MAIN} src/{auth,certificates,client,embed,observability,peer,rpc,storage} test/compatibility/{contract,http2}`,
-    { when: 5, onSystemNode: true },
+    `TARGETS=process ${MAIN} src/{${USING_NODE}} test/compatibility/{contract,http2}`,
+    ifChanged(
+      2,
+      USING_NODE.map((module) => `src/${module}/`),
+      ON_SYSTEM_NODE,
+    ),
   ),
-  short("kubernetes", 1, { when: 5 }),
-  check("upgrades", 0.8, commandOf("mixed", [UPGRADES]), { when: 6 }),
-  short("helm", 1.5, { when: 7 }),
-  whole("package", 1.2, { when: 7, onSystemNode: true }),
 
   short("attack", ALONE),
   short("failover", ALONE),
@@ -132,11 +169,17 @@ export const STEPS = [
   short("honest", ALONE, { needs: ["etcd-3.7"] }),
   short("deployments", ALONE, { needs: ["etcd-3.7", "drivers"] }),
   // Its TestCompact gives a new member 100 ms for each compaction.
-  check("kubernetes-storage", ALONE, `${APPLICATIONS} kubernetes/storage`, { when: 6 }),
+  check(
+    "kubernetes-storage",
+    ALONE,
+    `${APPLICATIONS} kubernetes/storage`,
+    ifChanged(2, ["src/mvcc/", "src/server/api/", "test/ecosystem/applications/kubernetes/"]),
+  ),
+  short("tenants", ALONE, ifChanged(3, [...SHARES, "test/reliability/tenants/"], { needs: ["etcd-3.7"] })),
   // On a starved machine, doctor rightly reports stalled members that the test has not planted.
-  whole("diagnosis", ALONE, { when: 4 }),
+  whole("diagnosis", ALONE, ifChanged(4, DIAGNOSIS)),
 
-  check("all-applications", ALONE, `${against("3.7")}; ${APPLICATIONS}`, {
+  check("all-applications", ALONE, `${against("3.7")}; TARGETS=process ${commandOf("applications", [])}`, {
     when: "release",
     needs: ["etcd-3.7"],
     includes: ["s3", "patroni", "kubernetes-storage"],
@@ -151,6 +194,21 @@ export const STEPS = [
     ].join("; "),
     { when: "release", onSystemNode: true, includes: ["oldest-node"] },
   ),
-  check("all-helm", ALONE, commandOf("helm", ["--jobs=2"]), { when: "release", includes: ["helm"] }),
-  check("all-kubernetes", ALONE, commandOf("kubernetes", []), { when: "release", includes: ["kubernetes"] }),
+  check("all-helm", ALONE, commandOf("helm", ["--jobs=2"]), {
+    when: "release",
+    minutes: 17,
+    includes: ["helm"],
+  }),
+  check("all-kubernetes", ALONE, commandOf("kubernetes", []), {
+    when: "release",
+    minutes: 18,
+    includes: ["kubernetes"],
+  }),
 ];
+
+/** The suites that have no step, each with its reason. */
+export const WITHOUT_STEP = {
+  differential: "npm-test runs the same tests with fewer operations.",
+  archive: "newer-etcd runs the same test with fewer seeds.",
+  mutations: "It measures the tests with a random sample, and a mutant that survives needs a judgement.",
+};

@@ -1,25 +1,28 @@
 // The runner of CI: a step that is left out, or whose failure is missed, would make every other test useless.
 
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, describe, expect, test } from "vitest";
+import { basename, dirname, join } from "node:path";
+import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 
 const load = (name: string) => import(join(import.meta.dirname, `../../scripts/${name}.mjs`));
-const { nextStep, select, turnOf } = await load("ci/schedule");
-const { STEPS, TURNS } = await load("ci/steps");
+const { chooseSuites, DUE_MINUTES_MAX, everything, nextStep, select, TURN_MINUTES_MAX } =
+  await load("ci/schedule");
+const { STEPS, WITHOUT_STEP } = await load("ci/steps");
+const { SUITES } = await load("suites");
+const { findChanges } = await load("ci/changes");
 const { runStep } = await load("ci/run-step");
 
 const step = (name: string, cores: number, more = {}) => ({ name, cores, needs: [] as string[], ...more });
 
 describe("the schedule", () => {
-  test("every step has its own name, needs only earlier steps, and has a turn that some commit selects", () => {
-    const turns = [..."0123456789abcdef"].map((digit) => turnOf(digit.padStart(8, "0"), TURNS));
+  test("every step has its own name, needs only earlier steps, and says when it runs", () => {
     const earlier: string[] = [];
     for (const { name, needs, when, includes = [] } of STEPS) {
       expect(earlier).not.toContain(name);
       expect(earlier).toEqual(expect.arrayContaining([...needs, ...includes]));
-      expect(["always", "release", "if needed", ...turns]).toContain(when);
+      expect(["always", "release", "if needed", "if changed"]).toContain(when);
       earlier.push(name);
     }
   });
@@ -47,6 +50,113 @@ describe("the schedule", () => {
     expect(nextStep([large], [], new Set(), 2)).toBe(large);
     expect(nextStep([large], [spare], new Set(), 2)).toBeUndefined();
     expect(nextStep([spare], [large], new Set(), 2)).toBeUndefined();
+  });
+});
+
+describe("the long suites", () => {
+  type Suite = { name: string; minutes: number; paths: string[]; when: string; includes?: string[] };
+  const suites: Suite[] = STEPS.filter(({ when }: Suite) => when === "if changed");
+  const hashes = Array.from({ length: 64 }, (_, i) => i.toString(16).padStart(8, "0"));
+  const choose = (changed: string[], hash: string): Suite[] => [...chooseSuites(STEPS, changed, hash).keys()];
+  const covered = (steps: Suite[]) => steps.flatMap(({ name, includes = [] }) => [name, ...includes]);
+  const minutesOf = (steps: Suite[]) => steps.reduce((sum, { minutes }) => sum + minutes, 0);
+
+  test("each has a step in --all, or else a reason", () => {
+    const commands: string[] = everything(STEPS).map(({ command }: { command: string }) => command);
+    const without = Object.keys(SUITES).filter(
+      (name) => !commands.some((command) => command.includes(SUITES[name].command)),
+    );
+    expect(without.sort()).toEqual(Object.keys(WITHOUT_STEP).sort());
+  });
+
+  test("each of their paths exists", () => {
+    const exists = (start: string) => {
+      const path = join(import.meta.dirname, "../..", start);
+      return readdirSync(dirname(path)).some((name) => name.startsWith(basename(path)));
+    };
+    expect(suites.flatMap(({ paths }) => paths).filter((start) => !exists(start))).toEqual([]);
+  });
+
+  test.each([
+    ["src/cli/etcdutl/setup/settings.ts", ["walkthrough", "years"]],
+    ["contrib/helm/etcd/values.yaml", ["helm"]],
+    ["src/server/auto-join/decide.ts", ["helm", "years", "upgrades"]],
+    ["src/storage/wal/wal.ts", ["upgrades"]],
+    ["scripts/release/debian.mjs", ["takeover", "reproducible", "walkthrough"]],
+    ["src/server/clients/resources.ts", ["tenants", "sharing"]],
+  ])("a change of %s selects %j, whatever the hash", (path, names) => {
+    for (const hash of hashes) expect(covered(choose([path], hash))).toEqual(expect.arrayContaining(names));
+  });
+
+  test("a suite that is due alone runs in its whole form", () => {
+    expect(choose(["contrib/helm/etcd/values.yaml"], hashes[0]).map(({ name }) => name)).toEqual([
+      "all-helm",
+    ]);
+  });
+
+  test("when all are due, all run, and they fit into the time", () => {
+    const chosen = choose(
+      suites.flatMap(({ paths }) => paths),
+      hashes[0],
+    );
+    expect(covered(chosen)).toEqual(expect.arrayContaining(suites.map(({ name }) => name)));
+    expect(minutesOf(chosen)).toBeLessThanOrEqual(DUE_MINUTES_MAX);
+  });
+
+  test("when none is due, they take turns within their time, and each gets one", () => {
+    const runs = hashes.map((hash) =>
+      choose(["README.md", "src/raft/log.test.ts", "src/raft/DESIGN.md"], hash),
+    );
+    expect(Math.max(...runs.map(minutesOf))).toBeLessThanOrEqual(TURN_MINUTES_MAX);
+    expect(new Set(runs.flat())).toEqual(new Set(suites));
+    expect(suites.filter((suite) => runs.every((run) => run.includes(suite)))).toEqual([]);
+  });
+});
+
+describe("the changed files", () => {
+  /** Returns a repository with a commit at each of these hours, which adds a file that is named after it. */
+  function history(hours: number[]) {
+    const root = mkdtempSync(join(tmpdir(), "etcd-ci-"));
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    const git = (cwd: string, args: string[], hour = 0) =>
+      execFileSync("git", ["-c", "user.name=a", "-c", "user.email=a@example.org", ...args], {
+        cwd,
+        stdio: "pipe",
+        env: { PATH: process.env.PATH, GIT_COMMITTER_DATE: `${1_700_000_000 + hour * 3600} +0000` },
+      });
+    const commit = (cwd: string, hour: number) => {
+      writeFileSync(join(cwd, `at ${hour}`), `${hour}`);
+      git(cwd, ["add", "."]);
+      git(cwd, ["commit", "-m", "a"], hour);
+    };
+    const [origin, clone] = [join(root, "origin"), join(root, "clone")];
+    git(root, ["init", origin]);
+    for (const hour of hours) commit(origin, hour);
+    git(root, ["clone", origin, clone]);
+    return { origin, clone, git, commit };
+  }
+
+  test("are those of the last day in a fresh clone, and in a repository without an upstream", () => {
+    const { origin, clone } = history([0, 10, 30, 40]);
+    expect(findChanges(clone).paths).toEqual(["at 30", "at 40"]);
+    expect(findChanges(origin).paths).toEqual(["at 30", "at 40"]);
+  });
+
+  test("are all files if no commit is a day old", () => {
+    expect(findChanges(history([0, 1]).clone).paths).toEqual(["at 0", "at 1"]);
+  });
+
+  test("are those of the commits that the upstream lacks, however old", () => {
+    const { clone, commit } = history([0, 1]);
+    commit(clone, 2);
+    commit(clone, 90);
+    expect(findChanges(clone).paths).toEqual(["at 2", "at 90"]);
+  });
+
+  test("are those since a given revision, with both names of a moved file", () => {
+    const { clone, git } = history([0, 1, 2]);
+    git(clone, ["mv", "at 0", "moved"]);
+    expect(findChanges(clone, "HEAD~1").paths).toEqual(["at 0", "at 2", "moved"]);
   });
 });
 
