@@ -9,12 +9,13 @@ import { type BytesLike, checkFunction, mustBe, secondsOf } from "../check.js";
 import { canceled, EtcdError } from "../errors.js";
 import { checkOptions, type OptionNames } from "../options.js";
 import { onAbort, within } from "../within.js";
+import { guarded } from "./callbacks.js";
 import { type Claim, ClaimGoneError, prefixOf, recipeError } from "./claim.js";
 import { tryToWin, type Won, win } from "./contest.js";
 import { Leadership } from "./election.js";
 import { eventsOf } from "./events.js";
 import { Lock } from "./mutex.js";
-import { isTransient, isTransientOrNoSpace, persist, tidied } from "./persist.js";
+import { isTransient, isTransientOrNoSpace, pause, persist, tidied } from "./persist.js";
 import { BaseSession } from "./session.js";
 
 /** The options of `client.lock`, `client.lead` and `client.register`. */
@@ -51,6 +52,8 @@ const TTL_DEFAULT = 10;
 export const RELEASE_MS = 3000;
 /** How long the revocation of a lease is retried in the background. It keeps the process alive until then. */
 const REVOKE_MS = 10_000;
+/** The backoff before a leader whose work has failed with a retryable error campaigns again. */
+const CAMPAIGN_AGAIN_MS = 500;
 
 /**
  * @param what the function that takes the options, for the message
@@ -234,7 +237,8 @@ export async function withLock<T>(
 }
 
 /**
- * Runs `work` whenever this caller leads, until `work` returns during a leadership or `signal` is aborted.
+ * Runs `work` whenever this caller leads, until `work` returns during a leadership or `signal` is aborted. If
+ * `work` throws a retryable error of the cluster, the caller resigns and campaigns again.
  */
 export async function lead(
   client: BaseClient,
@@ -250,7 +254,14 @@ export async function lead(
     const term = await campaign(client, name, value, options).catch((error: unknown) => {
       if (!signal?.aborted) throw error;
     });
-    if (term !== undefined && (await serve(term, work))) return;
+    try {
+      if (term !== undefined && (await serve(term, work))) return;
+    } catch (error) {
+      // In an outage, a call of the leader may fail before its lease does.
+      if (!isTransient(error)) throw error;
+      guarded("onRetry", options.onRetry)(error as Error);
+      await pause(CAMPAIGN_AGAIN_MS, signal);
+    }
   }
 }
 
