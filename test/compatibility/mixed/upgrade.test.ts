@@ -24,7 +24,7 @@ import { runTool } from "../interop/tool.js";
 import { buildRelease } from "../releases/checkout.js";
 import { expectShortcutsBeside, expectWitnessesBeside } from "./round-trips.js";
 
-const [V050, V060, V070, V080] = ["97b6ed83", "12d1ac42", "07d5101a", "091711aa"];
+const [V050, V060, V070, V080, V090] = ["97b6ed83", "12d1ac42", "07d5101a", "091711aa", "4c2e4226"];
 const { KV, Lease, Cluster, Maintenance } = rpcpb;
 const EVERYTHING = { key: utf8("\0"), rangeEnd: utf8("\0") };
 /** A member after these is a standby. */
@@ -35,7 +35,8 @@ const root = mkdtempSync(join(tmpdir(), "etcd-test-upgrade-"));
 const programOf = (release: string, name: string): string => join(root, release, "bin", name);
 const serverOf = (release: string) => ({ command: [process.execPath, programOf(release, "etcd")] });
 
-for (const release of [V050, V060, V070, V080]) beforeAll(() => buildRelease(release, join(root, release)));
+for (const release of [V050, V060, V070, V080, V090])
+  beforeAll(() => buildRelease(release, join(root, release)));
 afterAll(() => rmSync(root, { recursive: true }));
 
 interface Point {
@@ -48,6 +49,8 @@ const SNAPSHOTS = ["--snapshot-count=20", "--snapshot-catchup-entries=5"];
 
 test.each([
   // A standby is restarted with the voters' flags here, and must not have --auto-join.
+  [V090, "continuous backup and a standby", []],
+  [V090, "--auto-join, quotas and snapshots", ["--auto-join", "--prefix-quotas=key=100MB", ...SNAPSHOTS]],
   [V080, "continuous backup and a standby", []],
   [V080, "--auto-join, quotas and snapshots", ["--auto-join", "--prefix-quotas=key=100MB", ...SNAPSHOTS]],
   [V070, "continuous backup and a standby", []],

@@ -9,6 +9,7 @@ export const RELEASES = [
   "12d1ac42",
   "07d5101a",
   "091711aa",
+  "4c2e4226",
 ];
 
 /** Returns the directory of a release that has its client tests. */
@@ -77,7 +78,7 @@ export const EXCLUDED: readonly Exclusion[] = [
       "8d5462df. Today's version of the test sets `retries: 1`.",
   })),
   {
-    releases: ["12d1ac42", "07d5101a", "091711aa"],
+    releases: ["12d1ac42", "07d5101a", "091711aa", "4c2e4226"],
     file: "mutex-tasks.test.ts",
     test: "one warning names the option reentrant where the holder has to be guessed",
     reason:

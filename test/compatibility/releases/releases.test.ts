@@ -22,6 +22,7 @@ const CACHES: Readonly<Record<string, readonly string[]>> = {
   "12d1ac42.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
   "07d5101a.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
   "091711aa.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
+  "4c2e4226.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
 };
 
 /** Other tests may listen on the ports that the former members had. */

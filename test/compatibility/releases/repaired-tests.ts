@@ -20,6 +20,9 @@ const AWAIT_ALL_HOLDERS = "await expect.poll(() => most >= holders || lock.remai
 const THREE_WRITES = `for (let i = 0; i < 3; i++) ${GUARDED_WRITE}`;
 const AWAIT_THREE_HOLDERS = "await expect.poll(() => most).toBeGreaterThanOrEqual(3);";
 
+const releasesFrom = (first: string, last: string): string[] =>
+  RELEASES.slice(RELEASES.indexOf(first), RELEASES.indexOf(last) + 1);
+
 const REPAIRS: readonly Repair[] = [
   // The test expects each job to run once, but retries the transaction that creates it while members are
   // killed and frozen. If both attempts take effect, a finished job is created again.
@@ -39,13 +42,13 @@ const REPAIRS: readonly Repair[] = [
     replacements: [["written}`, timeoutMs: 3000 }", "written}` }"]],
   },
   // One member can serve all 50 calls before a busy machine lets the others finish their handshakes.
-  ...RELEASES.filter((release) => release !== "4bf73d9").map((release) => ({
+  ...releasesFrom("9cc1c08", "091711aa").map((release) => ({
     release,
     file: "cluster.test.ts",
     replacements: [[FIFTY_CALLS, `${AWAIT_HANDSHAKES} ${FIFTY_CALLS}`] as const],
   })),
   // The tests expect to see a semaphore full, but its brief holders can take turns and never meet.
-  ...RELEASES.slice(RELEASES.indexOf("8d5462df")).flatMap((release): Repair[] => [
+  ...releasesFrom("8d5462df", "091711aa").flatMap((release): Repair[] => [
     {
       release,
       file: "places.test.ts",

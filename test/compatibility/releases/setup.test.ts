@@ -13,7 +13,7 @@ const VOTERS = ["m1=10.0.0.1,etcd.example.com", "m2=db2.example.com", "m3=2001:d
 const NAMES = ["m1", "m2", "m3", "s1"];
 const DAY_MS = 86_400_000;
 
-describe.each(["091711aa"])("the directory of release %s", (release) => {
+describe.each(["091711aa", "4c2e4226"])("the directory of release %s", (release) => {
   let folder = "";
   const read = (file: string): string => readFileSync(join(folder, "setup", file), "utf8");
   const settingsOf = (name: string): Variables => environmentFile(read(`${name}/etcd.env`));
@@ -46,9 +46,10 @@ describe.each(["091711aa"])("the directory of release %s", (release) => {
   });
 
   test("makes a member connect from its new address, because its machine may still have the old one", async () => {
+    const gates = settingsOf("m3").ETCD_FEATURE_GATES;
     await setup(["m1=10.0.0.101", ...VOTERS.slice(1)]);
     expect(settingsOf("m1")).toHaveProperty("ETCD_FEATURE_GATES", "SetMemberLocalAddr=true");
-    expect(settingsOf("m3")).not.toHaveProperty("ETCD_FEATURE_GATES");
+    expect(settingsOf("m3").ETCD_FEATURE_GATES).toBe(gates);
   });
 
   test("gives new members the cluster's token, common settings and CAs", async () => {

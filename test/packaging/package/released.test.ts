@@ -38,7 +38,7 @@ test("the built package fits the types of every export of the releases", async (
   expect(await run("node_modules/typescript/bin/tsc", "-p", FOLDER)).toBe("");
 });
 
-test.each(["fafbd25b", "97b6ed83", "12d1ac42", "07d5101a", "091711aa"])(
+test.each(["fafbd25b", "97b6ed83", "12d1ac42", "07d5101a", "091711aa", "4c2e4226"])(
   "the built package fits the declarations of release %s",
   async (release) => {
     const folder = mkdtempSync(join(tmpdir(), "declarations-"));

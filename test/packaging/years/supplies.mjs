@@ -8,7 +8,7 @@ import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
-import { LAST_RELEASE } from "../../../scripts/last-release.mjs";
+import { RELEASE_BEFORE } from "../../../scripts/last-release.mjs";
 import { buildRelease, ROOT } from "../../compatibility/releases/checkout.ts";
 
 /** Debian's Patroni asks for the member list before it logs in, so it cannot discover members under RBAC. */
@@ -31,11 +31,11 @@ export async function prepareSupplies(work) {
   const layer = join(work, "layer");
   writeLayer(layer);
 
-  const released = await cached(`${LAST_RELEASE.commit}-${process.version}`, (directory) => {
+  const released = await cached(`${RELEASE_BEFORE.commit}-${process.version}`, (directory) => {
     const checkout = join(work, "checkout");
-    buildRelease(LAST_RELEASE.commit, checkout, LAST_RELEASE.build);
+    buildRelease(RELEASE_BEFORE.commit, checkout, RELEASE_BEFORE.build);
     run(process.execPath, join(checkout, "scripts/precompile.mjs"));
-    return writePackage(checkout, LAST_RELEASE.build, directory);
+    return writePackage(checkout, RELEASE_BEFORE.build, directory);
   });
   const build = fs.readFileSync(join(ROOT, "dist/.built"), "utf8");
   const current = join(work, "current");
@@ -44,7 +44,7 @@ export async function prepareSupplies(work) {
     debian,
     layer,
     patroni,
-    released: { build: LAST_RELEASE.build, path: packageIn(released) },
+    released: { build: RELEASE_BEFORE.build, path: packageIn(released) },
     current: { build, path: packageIn(current) },
   };
 }
