@@ -8,7 +8,7 @@ export { type DatabaseContent, loadDatabase } from "./load-database.js";
 export { type OfflineOptions, onceUnlocked } from "./locked-data-dir.js";
 export { membershipIn, membersOf } from "./members-of.js";
 export { type MigrateOptions, migrateDataDir } from "./migrate.js";
-export { OfflineError } from "./offline-error.js";
+export { HashMismatchError, OfflineError } from "./offline-error.js";
 export { checkSnapshotHash } from "./snapshot-hash.js";
 export { type SnapshotStatus, snapshotStatus } from "./snapshot-status.js";
 export { v2KeysObstacle } from "./v2-keys-obstacle.js";

@@ -6,3 +6,6 @@ export class OfflineError extends Error {
   /** The name of the error's class. */
   override readonly name = "OfflineError";
 }
+
+/** A snapshot does not match the SHA-256 at its end. The message is etcd's, which lists both hashes. */
+export class HashMismatchError extends OfflineError {}

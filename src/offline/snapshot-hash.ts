@@ -4,14 +4,14 @@
 import { createHash } from "node:crypto";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { hasTrailer, mismatchOf, TRAILER_BYTES } from "#storage";
-import { OfflineError } from "./offline-error.js";
+import { HashMismatchError, OfflineError } from "./offline-error.js";
 
 const CHUNK_BYTES = 1 << 20;
 
 /**
  * Reads the whole file and checks its SHA-256. Returns false if the file has none, as is the case for a copy
  * of a member's database.
- * @throws OfflineError if the checksum does not match
+ * @throws HashMismatchError if the checksum does not match
  */
 export function checkSnapshotHash(path: string): boolean {
   const fd = openSync(path, "r");
@@ -29,7 +29,7 @@ export function checkSnapshotHash(path: string): boolean {
     const expected = Buffer.alloc(TRAILER_BYTES);
     readSync(fd, expected, 0, TRAILER_BYTES, null);
     const mismatch = mismatchOf(expected, hash.digest());
-    if (mismatch !== undefined) throw new OfflineError(mismatch);
+    if (mismatch !== undefined) throw new HashMismatchError(mismatch);
     return true;
   } finally {
     closeSync(fd);

@@ -52,10 +52,13 @@ export class LostDataError extends Panic {
     /** Whether this member was restored from a backup. */
     readonly isRestored = false,
   ) {
-    const restore =
-      "if the others still have the data from before a restore: stop them, move their data directories away, and restore them from the same snapshot; else, ";
-    const remedy = (isRestored ? restore : "") + replacementOf(member, members);
-    super(`${reason}. If it took part, the cluster could forget acknowledged writes. Remedy, ${remedy}`);
+    const cause = `${reason}. If it took part, the cluster could forget acknowledged writes`;
+    const replacement = replacementOf(member, members);
+    super(
+      isRestored
+        ? `${cause}. Remedy, if the others still have the data from before a restore: stop them, move their data directories away, and restore them from the same snapshot; else, ${replacement}`
+        : `${cause}. Remedy, ${replacement}`,
+    );
     this.name = "LostDataError";
   }
 }

@@ -91,7 +91,10 @@ export class Copy {
     this.state.store.readEventsFrom(first, (main, _sub, isDelete, record) => {
       const kv = decodeKeyValue(record);
       if (isDelete) kv.modRevision = main;
-      return created[main - first]?.changes.push(changeOf(kv)) !== undefined;
+      const revision = created[main - first];
+      if (revision === undefined) return false;
+      revision.changes.push(changeOf(kv));
+      return true;
     });
     return created;
   }

@@ -27,19 +27,18 @@ export async function mistakeOf(
   const firstKeys = new Set<string>();
   /** Whether one of `firstKeys` was deleted. Kubernetes, for example, first marks an object as terminating. */
   let isDeletion = false;
-  /** The time of the last deletion, or else of the first change. */
-  let lastMs: number | undefined;
-  let pausedAfter = Number.POSITIVE_INFINITY;
+  const pause = new FirstPause();
   let until = given;
   for await (const change of changes) {
     if (!("key" in change)) {
       gaps.push(change);
       // The first change may be in the gap, so no write can be assumed to be the mistake.
       until ??= target;
-      lastMs = undefined;
+      pause.countFrom(undefined);
       continue;
     }
-    if (until === undefined) [until, lastMs] = [change.revision, change.timeMs];
+    if (until === undefined) pause.countFrom(change.timeMs);
+    until ??= change.revision;
     const name = latin1Text(change.key);
     if (!atTarget.has(name)) continue;
     if (change.revision === until) firstKeys.add(name);
@@ -48,9 +47,8 @@ export async function mistakeOf(
       continue;
     }
     deletedAt.set(name, change.revision);
-    if (isPause(lastMs, change.timeMs)) pausedAfter = Math.min(pausedAfter, change.revision - 1);
+    pause.onDeletion(change);
     isDeletion ||= firstKeys.has(name);
-    lastMs = change.timeMs;
   }
   until ??= target;
   if (gaps.length > 0 && target < until && until <= gaps[0].after) {
@@ -61,10 +59,23 @@ export async function mistakeOf(
     }
   }
   const mayContinue = given === undefined && (until === target || isDeletion);
-  return { until, deletedAt, deletionsUntil: mayContinue ? pausedAfter : until, mayContinue, gaps };
+  return { until, deletedAt, deletionsUntil: mayContinue ? pause.afterRevision : until, mayContinue, gaps };
 }
 
-/** Times begin anew after a restart or a gap, which count as pauses. The Go etcd has none, and so shows no pause. */
-function isPause(earlierMs: number | undefined, laterMs: number | undefined): boolean {
-  return laterMs !== undefined && (earlierMs === undefined || laterMs - earlierMs > PAUSE_MS);
+/** Finds the first pause between deletions. */
+class FirstPause {
+  afterRevision = Number.POSITIVE_INFINITY;
+  /** The time of the last deletion, or else of the first change. */
+  private lastMs: number | undefined;
+
+  countFrom(timeMs: number | undefined): void {
+    this.lastMs = timeMs;
+  }
+
+  /** Times begin anew after a restart or a gap, which count as pauses. The Go etcd has none, and so shows no pause. */
+  onDeletion({ revision, timeMs }: Change): void {
+    if (timeMs !== undefined && (this.lastMs === undefined || timeMs - this.lastMs > PAUSE_MS))
+      this.afterRevision = Math.min(this.afterRevision, revision - 1);
+    this.countFrom(timeMs);
+  }
 }

@@ -2,7 +2,14 @@
 
 import { renameSync, rmSync } from "node:fs";
 import { errorCode, errorText, readUint64BE } from "#base";
-import { checkSnapshotHash, compactedRevisionOf, metaNumber, OfflineError, readDatabase } from "#offline";
+import {
+  checkSnapshotHash,
+  compactedRevisionOf,
+  HashMismatchError,
+  metaNumber,
+  OfflineError,
+  readDatabase,
+} from "#offline";
 import { type Entry, EntryType } from "#proto";
 import { historyOfDatabase } from "#server";
 import { type DatabaseFile, NodeDisk, openDatabaseFile, rewriteDatabase } from "#storage";
@@ -64,9 +71,10 @@ export class FullBackup {
       if (path !== source) rmSync(path, { force: true });
       if (errorCode(error) !== undefined)
         throw new BackupFileError(source, errorText(error), error, errorCode(error));
-      const cause = errorText(error)
-        .replaceAll(path, () => source)
-        .replace(/^expected sha256 .*/s, "it is corrupt, because its SHA-256 does not match");
+      const cause =
+        error instanceof HashMismatchError
+          ? "it is corrupt, because its SHA-256 does not match"
+          : errorText(error).replaceAll(path, () => source);
       throw new BadBackupError(`cannot use the backup ${source}: ${cause}`);
     }
   }

@@ -45,9 +45,9 @@ function isCode(path: string): boolean {
   return path.endsWith(".js") || statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 }
 
-/** Applies the patch to the text. Throws unless the text contains `find` exactly once. */
+/** Applies the patch to the text, in any indentation. Throws unless the text contains `find` exactly once. */
 export function patched(text: string, { file, find, replace }: Patch): string {
-  const parts = text.split(find);
+  const parts = text.split(new RegExp(find.replace(/[^\w\s]/g, "\\$&").replaceAll("\n", "\\n *")));
   if (parts.length !== 2) throw new Error(`${file} has ${parts.length - 1} times, not once: ${find}`);
   return parts.join(replace);
 }

@@ -31,7 +31,7 @@ export const MVCC_BUGS: readonly PlantedBug[] = [
       },
       {
         file: TXN,
-        find: "yield* this.execute(req, out);\n        return undefined;",
+        find: "yield* this.execute(req, out);\nreturn undefined;",
         replace:
           "try { yield* this.execute(req, out); } catch (rejection) { if (rejection instanceof Error) throw rejection; return rejection; }\n" +
           "return undefined;",

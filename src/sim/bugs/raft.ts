@@ -121,7 +121,7 @@ export const RAFT_BUGS: readonly PlantedBug[] = [
     patches: [
       {
         file: RAFT,
-        find: "this.reads = new ReadIndexQueue();\n        this.readsBeforeCommit = [];",
+        find: "this.reads = new ReadIndexQueue();\nthis.readsBeforeCommit = [];",
         replace: "",
       },
       {
