@@ -29,6 +29,11 @@ export function writeShellModules(src, dist) {
 export const SHELL_SCRIPTS = {
   name: "shell-scripts",
   enforce: "pre",
-  resolveId: (id, importer) => (/^\..*\.sh\.js$/.test(id) ? resolve(dirname(importer), id) : undefined),
-  load: (id) => (id.endsWith(".sh.js") ? moduleOf(id.slice(0, -".js".length)) : undefined),
+  // Vitest's module cache finds a module again only if its ID is a real file.
+  resolveId: (id, importer) =>
+    /^\..*\.sh\.js$/.test(id) ? resolve(dirname(importer), id.slice(0, -".js".length)) : undefined,
+  load: (id) => (id.endsWith(".sh") ? moduleOf(id) : undefined),
+  // The cache would miss a change of a sourced file.
+  configureVitest: (vitest) =>
+    vitest.experimental_defineCacheKeyGenerator(({ id }) => (id.endsWith(".sh") ? false : undefined)),
 };
