@@ -100,6 +100,8 @@ export const RANGE_CHUNK_BYTES = 256 * 1024;
  * few tenths of a second.
  */
 export const KEPT_INDEX_KEYS_MIN = 200_000;
+/** Under a memory limit, an index is not saved if it has freed more than this part of its size. */
+export const KEPT_INDEX_FREED_MAX = 0.3;
 /** How many records HashKV hashes in one event-loop iteration. */
 export const HASH_SLICE_RECORDS = 2000;
 /**
@@ -153,6 +155,11 @@ export const FREE_BYTES_MIN = 1024 * 1024;
 assert(RANGE_SLICE_BYTES <= WHOLE_REPLY_BYTES, "an answer that is sent in pieces took more than one slice");
 assert(RANGE_SLICE_KEYS >= 1, "a range must make progress");
 
+/** How often the same warning about a client's leak, or about the memory limit, is logged again. */
+export const SHORTAGE_LOG_INTERVAL_MS = 60_000;
+
+/** What a response takes in a stream's queue even if it is shared: two pointers, in rings that grow by doubling. */
+export const WATCH_QUEUE_SLOT_BYTES = 32;
 /** The approximate memory of a watch stream, without its watchers. */
 export const WATCH_STREAM_BYTES = 3 * 1024;
 /** The requests of a watch stream that may wait at its client's cap, and how often they are tried again. */

@@ -39,6 +39,11 @@ export class Response {
     this.size = size;
   }
 
+  /** Returns a control response like this one for a revision. The two share their encoded fields. */
+  at(revision: number): Response {
+    return revision === this.revision ? this : new Response(revision, this.control, NO_EVENTS, false);
+  }
+
   /** The encoded events, which are the same for all receivers. The buffer is never modified. */
   get body(): Uint8Array {
     while (this.encodeStep());

@@ -44,6 +44,42 @@ test.each([
   ]);
 });
 
+test.each([
+  { client: "reads each response", isReading: true, compactions: 1000 },
+  { client: "sends without reading", isReading: false, compactions: 1 },
+])("a client that $client gets each rejection, and its queue stays small", ({ isReading, compactions }) => {
+  const stream = new TestHub().watch("k");
+  const texts: string[] = [];
+  const read = (): void => {
+    for (let next = pullResponse(stream); next !== undefined; next = pullResponse(stream))
+      texts.push(responseText(next));
+  };
+  for (let i = 0; i < 1000; i++) {
+    stream.refuseTwice(`leases=${i}`, i);
+    if (isReading) read();
+  }
+  expect(stream.proportionalBytes).toBeLessThan(1000);
+  read();
+  const countOf = (word: string): number => texts.filter((text) => text.includes(word)).length;
+  expect({ rejections: countOf("created"), compactions: countOf("compact_revision") }).toEqual({
+    rejections: 1000,
+    compactions,
+  });
+});
+
+test("unread rejections share their memory, but each has its own reason and revision", () => {
+  const kit = new TestHub();
+  const stream = kit.watch("k");
+  const reasonOf = (i: number): string => (i % 2 === 0 ? "denied" : "expired");
+  for (let i = 0; i < 1000; i++) stream.refuse(reasonOf(i));
+  kit.put("other");
+  stream.refuse("denied");
+  expect(stream.proportionalBytes).toBeLessThan(1000);
+  for (let i = 0; i < 1000; i++)
+    expect(responseText(pullResponse(stream)!)).toBe(`rev=1 id=-1 created canceled reason="${reasonOf(i)}"`);
+  expect(responseText(pullResponse(stream)!)).toBe('rev=2 id=-1 created canceled reason="denied"');
+});
+
 test("a revoked watcher gets the reason, and none of the events that were gathered for it", () => {
   const kit = new TestHub();
   const stream = kit.watch("k");

@@ -15,6 +15,9 @@ import { BaseStream, intervalOf, Watcher, type WatchSpec } from "./watcher.js";
 const REASON_EMPTY_RANGE = "mvcc: watcher range is empty";
 const REASON_DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 
+/** The kind of all rejections by `refuseTwice`. */
+const AT_LIMIT = "at a limit";
+
 const WHOLE_STREAM = new Receiver(NO_WATCH, false);
 
 export class WatchStream extends BaseStream {
@@ -33,6 +36,8 @@ export class WatchStream extends BaseStream {
    * True once the client has chosen an ID itself. From then on, automatic IDs must be checked for collisions.
    */
   private hasForeignIds = false;
+  /** The last rejection of each kind. */
+  private rejections: Map<string, Response> | undefined = undefined;
 
   /**
    * @param onReady called when a stream that had no output gets some. It must not call `next` synchronously.
@@ -74,9 +79,18 @@ export class WatchStream extends BaseStream {
     return cursor <= createdAt;
   }
 
-  /** Rejects a create request by queueing a response with `created`, `canceled`, ID -1 and the reason. */
-  refuse(reason: string): undefined {
-    this.push(WHOLE_STREAM, canceledResponse(this.hub.history.currentRevision, 0, reason, true));
+  /**
+   * Rejects a create request by queueing a response with `created`, `canceled`, ID -1 and the reason. A client can
+   * send requests much faster than it reads, so its unread rejections of one kind share their memory.
+   * @param kind is the same for reasons that differ only in their figures. There must be few kinds.
+   */
+  refuse(reason: string, kind = reason): undefined {
+    const revision = this.hub.history.currentRevision;
+    const unread = this.unreadRejection(kind);
+    const response = unread?.at(revision) ?? canceledResponse(revision, 0, reason, true);
+    this.rejections ??= new Map();
+    this.rejections.set(kind, response);
+    this.push(WHOLE_STREAM, response);
     return undefined;
   }
 
@@ -84,11 +98,20 @@ export class WatchStream extends BaseStream {
    * Like `refuse`, and then cancels the ID -1 as compacted. Python's etcd3 takes every `created` for a success, and
    * reports no cancellation but that one. Clients that understand the first response ignore the second. It names
    * the watcher's own first revision, so that an application which resumes from there skips no event.
+   *
+   * Python's etcd3 awaits each response before its next request. A client that does not gets only the first.
    */
   refuseTwice(reason: string, startRevision: number): void {
     const current = this.hub.history.currentRevision;
-    this.refuse(reason);
-    this.push(WHOLE_STREAM, canceledResponse(current, startRevision || current + 1, reason));
+    const isPipelined = this.unreadRejection(AT_LIMIT) !== undefined;
+    this.refuse(reason, AT_LIMIT);
+    if (!isPipelined)
+      this.push(WHOLE_STREAM, canceledResponse(current, startRevision || current + 1, reason));
+  }
+
+  private unreadRejection(kind: string): Response | undefined {
+    const last = this.rejections?.get(kind);
+    return last !== undefined && last.holders > 0 ? last : undefined;
   }
 
   /**

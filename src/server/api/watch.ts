@@ -28,6 +28,7 @@ import {
   WATCH_BYTES_PER_COST,
   WATCH_CONTROL_QUEUE_MAX,
   WATCH_QUANTUM,
+  WATCH_QUEUE_SLOT_BYTES,
   WATCH_RESPONSE_BYTES_MAX,
   WATCH_STREAM_COST,
   WATCH_TURN_COST,
@@ -201,7 +202,7 @@ class WatchSession implements CallObserver, Task {
   }
 
   get backlogBytes(): number {
-    return this.stream.proportionalBytes;
+    return this.stream.proportionalBytes + this.stream.queued * WATCH_QUEUE_SLOT_BYTES;
   }
 
   get isDone(): boolean {

@@ -1,7 +1,7 @@
 // Applies the decisions of fairness/ledger.ts and fairness/connection-tracker.ts to calls. It finds each
 // client's caps in --client-limits, and reports rejections to the client and in the log.
 
-import { LimitedLog } from "#base";
+import { type Clock, LimitedLog } from "#base";
 import type { Environment } from "#config";
 import {
   type Caps,
@@ -17,6 +17,7 @@ import {
   targetOf,
 } from "#fairness";
 import { type RpcError, tooMuchHeld } from "#proto";
+import { SHORTAGE_LOG_INTERVAL_MS } from "../limits.js";
 
 const NO_CAPS: Caps = {};
 
@@ -27,11 +28,16 @@ export class ClientResources {
   private readonly caps = new Map<string, Caps>();
   /** One for each kind, so that one leak does not hide another. */
   private readonly logs: Record<HeldKind, LimitedLog>;
+  /** The leaks that have been logged since `loggedSinceMs`. The rate limit of the logs bounds their number. */
+  private readonly logged = new Set<string>();
+  private loggedSinceMs = Number.NEGATIVE_INFINITY;
+  private readonly clock: Clock;
 
   constructor(
     memory: MemoryGauge,
     { clock, config, logger }: Pick<Environment, "clock" | "config" | "logger">,
   ) {
+    this.clock = clock;
     this.ledger = new Ledger(memory);
     this.tracker = new ConnectionTracker(this.ledger);
     const log = (): LimitedLog => new LimitedLog(logger, clock);
@@ -61,8 +67,23 @@ export class ClientResources {
       scarcity === "cap"
         ? `--client-limits allows ${kind}=${caps[kind]}`
         : `the member is short of ${scarcity}`;
-    const remedy = "fix the client's leak, or raise the limit";
-    this.logs[kind].warn("limited a client that holds too much", () => ({ client, ...held, cause, remedy }));
+    this.logOnce(client, kind, cause);
     return tooMuchHeld(client, held, cause);
+  }
+
+  /** A client that ignores its rejections gets thousands per second, and they all say the same. */
+  private logOnce(client: string, kind: HeldKind, cause: string): void {
+    const nowMs = this.clock.now();
+    if (nowMs - this.loggedSinceMs >= SHORTAGE_LOG_INTERVAL_MS) {
+      this.logged.clear();
+      this.loggedSinceMs = nowMs;
+    }
+    const leak = `${kind} ${cause} ${client}`;
+    if (this.logged.has(leak)) return;
+    this.logs[kind].warn("limited a client that holds too much", () => {
+      this.logged.add(leak);
+      const remedy = "fix the client's leak, or raise the limit";
+      return { client, ...this.ledger.heldBy(client), cause, remedy };
+    });
   }
 }
