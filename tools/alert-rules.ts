@@ -379,6 +379,10 @@ export const ALERTS: readonly Alert[] = [
   ),
   keysFillMemory("1m", `${KEYS_SHARE} >= 100`, "critical"),
   keysFillMemory("5m", `${KEYS_SHARE} >= 80 < 100`, "warning"),
+  // A member can alternate between the two levels, so one alert covers both.
+  alert("EtcdMemoryPressure", "instance", "2m", `etcd_server_memory_pressure_level${ETCD} >= 2`, {
+    level: "{{ if ge $value 3.0 }}critical{{ else }}full{{ end }}",
+  }),
   alert(
     "EtcdMemberLags",
     "instance",

@@ -449,8 +449,8 @@ groups:
           severity: critical
         annotations:
           summary: '{{ with $labels.instance }}{{ . }}: {{ end }}keys take {{ $value | printf "%.0f" }} % of the memory that its limit leaves for them'
-          risk: from 100 % on, the member rejects writes that add keys
-          remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}raise the memory limit of all members, or delete keys in small ranges, compact, and restart the members one at a time. A member returns the memory of deleted keys only at a restart. To raise the limit, run helm upgrade RELEASE CHART --reuse-values --set resources.limits.memory=SIZE{{ else }}raise the memory limit of all members, or delete keys in small ranges, compact, and restart the members one at a time. A member returns the memory of deleted keys only at a restart{{ end }}'
+          risk: if the keys keep growing, the member is killed, and may be unable to start under the same limit
+          remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}raise the memory limit of all members. Or compact, delete keys in small ranges, compact again, and restart the members one at a time. A member returns the memory of deleted keys only at a restart. To raise the limit, run helm upgrade RELEASE CHART --reuse-values --set resources.limits.memory=SIZE{{ else }}raise the memory limit of all members. Or compact, delete keys in small ranges, compact again, and restart the members one at a time. A member returns the memory of deleted keys only at a restart{{ end }}'
           command: etcdctl du --depth 2
           guide: docs/tuning.md#as-memory-fills
       - alert: EtcdKeysFillMemory
@@ -460,9 +460,20 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.instance }}{{ . }}: {{ end }}keys take {{ $value | printf "%.0f" }} % of the memory that its limit leaves for them'
-          risk: from 100 % on, the member rejects writes that add keys
-          remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}raise the memory limit of all members, or delete keys in small ranges, compact, and restart the members one at a time. A member returns the memory of deleted keys only at a restart. To raise the limit, run helm upgrade RELEASE CHART --reuse-values --set resources.limits.memory=SIZE{{ else }}raise the memory limit of all members, or delete keys in small ranges, compact, and restart the members one at a time. A member returns the memory of deleted keys only at a restart{{ end }}'
+          risk: if the keys keep growing, the member is killed, and may be unable to start under the same limit
+          remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}raise the memory limit of all members. Or compact, delete keys in small ranges, compact again, and restart the members one at a time. A member returns the memory of deleted keys only at a restart. To raise the limit, run helm upgrade RELEASE CHART --reuse-values --set resources.limits.memory=SIZE{{ else }}raise the memory limit of all members. Or compact, delete keys in small ranges, compact again, and restart the members one at a time. A member returns the memory of deleted keys only at a restart{{ end }}'
           command: etcdctl du --depth 2
+          guide: docs/tuning.md#as-memory-fills
+      - alert: EtcdMemoryPressure
+        expr: etcd_server_memory_pressure_level{job="etcd"} >= 2
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the member''s memory use is at the level "{{ if ge $value 3.0 }}critical{{ else }}full{{ end }}"'
+          risk: it rejects large requests and clients that keep growing, and is killed if its memory use reaches the limit
+          remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}restart the client that leaks connections, watchers or leases, or raise the memory limit of all members. To raise the limit, run helm upgrade RELEASE CHART --reuse-values --set resources.limits.memory=SIZE{{ else }}restart the client that leaks connections, watchers or leases, or raise the memory limit of all members{{ end }}'
+          command: etcdctl top --clients
           guide: docs/tuning.md#as-memory-fills
       - alert: EtcdMemberLags
         expr: |-

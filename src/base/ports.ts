@@ -174,3 +174,16 @@ export const SILENT: Logger = {
   warn: () => {},
   error: () => {},
 };
+
+/**
+ * - `granted`: the memory is free. It counts as used until it is measured again.
+ * - `unmeasured`: it does not fit, but garbage may be the reason. A collection follows soon, so claim it again.
+ * - `denied`: it does not fit even after collections for a second.
+ */
+export type ClaimResult = "granted" | "unmeasured" | "denied";
+
+/** The memory that a member's limit leaves free. */
+export interface FreeMemory {
+  /** Asks for the memory of one large piece of work, such as a response that is built as a whole. */
+  claim(bytes: number): ClaimResult;
+}

@@ -16,10 +16,14 @@ export const FEATURE_GATES: Readonly<Record<string, boolean>> = Object.freeze({
   TxnModeWriteWithSharedBuffer: true,
 });
 
-/** Those, and the gates that etcd lacks. raft/DESIGN.md explains EarlyCommit and ReadWitnesses. */
+/**
+ * Those, and the gates that etcd lacks. raft/DESIGN.md explains EarlyCommit and ReadWitnesses, and
+ * fairness/DESIGN.md explains MemoryRejections.
+ */
 export const ALL_GATES: Readonly<Record<string, boolean>> = Object.freeze({
   ...FEATURE_GATES,
   EarlyCommit: true,
+  MemoryRejections: true,
   ReadWitnesses: true,
 });
 

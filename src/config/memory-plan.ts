@@ -92,8 +92,8 @@ export function planMemory(limitBytes: number, requestBytesMax: number): MemoryP
 }
 
 /**
- * Returns the lowest limit at which a key index of this size leaves three quarters of the plan to load. It
- * omits the copy that a lease keeps of each of its keys, and what a revocation needs.
+ * Returns the lowest limit at which keys that take this much memory leave three quarters of the plan to load. It
+ * omits what the revocation of a lease needs.
  */
 export function memoryNeeded(indexBytes: number): number {
   return Math.max(MEMORY_LIMIT_MIN, RUNTIME_BYTES + 4 * indexBytes);

@@ -362,10 +362,17 @@ export const CAUSES = {
   })),
   EtcdKeysFillMemory: cause<"share">("memory", "warning", SECTION.memory, ({ share }) => ({
     cause: `keys take ${share} of the memory that its limit leaves for them`,
-    risk: "from 100 % on, the member rejects writes that add keys",
+    risk: "if the keys keep growing, the member is killed, and may be unable to start under the same limit",
     remedy:
-      "raise the memory limit of all members, or delete keys in small ranges, compact, and restart the members one at a time. A member returns the memory of deleted keys only at a restart",
+      "raise the memory limit of all members. Or compact, delete keys in small ranges, compact again, and restart the members one at a time. A member returns the memory of deleted keys only at a restart",
     command: "etcdctl du --depth 2",
+  })),
+  EtcdMemoryPressure: cause<"level">("memory", "warning", SECTION.memory, ({ level }) => ({
+    cause: `the member's memory use is at the level "${level}"`,
+    risk: "it rejects large requests and clients that keep growing, and is killed if its memory use reaches the limit",
+    remedy:
+      "restart the client that leaks connections, watchers or leases, or raise the memory limit of all members",
+    command: "etcdctl top --clients",
   })),
   EtcdMemberLags: cause<"behind">("lag", "warning", SECTION.slowMembers, ({ behind }) => ({
     cause: `the member is ${behind} Raft log entries behind`,

@@ -112,6 +112,7 @@ const NAMES: ReadonlySet<string> = new Set([
   "etcd_server_is_learner",
   "etcd_server_known_learners",
   "etcd_server_memory_keys_ratio",
+  "etcd_server_memory_pressure_level",
   "etcd_server_prefix_quota_lacks_compaction",
   "etcd_server_prefix_quota_limit_bytes",
   "etcd_server_prefix_quota_pattern_bytes",

@@ -210,6 +210,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     third({ etcd_server_memory_keys_ratio: 0.8 }),
     /80 %.*\nraise the memory limit/,
   ],
+  ["EtcdMemoryPressure", "m3", third({ etcd_server_memory_pressure_level: 2 }), /level "full"/],
   ["EtcdQuotasDiffer", "", third({ etcd_server_quota_backend_bytes: 2 ** 33 }), /2\.1 GB, 8\.6 GB/],
   ["EtcdMemberLags", "m3", third({ etcd_server_proposals_applied_total: 2000 }), /7000 Raft log entries/],
   ["EtcdSlowLog", "m3", third(average("etcd_disk_wal_fsync_duration_seconds", 0.2)), /200 ms/],
@@ -410,6 +411,14 @@ test.each([[[3]], [[3, 0]]])("without a member list, a silent learner is no vote
 test("many clients with a lease and a few watchers each are not a leak", () => {
   const leases = { etcd_debugging_lease_active: 20_000, etcd_debugging_lease_without_keys: 500 };
   expect(diagnose(all({ ...leases, ...watchers(60_000, 20_000) }))).toEqual([]);
+});
+
+test.each([
+  [1, undefined],
+  [2, "warning"],
+  [3, "critical"],
+])("at the memory level %d, the severity is %s", (level, severity) => {
+  expect(diagnose(third({ etcd_server_memory_pressure_level: level })).at(0)?.severity).toBe(severity);
 });
 
 test.each([

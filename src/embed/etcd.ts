@@ -10,7 +10,14 @@ import { Backups } from "#backup";
 import { BACKGROUND_CLOCK, NODE_CLOCK, unlessAborted } from "#base";
 import { closeCertificates, loadCertificates, type ServerCertificates } from "#certificates";
 import type { Client, ClientConfig } from "#client";
-import { dataDirOf, type EtcdConfig, type EtcdSettings, type MemoryPlan, planMemory } from "#config";
+import {
+  dataDirOf,
+  type EtcdConfig,
+  type EtcdSettings,
+  featureEnabled,
+  type MemoryPlan,
+  planMemory,
+} from "#config";
 import { createLogger, SpanExporter, traceCalls, type ZapShapedLogger } from "#observability";
 import type { Peers } from "#peer";
 import { inProcessConnector } from "#proxy";
@@ -223,16 +230,18 @@ export class Etcd {
 
   private guardMemory(limit: MemoryLimit): MemoryGuard {
     const connections = this.rpc.group;
-    const { store, watch } = this.server.state;
+    const { leases, store, watch } = this.server.state;
     const { listeners } = this;
     const member = {
       store,
+      leases,
       watch,
       connections,
       listeners,
       ledger: this.server.services.resources.ledger,
       gauge: this.server.memory,
       requestBytesMax: this.rpc.options.maxReceiveBytes,
+      mayReject: featureEnabled(this.config, "MemoryRejections"),
     };
     this.memoryGuard = new MemoryGuard(limit, member, BACKGROUND_CLOCK, this.logger);
     this.server.services.scheduler.afterResponse = this.memoryGuard.afterTraffic;

@@ -4,7 +4,7 @@
 
 import { type Backups, registerBackups } from "#backup";
 import { certificateMetrics, type ServerCertificates } from "#certificates";
-import type { EtcdConfig, MemoryPlan } from "#config";
+import { type EtcdConfig, featureEnabled, type MemoryPlan } from "#config";
 import type { ZapShapedLogger } from "#observability";
 import {
   consoleRoutes,
@@ -74,7 +74,7 @@ export function createHttp(
     dispatcher: rpc.group.dispatcher,
     logger,
     onPanic: (panic) => server.fail(panic),
-    pipelinedRequests: plan?.pipelinedRequests,
+    pipelinedRequests: featureEnabled(config, "MemoryRejections") ? plan?.pipelinedRequests : undefined,
     cors: config.cors,
     hostWhitelist: config.hostWhitelist,
     versions: () => server.peerHost.versions(),

@@ -1,48 +1,66 @@
-// Tests what a member serves while its keys fill its memory limit.
+// Tests that a member reports keys that fill its memory limit, and rejects none of them.
 
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { op } from "#client";
 import type { Server } from "#server";
 import { Etcd } from "./etcd.js";
 
 const MIB = 1024 * 1024;
-const FULL = "the keys fill the memory";
+const keyOf = (i: number): string => `k${i}`.padEnd(40, "-");
 
-test("while keys fill the memory, none is added, and deleting and compacting lead out of that", async () => {
-  const memoryLimit = { bytes: 256 * MIB, used: () => 0, collect: () => {} };
+/** Starts a member of 256 MiB in which each byte of a key counts for many, so that a few keys are enough. */
+async function start(heapFill: number) {
+  const memoryLimit = { bytes: 256 * MIB, used: () => 0, heapFill: () => heapFill, collect: () => {} };
   const settings = { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [] };
   const etcd = await Etcd.start(settings, { memory: true, memoryLimit });
   onTestFinished(() => etcd.stop());
   const { memory, state } = (etcd as unknown as { server: Server }).server;
-  // Each byte of the index counts for many, so that a few keys are enough.
   const { get } = Object.getOwnPropertyDescriptor(Object.getPrototypeOf(state.store), "indexBytes")!;
   Object.defineProperty(state.store, "indexBytes", { get: () => 10_000 * get!.call(state.store) });
-  const sampled = (): Promise<void> => new Promise((resolve) => memory.afterSample(resolve));
-  const { kv, lease } = etcd.client();
-  const { id } = await lease.grant(600);
-  const keyOf = (i: number): string => `k${i}`.padEnd(40, "-");
-  for (let i = 0; i < 105; i++) await kv.put(keyOf(i), "");
-  await sampled();
-  expect(memory.pressure.keysRatio).toBeCloseTo(1, 1);
+  const metric = async (name: string): Promise<number> => {
+    await new Promise<void>((resolve) => memory.afterSample(resolve));
+    const text = await (await fetch(`http://127.0.0.1:${etcd.clientPort()}/metrics`)).text();
+    return Number(new RegExp(`^etcd_server_memory_${name} (.*)$`, "m").exec(text)![1]);
+  };
+  return { client: etcd.client(), leases: state.leases, metric, warn: vi.spyOn(etcd.logger, "warn") };
+}
 
-  await expect(kv.put("new", "")).rejects.toThrow(FULL);
-  await expect(kv.txn({ failure: [op.put("new", "")] })).rejects.toThrow(FULL);
-  await kv.txn({ success: [op.put(keyOf(0), "updated")] });
-  await kv.put(keyOf(1), "updated");
-  await lease.keepAliveOnce(id);
+test.each([
+  { cause: "new keys", keys: 120, rounds: 1, heapFill: 0, level: 0 },
+  { cause: "old revisions", keys: 10, rounds: 80, heapFill: 0, level: 0 },
+  { cause: "new keys beside a leak", keys: 120, rounds: 1, heapFill: 0.9, level: 3 },
+])(
+  "$cause are reported but not rejected, and a cleanup ends the report",
+  async ({ keys, rounds, heapFill, level }) => {
+    const { client, metric, warn } = await start(heapFill);
+    const { kv } = client;
+    const success = Array.from({ length: keys }, (_, i) => op.put(keyOf(i), ""));
+    for (let i = 0; i < rounds; i++) await kv.txn({ success });
+    expect(await metric("keys_ratio")).toBeGreaterThan(1);
+    expect(await metric("pressure_level")).toBe(level);
+    expect(warn).toHaveBeenCalledWith(
+      expect.stringContaining("keys are filling"),
+      expect.objectContaining({ keys }),
+    );
+    await kv.put("new", "");
+    await kv.txn({ success: [op.put("newer", ""), op.put(keyOf(0), "updated")] });
 
-  for (let i = 50; i < 100; i++) await kv.delete(keyOf(i));
-  await sampled();
-  await expect(kv.put(keyOf(0), "history grows too")).rejects.toThrow(FULL);
-  const { header } = await kv.delete(keyOf(100));
-  expect((await kv.get("k", { prefix: true })).count).toBe(54);
+    await kv.compact((await kv.delete("k", { prefix: true })).header.revision, { physical: true });
+    expect(await metric("keys_ratio")).toBeLessThan(0.1);
+  },
+);
 
-  await kv.compact(header.revision, { physical: true });
-  await sampled();
-  await kv.put("new", "");
-
-  await kv.txn({ success: Array.from({ length: 60 }, (_, i) => op.put(keyOf(200 + i), "")) });
-  await kv.compact((await kv.delete("k", { prefix: true })).header.revision, { physical: true });
-  await sampled();
-  expect(memory.pressure.keysRatio, "the keys of the last delete are freed too").toBeLessThan(0.1);
+test("the leases' copies of their keys count until the keys leave them", async () => {
+  const { client, leases } = await start(0);
+  const { id: lease } = await client.lease.grant(600);
+  await client.kv.put(keyOf(0), "", { lease });
+  const bytes = leases.keyBytes;
+  expect(bytes).toBeGreaterThan(keyOf(0).length);
+  for (const i of [0, 1, 2, 3]) await client.kv.put(keyOf(i), "", { lease });
+  expect(leases.keyBytes).toBe(4 * bytes);
+  await client.kv.put(keyOf(0), "");
+  await client.kv.delete(keyOf(1));
+  expect(leases.keyBytes).toBe(2 * bytes);
+  await client.lease.revoke(lease);
+  expect(leases.keyBytes).toBe(0);
 });

@@ -37,7 +37,7 @@ export {
   WINDOW_MAX,
 } from "./limits.js";
 export { ConnectionMemory, MemoryBudget, Reservation } from "./memory-budget.js";
-export { type Claim, MemoryGauge } from "./memory-gauge.js";
+export { MemoryGauge } from "./memory-gauge.js";
 export { OverloadLog } from "./overload-log.js";
 export { Pacer } from "./pacer.js";
 export { PipelineGate } from "./pipeline-gate.js";
@@ -46,8 +46,10 @@ export {
   decide,
   fillOf,
   LEVELS,
+  levelNumber,
   needsCollection,
   type Pressure,
+  rejectionLevel,
   type Sample,
   STEP,
 } from "./pressure.js";

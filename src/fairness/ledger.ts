@@ -7,7 +7,7 @@ import { ClientTable } from "./account.js";
 import type { Caps, HeldKind } from "./client-limit.js";
 import { DESCRIPTORS_RESERVED, HELD_BYTES, LIGHT_COUNTS } from "./limits.js";
 import type { MemoryGauge } from "./memory-gauge.js";
-import { LEVELS } from "./pressure.js";
+import { LEVELS, rejectionLevel } from "./pressure.js";
 
 /** Why a client may not hold more. */
 export type Scarcity = "cap" | "memory" | "file descriptors";
@@ -65,7 +65,7 @@ export class Ledger {
     const row = this.rowOf(consumer);
     if (row[kind] >= (consumer.caps[kind] ?? Number.POSITIVE_INFINITY)) return "cap";
     if (kind === "connections" && this.lacksDescriptors(row.connections, 1)) return "file descriptors";
-    const { level } = this.memory.pressure;
+    const level = rejectionLevel(this.memory.pressure);
     if (level === undefined || row.bytes[kind] - row.bytesBefore[kind] < LEVELS[level].growthBytes)
       return undefined;
     return level === "full" && besideCount < LIGHT_COUNTS[kind] ? undefined : "memory";
@@ -74,7 +74,7 @@ export class Ledger {
   /** The same for `count` connections without a call. They may be any user's, so they are stopped last. */
   lastScarcity(count: number): Scarcity | undefined {
     if (this.lacksDescriptors(count, 0.5)) return "file descriptors";
-    return this.memory.pressure.level === "critical" ? "memory" : undefined;
+    return rejectionLevel(this.memory.pressure) === "critical" ? "memory" : undefined;
   }
 
   private rowOf({ client }: Consumer): Tally {

@@ -1,22 +1,18 @@
 // Holds the memory guard's latest result for the parts of a member that act on it. They only read it, so none of
 // them measures memory or forces a collection. Without a guard, memory is always free.
 
+import type { ClaimResult, FreeMemory } from "#base";
 import { NO_PRESSURE, type Pressure } from "./pressure.js";
-
-/**
- * - `granted`: the memory is free. It counts as used until the next sample.
- * - `unmeasured`: it is not free by the last sample, which includes garbage. Claim it again after the next one.
- * - `denied`: it is not free even after collections for a second.
- */
-export type Claim = "granted" | "unmeasured" | "denied";
 
 /** Right after many writes, tens of megabytes outlast a collection although other threads are about to free them. */
 const PATIENCE_MS = 1000;
 /** A claim that waits can miss samples while its client waits for a turn. This is longer than a rest (pacer.ts). */
 const ABSENCE_MS_MAX = 500;
 
-export class MemoryGauge {
+export class MemoryGauge implements FreeMemory {
   pressure: Pressure = NO_PRESSURE;
+  /** The memory of the keys, as a part of what the limit leaves for them. It rejects nothing. */
+  keysRatio = 0;
   /** Whether a claim has been left waiting since the last sample. */
   hasUnmeasuredClaim = false;
   /** Since when claims have been waiting, and when one was last seen. */
@@ -26,15 +22,15 @@ export class MemoryGauge {
   private claimedBytes = 0;
   private callbacks: (() => void)[] = [];
 
-  /** Asks for the memory of one large piece of work, such as a response that is built as a whole. */
-  claim(bytes: number): Claim {
-    const { collection, freeBytes } = this.pressure;
+  claim(bytes: number): ClaimResult {
+    const { collection, freeBytes, mayReject } = this.pressure;
     if (this.claimedBytes + bytes <= freeBytes) {
       this.claimedBytes += bytes;
       return "granted";
     }
     const waitedMs = collection.atMs - (this.waiting?.sinceMs ?? collection.atMs);
-    if (waitedMs >= PATIENCE_MS && bytes > this.collectedFreeBytes) return "denied";
+    // Another claim may have used up the patience. One that would fit without garbage goes on waiting.
+    if (waitedMs >= PATIENCE_MS && bytes > this.collectedFreeBytes) return mayReject ? "denied" : "granted";
     this.hasUnmeasuredClaim = true;
     return "unmeasured";
   }

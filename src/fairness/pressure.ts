@@ -57,8 +57,8 @@ export interface Sample {
   readonly usedBytes: number;
   /** The fill of V8's old generation. */
   readonly heapFill: number;
-  /** The key index, as a part of the memory that is left for it. */
-  readonly keysRatio: number;
+  /** False if the operator would rather have the member killed. The level is then only reported. */
+  readonly mayReject: boolean;
   /** The duration of the collection that has just ended. Undefined if there was none. */
   readonly pauseMs: number | undefined;
 }
@@ -73,8 +73,7 @@ export interface Pressure {
   readonly freeBytes: number;
   /** Whether the sample was taken right after a collection, and so includes no garbage. */
   readonly followsCollection: boolean;
-  /** From 1 on, the keys alone fill the memory, and no write may add one. */
-  readonly keysRatio: number;
+  readonly mayReject: boolean;
   readonly sampled: Fills;
   /** The lowest fills since the last collection. */
   readonly live: Fills;
@@ -87,14 +86,14 @@ export const NO_PRESSURE: Pressure = {
   fullSinceMs: undefined,
   freeBytes: Number.POSITIVE_INFINITY,
   followsCollection: false,
-  keysRatio: 0,
+  mayReject: true,
   sampled: { memory: 0, heap: 0 },
   live: { memory: 0, heap: 0 },
   collection: { atMs: Number.NEGATIVE_INFINITY, pauseMs: 0 },
 };
 
 export function decide(sample: Sample, previous: Pressure): Pressure {
-  const { atMs, limitBytes, usedBytes, keysRatio, pauseMs } = sample;
+  const { atMs, limitBytes, usedBytes, mayReject, pauseMs } = sample;
   const sampled = { memory: usedBytes / limitBytes, heap: sample.heapFill };
   const followsCollection = pauseMs !== undefined;
   const live = followsCollection ? sampled : lowest(sampled, previous.live);
@@ -105,11 +104,21 @@ export function decide(sample: Sample, previous: Pressure): Pressure {
     // A response that just fits must not get its own connection closed.
     freeBytes: (critical.fill - STEP / 2) * limitBytes - usedBytes,
     followsCollection,
-    keysRatio,
+    mayReject,
     sampled,
     live,
     collection: followsCollection ? { atMs, pauseMs } : previous.collection,
   };
+}
+
+/** Returns the level by which work is rejected, or undefined if none is. */
+export function rejectionLevel({ level, mayReject }: Pressure): "full" | "critical" | undefined {
+  return mayReject && level !== "tight" ? level : undefined;
+}
+
+/** Returns the level as a metric has it: 0 while memory is free, and then its position in LEVELS. */
+export function levelNumber({ level }: Pressure): number {
+  return level === undefined ? 0 : Object.keys(LEVELS).indexOf(level) + 1;
 }
 
 /** Returns the fills at which garbage has to be collected next. */

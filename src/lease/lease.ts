@@ -10,6 +10,11 @@ export const FOREVER = Number.POSITIVE_INFINITY;
 /** How many keys one step of a listing sorts or converts. */
 const STEP_KEYS = 1024;
 
+/** Returns the approximate memory of a lease's copy of a key: a string, and its entry in a set. */
+export function attachedBytes(key: Uint8Array): number {
+  return key.length + 64;
+}
+
 export class Lease {
   /** Primary only: a checkpoint has been proposed and is not known to have been applied. */
   isCheckpointing = false;
@@ -54,13 +59,16 @@ export class Lease {
     return this.keySet?.size ?? 0;
   }
 
-  attach(key: Uint8Array): void {
+  /** Returns false if the key was attached already. */
+  attach(key: Uint8Array): boolean {
     if (this.keySet === undefined) this.keySet = new Set();
-    this.keySet.add(latin1Text(key));
+    const { size } = this.keySet;
+    return this.keySet.add(latin1Text(key)).size > size;
   }
 
-  detach(key: Uint8Array): void {
-    this.keySet?.delete(latin1Text(key));
+  /** Returns false if the key was not attached. */
+  detach(key: Uint8Array): boolean {
+    return this.keySet?.delete(latin1Text(key)) ?? false;
   }
 
   keys(): Uint8Array[] {
@@ -96,8 +104,10 @@ export class Lease {
 /** Collects the keys of a snapshot's leases before those leases are loaded. */
 export class LeaseKeys {
   readonly byLease = new Map<LeaseId, Set<string>>();
+  bytes = 0;
 
   attach(id: LeaseId, key: Uint8Array): void {
+    this.bytes += attachedBytes(key);
     this.byLease.set(id, (this.byLease.get(id) ?? new Set<string>()).add(latin1Text(key)));
   }
 }

@@ -21,7 +21,7 @@ import {
 } from "#proto";
 import { Checkpoints, type LeaseCheckpoint } from "./checkpoints.js";
 import { Expiry } from "./expiry.js";
-import { FOREVER, Lease, type LeaseKeys } from "./lease.js";
+import { attachedBytes, FOREVER, Lease, type LeaseKeys } from "./lease.js";
 import {
   CHECKPOINT_INTERVAL_MS,
   EXPIRED_PER_PASS_MAX,
@@ -83,6 +83,8 @@ export class Lessor {
   grantedTotal = 0;
   revokedTotal = 0;
   renewedTotal = 0;
+  /** The approximate memory of the copies that the leases keep of their keys. */
+  keyBytes = 0;
   /** The distribution of granted TTLs, in seconds. */
   readonly grantedTtls = new Histogram(exponentialBounds(1, 2, 24));
   private readonly leases = new Map<LeaseId, Lease>();
@@ -120,6 +122,7 @@ export class Lessor {
     this.demote();
     for (const { grantee } of this.leases.values()) grantee?.countLeases(-1);
     this.leases.clear();
+    this.keyBytes = keys?.bytes ?? 0;
     this.backend.scan("lease", (_key, value) => {
       const lease = decodeLease(value, this.options.ttlMin);
       lease.keySet = keys?.byLease.get(lease.id);
@@ -181,11 +184,11 @@ export class Lessor {
   }
 
   attach(id: LeaseId, key: Uint8Array): void {
-    this.leases.get(id)?.attach(key);
+    if (this.leases.get(id)?.attach(key)) this.keyBytes += attachedBytes(key);
   }
 
   detach(id: LeaseId, key: Uint8Array): void {
-    this.leases.get(id)?.detach(key);
+    if (this.leases.get(id)?.detach(key)) this.keyBytes -= attachedBytes(key);
   }
 
   // Client requests.

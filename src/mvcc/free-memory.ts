@@ -3,17 +3,7 @@
 //
 // The answers differ between members, so they may affect what a client is sent, but never what is written.
 
-/**
- * - granted: that much is free.
- * - unmeasured: it does not fit, but garbage may be the reason. A collection follows soon, so claim it again.
- * - denied: it does not fit even after collections for a second.
- */
-export type ClaimResult = "granted" | "unmeasured" | "denied";
-
-export interface FreeMemory {
-  /** Granted bytes count as used until the memory is measured again. */
-  claim(bytes: number): ClaimResult;
-}
+import type { ClaimResult, FreeMemory } from "#base";
 
 export const UNLIMITED_MEMORY: FreeMemory = { claim: () => "granted" };
 

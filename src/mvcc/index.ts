@@ -5,7 +5,6 @@
 export { CompactionProgress } from "./compaction.js";
 export { LEASE_GRANT_COST, putCost, txnCost } from "./cost.js";
 export { type Estimate, isFlat } from "./estimate.js";
-export type { ClaimResult, FreeMemory } from "./free-memory.js";
 export type { RevisionHash } from "./hash.js";
 export { PUT_COST, RECORD_COST, txnPartsMax, writeLimits } from "./limits.js";
 export type { Leases } from "./ports.js";

@@ -3,9 +3,10 @@
 // A response is in memory once. A buffer that doubled would leave as much garbage again, so a long response moves
 // to a buffer of its estimated size, which takes memory only as far as it is filled.
 
+import type { FreeMemory } from "#base";
 import { type Steps, WireWriter } from "#base";
 import { messageTooLarge, type RequestOp, type RpcError } from "#proto";
-import { CLAIM_STEP_BYTES, type FreeMemory, GrowingClaim } from "./free-memory.js";
+import { CLAIM_STEP_BYTES, GrowingClaim } from "./free-memory.js";
 import type { WriteLimits } from "./limits.js";
 
 /** The buffer is this many times as large as the estimate, which rests on samples. */

@@ -10,6 +10,7 @@
 //
 // Response bodies are written without their header, because only the API layer knows its fields.
 
+import type { FreeMemory } from "#base";
 import { assert, EMPTY_BYTES, runSteps, type Steps, successorOf, type WireWriter } from "#base";
 import {
   type Backend,
@@ -24,7 +25,7 @@ import {
 } from "#proto";
 import { type CompactionProgress, Compactor } from "./compaction.js";
 import { type Estimate, Estimator } from "./estimate.js";
-import { type FreeMemory, UNLIMITED_MEMORY } from "./free-memory.js";
+import { UNLIMITED_MEMORY } from "./free-memory.js";
 import { HashReader, type RevisionHash } from "./hash.js";
 import { KeyRevision } from "./keys/history.js";
 import { type WriteLimits, writeLimits } from "./limits.js";

@@ -228,7 +228,7 @@ export function tooLargeForMemory(bytes: number): RpcError {
   return row("TooLargeForMemory", ResourceExhausted, `${cause}. Split it, or raise the member's memory limit`);
 }
 
-/** The error for a write that would make the key index outgrow a member's memory limit. */
+/** @deprecated Only a member of 0.9.0 sends it, when its keys exceed a part of its memory limit. */
 export const ErrKeysFillMemory = row("KeysFillMemory", ResourceExhausted, "etcdserver: the keys fill the memory of this member. Raise its memory limit, or delete keys and compact. If this error remains, restart the member");
 
 /** The error for a write that --prefix-quotas has no room for. The arguments are formatted for people. */

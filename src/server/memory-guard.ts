@@ -6,8 +6,8 @@
 // by itself only on the transport, which knows nothing of levels.
 
 import type { Socket } from "node:net";
-import { type Clock, LimitedLog, type Logger, type Timer } from "#base";
-import { MEMORY_LIMIT_MIN, type MemoryPlan, memoryNeeded, planMemory, RUNTIME_BYTES } from "#config";
+import type { Clock, Logger, Timer } from "#base";
+import { type MemoryPlan, planMemory, RUNTIME_BYTES } from "#config";
 import {
   collectionFills,
   decide,
@@ -17,10 +17,12 @@ import {
   type MemoryGauge,
   needsCollection,
   type Pressure,
+  rejectionLevel,
   type Sample,
   STEP,
 } from "#fairness";
 import type { ConnectionGroup } from "#rpc";
+import { keysRatio, MemoryWarnings } from "./memory-warnings.js";
 
 const MIB = 1024 * 1024;
 /** How fast a member can allocate. */
@@ -28,10 +30,6 @@ const ALLOCATED_BYTES_PER_MS = MIB;
 const SAMPLE_MS_MAX = 1000;
 /** What the kernel charges for a socket without buffers. */
 const SOCKET_BYTES = 4096;
-/** Keys take this many times the size of their index, with the pages of the database and the sorting at a start. */
-const KEY_INDEX_FACTOR = 1.3;
-/** With what it has freed, the index may be this much larger, so that deleting keys makes room for new ones. */
-const FREED_INDEX_FACTOR = 1.3;
 
 /** The memory limit of the process in which a member runs. */
 export interface MemoryLimit {
@@ -58,14 +56,16 @@ export interface GuardedMember {
   readonly store: {
     readonly keyCount: number;
     readonly indexBytes: number;
-    readonly freedIndexBytes: number;
     readonly untouchedIndexBytes: number;
   };
+  readonly leases: { readonly keyBytes: number };
   readonly connections: Pick<ConnectionGroup, "counters" | "memory" | "shed">;
   readonly watch: { releaseUnread(): void };
   readonly listeners: { limitConnections(count: number): void };
   readonly ledger: Pick<Ledger, "connections">;
   readonly requestBytesMax: number;
+  /** The feature gate MemoryRejections. */
+  readonly mayReject: boolean;
 }
 
 export class MemoryGuard {
@@ -77,9 +77,7 @@ export class MemoryGuard {
   private sampledTrafficBytes = 0;
   /** Whether connections were closed after the last sample. What they held is garbage now. */
   private hasShed = false;
-  /** The need that the last warning named. The next warning comes when the need has grown by a quarter. */
-  private warnedBytes = 0;
-  private readonly log: LimitedLog;
+  private readonly warnings: MemoryWarnings;
 
   constructor(
     private readonly limit: MemoryLimit,
@@ -88,7 +86,7 @@ export class MemoryGuard {
     private readonly logger: Logger,
   ) {
     this.plan = planMemory(this.limitBytes, member.requestBytesMax);
-    this.log = new LimitedLog(logger, clock);
+    this.warnings = new MemoryWarnings(logger, clock);
   }
 
   start(): void {
@@ -127,12 +125,23 @@ export class MemoryGuard {
     if (this.limit.bytes !== this.limitBytes) this.resize(this.limit.bytes);
     this.stop();
     this.sampledTrafficBytes = this.trafficBytes;
-    this.warnOfLowLimit();
+    this.reportKeys();
     const pressure = this.measure();
     this.limitInput(pressure);
-    this.hasShed = pressure.level === "critical" && pressure.followsCollection && this.shed(pressure) > 0;
+    const isCritical = pressure.level === "critical" && pressure.followsCollection;
+    const closed = isCritical && pressure.mayReject ? this.shed(pressure) : 0;
+    if (isCritical) this.warnings.onCritical(this.limitBytes, closed);
+    this.hasShed = closed > 0;
     this.timer = this.clock.setTimer(this.intervalMs(pressure), () => this.check());
     this.member.gauge.publish(pressure);
+  }
+
+  /** Nothing rejects a key, so the operator has to hear of them long before they fill the memory. */
+  private reportKeys(): void {
+    const { gauge, leases, store } = this.member;
+    const keyBytes = store.indexBytes + leases.keyBytes;
+    gauge.keysRatio = keysRatio(keyBytes, this.limitBytes);
+    this.warnings.onKeys(store.keyCount, keyBytes, this.limitBytes, this.plan);
   }
 
   private measure(): Pressure {
@@ -149,13 +158,12 @@ export class MemoryGuard {
 
   private sample(pauseMs: number | undefined): Sample {
     const { limitBytes, usedBytes } = this;
-    const keysBytesMax = LEVELS.full.fill * Math.max(limitBytes, MEMORY_LIMIT_MIN) - RUNTIME_BYTES;
     return {
       atMs: this.clock.now(),
       limitBytes,
       usedBytes,
       heapFill: this.limit.heapFill?.() ?? 0,
-      keysRatio: (KEY_INDEX_FACTOR * countedIndexBytes(this.member.store)) / keysBytesMax,
+      mayReject: this.member.mayReject,
       pauseMs,
     };
   }
@@ -166,63 +174,40 @@ export class MemoryGuard {
     return Math.min((room * this.limitBytes) / ALLOCATED_BYTES_PER_MS, SAMPLE_MS_MAX);
   }
 
-  private limitInput({ level, fullSinceMs }: Pressure): void {
+  private limitInput(pressure: Pressure): void {
     const { connections, ledger, listeners } = this.member;
-    connections.memory.isMemoryTight = level !== undefined;
+    connections.memory.isMemoryTight = pressure.level !== undefined;
+    const level = rejectionLevel(pressure);
     // A port cannot tell clients apart, so its limit covers the ledger's connections only as a last resort.
     const known = level === "critical" ? 0 : ledger.connections;
     listeners.limitConnections(
-      fullSinceMs === undefined ? Number.POSITIVE_INFINITY : this.plan.connections + known,
+      level === undefined ? Number.POSITIVE_INFINITY : this.plan.connections + known,
     );
   }
 
   /** Closes connections until memory is no longer full, and returns their number. */
   private shed({ live }: Pressure): number {
-    const { limit, limitBytes } = this;
+    const { limit } = this;
     // If the old generation is what is full, the fill is a part of that, which can be far below the limit.
     const bytesPerFill = this.usedBytes / fillOf(live);
     const queuedFor = limit.sockets?.() ? limit.socketQueues?.() : undefined;
-    const closed = this.member.connections.shed(
+    return this.member.connections.shed(
       (fillOf(live) - LEVELS.full.fill + STEP) * bytesPerFill,
       // If they hold less than this together, they are not what fills the memory.
       STEP * bytesPerFill,
       ({ heldBytes, remoteSocket }) => heldBytes + (queuedFor?.(remoteSocket) ?? 0),
     );
-    this.log.warn("memory use is close to the memory limit", () => ({
-      "limit-bytes": limitBytes,
-      "closed-connections": closed,
-      remedy: "raise the memory limit, or find the clients that cause the load with `etcdctl top`",
-    }));
-    return closed;
   }
 
   private resize(limitBytes: number): void {
-    const { connections, requestBytesMax } = this.member;
+    const { connections, mayReject, requestBytesMax } = this.member;
     this.limitBytes = limitBytes;
     this.plan = planMemory(limitBytes, requestBytesMax);
-    connections.memory.resize(this.plan.requestBytes, this.plan.waitingRequestBytes);
+    const waitingBytes = mayReject ? this.plan.waitingRequestBytes : Number.POSITIVE_INFINITY;
+    connections.memory.resize(this.plan.requestBytes, waitingBytes);
     const fields = { "limit-bytes": limitBytes, "request-bytes-max": connections.memory.serving.limit };
     if (this.timer !== undefined)
       return this.logger.info("the memory limit has changed; caches keep their size until a restart", fields);
     this.logger.info("sized caches and queues for the memory limit", fields);
   }
-
-  private warnOfLowLimit(): void {
-    const { keyCount: keys, indexBytes } = this.member.store;
-    const neededForKeys = memoryNeeded(indexBytes);
-    const needed = Math.max(neededForKeys, this.plan.limitBytesMin);
-    if (needed <= this.limit.bytes || needed < this.warnedBytes * 1.25) return;
-    this.warnedBytes = needed;
-    const alternative = neededForKeys <= this.limit.bytes ? ", or lower --max-request-bytes" : "";
-    this.logger.warn("the memory limit is too low for this member, which may be killed under load", {
-      "limit-bytes": this.limit.bytes,
-      keys,
-      remedy: `raise the memory limit to at least ${Math.ceil(needed / MIB)} MiB${alternative}`,
-    });
-  }
-}
-
-/** Returns how much of the keys' memory budget the index takes. Memory that it has freed counts in part. */
-export function countedIndexBytes({ indexBytes, freedIndexBytes }: GuardedMember["store"]): number {
-  return Math.max(indexBytes, (indexBytes + freedIndexBytes) / FREED_INDEX_FACTOR);
 }

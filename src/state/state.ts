@@ -9,11 +9,12 @@
 // hot path, which the put rows of `npm run bench` measure.
 
 import { Auth, type TokenProvider } from "#auth";
+import type { FreeMemory } from "#base";
 import { type Logger, panic, runSteps, type Steps } from "#base";
 import { encodeV2Store, Membership, membersOfSnapshot } from "#cluster";
 import { type Environment, featureEnabled, parsePrefixQuotas, requestTimeoutMs } from "#config";
 import { LeaseKeys, Lessor, ttlSecondsMin } from "#lease";
-import { type FreeMemory, Store, txnCost, WatchHub, writeLimits } from "#mvcc";
+import { Store, txnCost, WatchHub, writeLimits } from "#mvcc";
 import {
   type Backend,
   ConfChange,

@@ -84,4 +84,7 @@ export const HELM_REMEDIES: Remedies = {
   EtcdKeysFillMemory: (_, { remedy }) => ({
     remedy: `${remedy}. To raise the limit, run ${upgrade("resources.limits.memory=SIZE")}`,
   }),
+  EtcdMemoryPressure: (_, { remedy }) => ({
+    remedy: `${remedy}. To raise the limit, run ${upgrade("resources.limits.memory=SIZE")}`,
+  }),
 };

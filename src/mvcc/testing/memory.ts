@@ -1,6 +1,6 @@
 // Free memory for tests. What it grants stays used, and its garbage is in the way until `collect` is called.
 
-import type { ClaimResult, FreeMemory } from "../free-memory.js";
+import type { ClaimResult, FreeMemory } from "#base";
 
 export class TestMemory implements FreeMemory {
   grantedBytes = 0;

@@ -17,8 +17,9 @@
 // The hub is a pure state machine: the time and the store are passed in, and the server pulls output from the
 // streams.
 
+import type { FreeMemory } from "#base";
 import { panic, type Random } from "#base";
-import { type FreeMemory, GrowingClaim, UNLIMITED_MEMORY } from "../free-memory.js";
+import { GrowingClaim, UNLIMITED_MEMORY } from "../free-memory.js";
 import type { EventSink } from "../ports.js";
 import { CatchUp } from "./catch-up.js";
 import type { EventBatch } from "./events.js";

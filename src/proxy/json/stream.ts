@@ -10,6 +10,7 @@
 
 import type { ServerResponse } from "node:http";
 import type { DescMethod } from "@bufbuild/protobuf";
+import type { FreeMemory as Claimable } from "#base";
 import type { CallStatus, ClientCall, ClientObserver } from "#rpc";
 import { errorJson, httpStatusOf } from "./errors.js";
 import { CHUNK_CHARS, messageToJson } from "./json-writer.js";
@@ -21,8 +22,7 @@ const UNCLAIMED_BYTES = 4 * 1024 * 1024;
 const WRITE_BYTES_MAX = 512 * 1024 * 1024;
 
 /** The part of the member's memory gauge (fairness/memory-gauge.ts) that a stream uses. */
-export interface FreeMemory {
-  claim(bytes: number): "granted" | "unmeasured" | "denied";
+export interface FreeMemory extends Claimable {
   afterSample(callback: () => void): void;
 }
 

@@ -1,9 +1,9 @@
 // A write between its arrival and its proposal. It looks up the facts that write-plan.ts asks for.
 
+import type { ClaimResult } from "#base";
 import { copyBytes } from "#base";
 import type { MemoryGauge } from "#fairness";
 import {
-  type ClaimResult,
   checkDelete,
   checkPut,
   checkTxn,
@@ -27,7 +27,6 @@ import type { Charge, Quotas } from "../quotas/quotas.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import type { Authorizer } from "./authorizer.js";
 import type { UnaryCall, Unauthorized } from "./call.js";
-import { keyMemoryRejection, keysFillMemory } from "./key-memory.js";
 import type { WriteFacts } from "./write-plan.js";
 
 export type WriteRequest = PutRequest | TxnRequest | DeleteRangeRequest;
@@ -67,7 +66,6 @@ export class AskedWrite implements WriteFacts {
     const { checks, request } = this;
     if (!checks.authorizer.auth.enabled) return false;
     if (request instanceof DeleteRangeRequest) return !isFlat(request);
-    if (keysFillMemory(checks.memory.pressure)) return true;
     return checks.quotas !== undefined || (request instanceof TxnRequest && !isFlat(request));
   }
 
@@ -78,11 +76,6 @@ export class AskedWrite implements WriteFacts {
       return noSpace.rejection(txnCost(request), checkTxn(request, maxTxnOps));
     if (request instanceof PutRequest) return noSpace.rejection(putCost(request), checkPut(request));
     return checkDelete(request);
-  }
-
-  keyMemoryRejection(): RpcError | undefined {
-    const { memory, store } = this.checks;
-    return keyMemoryRejection(this.request, memory.pressure, store);
   }
 
   fullPrefix(): PrefixCounter | undefined {

@@ -62,7 +62,6 @@ import type { Quotas } from "../quotas/quotas.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { AskedWrite, type WriteChecks, type WriteRequest } from "./asked-write.js";
 import { decodeMessage, failWith, type StreamCall, type UnaryCall, type Unauthorized } from "./call.js";
-import { keysFillMemory } from "./key-memory.js";
 import { costOfLeases, leasesOf } from "./lease-cost.js";
 import { replyToRange } from "./range/message-reply.js";
 import { Ranges } from "./range/ranges.js";
@@ -171,13 +170,11 @@ export class KvService {
     return reply;
   }
 
-  /** Unless it is near a quota or the keys fill the memory, a put never has to wait, so it needs no plan and is not even decoded. */
+  /** Unless it is near a quota, a put never has to wait, so it needs no plan and is not even decoded. */
   readonly put = (call: Unauthorized<UnaryCall>, message: Uint8Array): void => {
     const head = decodePutHead(message, 0, message.length, putHead);
     const rejection = this.tasks.noSpace.rejection(putCost(head), checkPut(head));
     if (rejection !== undefined) return failWith(call, rejection);
-    if (keysFillMemory(this.memory.pressure))
-      return this.advance(new AskedWrite(this.checks, call, message, decodePutRequest(message)));
     const body = canonicalPut(message);
     let cost = head.ignoreValue ? this.store.estimate(decodePutRequest(message, 0, message.length)).bytes : 0;
     if (head.lease !== NO_LEASE && this.checksLeases(call)) cost += costOfLeases(this.leases, [head.lease]);

@@ -1,12 +1,13 @@
 // Tests the decision about a write, with facts that change during each of its waits.
 
 import { expect, test } from "vitest";
-import type { ClaimResult, Estimate, PrefixCounter } from "#mvcc";
-import { ErrKeysFillMemory, ErrNoSpace, ErrPermissionDenied, ErrTooManyOps, type RpcError } from "#proto";
+import type { ClaimResult } from "#base";
+import type { Estimate, PrefixCounter } from "#mvcc";
+import { ErrNoSpace, ErrPermissionDenied, ErrTooManyOps, type RpcError } from "#proto";
 import { planWrite } from "./write-plan.js";
 
 type Moment = Partial<
-  Estimate & Record<"fault" | "denial" | "keys", RpcError> & { full: PrefixCounter; claim: ClaimResult }
+  Estimate & Record<"fault" | "denial", RpcError> & { full: PrefixCounter; claim: ClaimResult }
 >;
 
 const CHEAP: Estimate = {
@@ -34,7 +35,6 @@ function trace(needsPermission: boolean, moments: readonly Moment[]): string {
   const plan = planWrite({
     needsPermission,
     fault: () => moments[now].fault,
-    keyMemoryRejection: () => moments[now].keys,
     fullPrefix: () => moments[now].full,
     claimMemory: (bytes) => {
       words.push(`claim${bytes}`);
@@ -76,7 +76,6 @@ test.each<[string, boolean, Moment[], string]>([
   ["a shortage rejects it", false, [GARBAGE, SHORT], "estimate claim9 authorize measure estimate claim9 authorize TooLargeForMemory"],
   ["a shortage for a guess is counted", false, [{ ...SHORT, isGuess: true }, GARBAGE, FITS], "estimate claim9 authorize count estimate7 claim9 authorize measure estimate7 claim9 propose"],
   ["a denial hides a shortage", false, [{ ...SHORT, ...DENIED }], "estimate claim9 authorize PermissionDenied"],
-  ["a key that was just created is no new one", false, [{ keys: ErrKeysFillMemory }, {}], "estimate catchUp estimate propose"],
   ["a full prefix is confirmed", false, [FULL, FULL], "estimate catchUp estimate overQuota"],
   ["a limit that was just raised counts", false, [FULL, {}], "estimate catchUp estimate propose"],
 ])("%s", (_name, needsPermission, moments, expected) => {

@@ -4,7 +4,8 @@
 // The decision is pure. It yields what it has to wait for, and kv.ts resumes it afterwards. Anything may change
 // during a wait, so all checks run again after each.
 
-import type { ClaimResult, Estimate, PrefixCounter } from "#mvcc";
+import type { ClaimResult } from "#base";
+import type { Estimate, PrefixCounter } from "#mvcc";
 import { type RpcError, tooLargeForMemory } from "#proto";
 
 /** What this member knows about one write at the moment. These are functions because they can be expensive. */
@@ -15,8 +16,6 @@ export interface WriteFacts {
   fault(): RpcError | undefined;
   denial(): RpcError | undefined;
   estimate(countedBytes: number | undefined): Estimate;
-  /** Why the key index has no memory for the write. It reveals whether keys exist. */
-  keyMemoryRejection(): RpcError | undefined;
   /** A prefix whose quota has no room for the write. */
   fullPrefix(): PrefixCounter | undefined;
   claimMemory(bytes: number): ClaimResult;
@@ -88,9 +87,6 @@ function judge(facts: WriteFacts, countedBytes: number | undefined): Verdict {
   const { needsCatchUp: mayBeStale, isGuess, rejection } = estimate;
   if (rejection !== undefined && isGuess) return { step: { kind: "count" }, mayBeStale };
   if (rejection !== undefined) return { step: { kind: "reject", error: rejection }, mayBeStale };
-  const error = facts.keyMemoryRejection();
-  // The key may have been created through another member.
-  if (error !== undefined) return { step: { kind: "reject", error }, mayBeStale: true };
   const counter = facts.fullPrefix();
   // The limit may have been raised, or the key created, through another member.
   if (counter !== undefined) return { step: { kind: "overQuota", counter }, mayBeStale: true };

@@ -1,7 +1,7 @@
 // The metrics of fair scheduling and throttling. None of them names a client: /metrics needs no login, and
 // the number of series must not depend on the number of clients. `etcdctl top --clients` has the names.
 
-import type { PipelineGate } from "#fairness";
+import { levelNumber, type PipelineGate } from "#fairness";
 import type { Services } from "../api/services.js";
 import type { MetricRows, Sample } from "./registry.js";
 
@@ -23,7 +23,8 @@ export function clientMetrics({ clients, memory, scheduler, throttling }: Servic
       ["etcd_server_fair_queue_requests", "Requests that wait for their client's turn.", byType((gate) => gate.backlog.length)],
       ["etcd_server_fair_window_bytes", "The limit on the cost of the requests in flight.", byType((gate) => Math.round(gate.window.size))],
       ["etcd_server_client_limits", "Throttles and permanent limits in force.", () => throttling.limits.length],
-      ["etcd_server_memory_keys_ratio", "The key index, as a part of what it may take under the memory limit. From 1 on, no write may add a key.", () => memory.pressure.keysRatio],
+      ["etcd_server_memory_keys_ratio", "The memory of the keys, as a part of what the memory limit leaves for them.", () => memory.keysRatio],
+      ["etcd_server_memory_pressure_level", "How full the memory is: 0 (free), 1 (tight), 2 (full) or 3 (critical).", () => levelNumber(memory.pressure)],
     ],
     counters: [
       ["etcd_server_fair_delayed_requests_total", "Requests that had to wait for their client's turn.", byType((gate) => gate.delayed)],

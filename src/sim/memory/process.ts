@@ -43,10 +43,12 @@ export class LimitedProcess implements Clock {
       gauge: this.gauge,
       ledger: this.ledger,
       connections: this.group,
-      store: { keyCount: 0, indexBytes: 0, freedIndexBytes: 0, untouchedIndexBytes: 0 },
+      store: { keyCount: 0, indexBytes: 0, untouchedIndexBytes: 0 },
+      leases: { keyBytes: 0 },
       watch: { releaseUnread: () => {} },
       listeners: { limitConnections: () => {} },
       requestBytesMax: 2 * MIB,
+      mayReject: true,
     };
     this.guard = new MemoryGuard(limit, member, this, SILENT);
     this.group.afterRead = this.guard.afterTraffic;

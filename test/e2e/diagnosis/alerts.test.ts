@@ -154,6 +154,11 @@ const FAULTS: Readonly<Partial<Record<CauseName, readonly [Series, Series, Serie
   EtcdPrefixQuotasUncompacted: [{}, {}, { etcd_server_prefix_quota_lacks_compaction: 1 }],
   EtcdQuotasDiffer: [{}, {}, { etcd_server_quota_backend_bytes: 4e9 }],
   EtcdKeysFillMemory: [{ etcd_server_memory_keys_ratio: 0.79 }, {}, { etcd_server_memory_keys_ratio: 0.8 }],
+  EtcdMemoryPressure: [
+    { etcd_server_memory_pressure_level: 1 },
+    {},
+    { etcd_server_memory_pressure_level: 2 },
+  ],
   EtcdMemberLags: [{}, {}, { etcd_server_proposals_applied_total: "2000+1" }],
   EtcdWritesStuck: [{ etcd_server_writes_stuck: 1, etcd_server_is_leader: 1 }, {}, {}],
   EtcdMemberStalled: [{}, {}, { etcd_server_proposals_applied_total: 2000 }],
@@ -268,12 +273,15 @@ test.runIf(have("prometheus"))("no alert fires during a rolling restart", () => 
   expect(evaluate("1m", [testOf("restarts", [a, b, c], [], ever), silent])).toBe("");
 });
 
-test.runIf(have("prometheus"))("keys that fill the memory are critical once writes are rejected", () => {
-  const critical = 'ALERTS{alertstate="firing", severity="critical"}';
-  const at = (ratio: number, expected: readonly string[]): object =>
-    testOf(String(ratio), [{}, {}, { etcd_server_memory_keys_ratio: ratio }], expected, critical);
-  expect(evaluate("5m", [at(0.99, []), at(1, ["EtcdKeysFillMemory"])])).toBe("");
-});
+test.runIf(have("prometheus"))(
+  "keys that fill the memory are critical once they take all that is left for them",
+  () => {
+    const critical = 'ALERTS{alertstate="firing", severity="critical"}';
+    const at = (ratio: number, expected: readonly string[]): object =>
+      testOf(String(ratio), [{}, {}, { etcd_server_memory_keys_ratio: ratio }], expected, critical);
+    expect(evaluate("5m", [at(0.99, []), at(1, ["EtcdKeysFillMemory"])])).toBe("");
+  },
+);
 
 test.runIf(have("prometheus"))("a member without a target counts as down", () => {
   const tests = [

@@ -2,9 +2,10 @@
 // gate, because each builds its whole response in memory. It claims that memory first. A response that
 // looks too large is counted there too.
 
+import type { FreeMemory } from "#base";
 import { copyBytes, type Steps, WireWriter } from "#base";
 import { Gate } from "#fairness";
-import { type Estimate, type FreeMemory, RECORD_COST } from "#mvcc";
+import { type Estimate, RECORD_COST } from "#mvcc";
 import { decodeTxnRequest, type RequestOp, type RpcError, type TxnRequest, tooLargeForMemory } from "#proto";
 import { auditOf } from "../../audit/audited-call.js";
 import { accountOf } from "../../clients/session.js";

@@ -1,19 +1,17 @@
-import { once } from "node:events";
-import { connect, type Socket } from "node:net";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { SILENT } from "#base";
-import { Client, op } from "#client";
 import { planMemory, RUNTIME_BYTES } from "#config";
-import { MemoryGauge } from "#fairness";
+import { Consumer, Ledger, levelNumber, MemoryGauge } from "#fairness";
 import { RpcServer } from "#rpc";
-import { MemoryGuard, type MemoryLimit } from "#server";
 import { ManualClock } from "#testing";
-import { Etcd } from "./etcd.js";
+import { SHORTAGE_LOG_INTERVAL_MS } from "./limits.js";
+import { MemoryGuard } from "./memory-guard.js";
+import { KEYS_WARNING_RATIO } from "./memory-warnings.js";
 
 const MIB = 1024 * 1024;
 
 /** Starts a guard over a model of a process. Closing connections frees `output`, but not `fixed`. */
-function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, requestMib = 2) {
+function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, requestMib = 2, mayReject = true) {
   const heap = {
     fixed: 20 * MIB,
     /** What only the kernel counts, or 0 if it reports nothing. */
@@ -26,7 +24,8 @@ function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, reques
     pauseMs: 0,
     closed: 0,
   };
-  const store = { keyCount: 0, indexBytes: 0, freedIndexBytes: 0, untouchedIndexBytes: 0 };
+  const store = { keyCount: 0, indexBytes: 0, untouchedIndexBytes: 0 };
+  const leases = { keyBytes: 0 };
   const warnings: string[] = [];
   const clock = new ManualClock();
   const plan = planMemory(limitMib * MIB, requestMib * MIB);
@@ -60,7 +59,17 @@ function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, reques
   const gauge = new MemoryGauge();
   const guard = new MemoryGuard(
     limit,
-    { gauge, store, watch, connections, listeners, ledger, requestBytesMax: requestMib * MIB },
+    {
+      gauge,
+      store,
+      leases,
+      watch,
+      connections,
+      listeners,
+      ledger,
+      requestBytesMax: requestMib * MIB,
+      mayReject,
+    },
     clock,
     logger,
   );
@@ -74,6 +83,7 @@ function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, reques
   return {
     heap,
     store,
+    leases,
     warnings,
     clock,
     plan,
@@ -306,23 +316,96 @@ test("claims cannot keep a member collecting", () => {
   expect(heap.collections).toBeLessThanOrEqual(21);
 });
 
-test("memory that the index has freed leaves room for keys, until keys of other sizes have added to it", () => {
-  const { store, gauge, clock } = guarded();
-  const ratioWith = (indexMib: number, freedMib: number) => {
-    Object.assign(store, { indexBytes: indexMib * MIB, freedIndexBytes: freedMib * MIB });
+test("a claim that only garbage is in the way of is not denied for the patience that another has used up", () => {
+  const { clock, gauge } = guarded();
+  while (gauge.claim(200 * MIB) !== "denied") clock.advance(100);
+  const claims = { first: gauge.claim(60 * MIB), second: gauge.claim(60 * MIB) };
+  expect(claims).toEqual({ first: "granted", second: "unmeasured" });
+});
+
+test.each([
+  {
+    mayReject: true,
+    scarcity: "memory",
+    isPortLimited: true,
+    hasClosed: true,
+    claim: "denied",
+    waitingMib: 60,
+  },
+  {
+    mayReject: false,
+    scarcity: undefined,
+    isPortLimited: false,
+    hasClosed: false,
+    claim: "granted",
+    waitingMib: 2048,
+  },
+])("with MemoryRejections=$mayReject, the last level is reported, and a claim is $claim", (expected) => {
+  const { mayReject } = expected;
+  const { heap, clock, gauge, listeners, memory, fillTo } = guarded(256, undefined, undefined, mayReject);
+  const ledger = new Ledger(gauge);
+  const leaker = new Consumer("user=a", {});
+  heap.output = 30 * MIB;
+  fillTo(0.87);
+  ledger.add(leaker, "watchers", 100_000);
+  while (gauge.claim(90 * MIB) === "unmeasured") clock.advance(100);
+  expect({ level: levelNumber(gauge.pressure), isTight: memory.isMemoryTight }).toEqual({
+    level: 3,
+    isTight: true,
+  });
+  expect(ledger.lastScarcity(1)).toBe(expected.scarcity);
+  expect({
+    mayReject,
+    scarcity: ledger.scarcity(leaker, "watchers"),
+    isPortLimited: Number.isFinite(listeners.most),
+    hasClosed: heap.closed > 0,
+    claim: gauge.claim(90 * MIB),
+    waitingMib: memory.waiting.limit / MIB,
+  }).toEqual(expected);
+});
+
+test("the last level is logged once a minute while no connection is closed", () => {
+  const { warnings, clock, fillTo } = guarded();
+  fillTo(0.87);
+  clock.advance(1.5 * SHORTAGE_LOG_INTERVAL_MS);
+  expect(warnings).toHaveLength(2);
+});
+
+test.each([128, 192, 256, 1024, 8192])(
+  "at %d MiB, the log warns of keys while 30 % of the limit is free",
+  (mib) => {
+    const { store, warnings, clock, gauge } = guarded(mib);
+    for (; !warnings.some((text) => text.includes("keys are filling")); clock.advance(1000))
+      store.indexBytes += (mib * MIB) / 1000;
+    expect(gauge.keysRatio).toBeCloseTo(KEYS_WARNING_RATIO, 1);
+    // An idle member uses about this much.
+    expect(74 * MIB + store.indexBytes).toBeLessThan(0.7 * mib * MIB);
+  },
+);
+
+test("the warning counts the keys of leases, and is repeated after growth or a cleanup", () => {
+  const { store, leases, warnings, clock } = guarded();
+  const countAfter = ([indexMib, leasedMib]: number[]): number => {
+    [store.indexBytes, leases.keyBytes] = [indexMib * MIB, leasedMib * MIB];
     clock.advance(10_000);
-    return gauge.pressure.keysRatio;
+    return warnings.filter((text) => text.includes("keys are filling")).length;
   };
-  expect(ratioWith(85, 0)).toBeGreaterThan(1);
-  expect(ratioWith(0, 85)).toBeLessThan(1);
-  expect(ratioWith(30, 85)).toBeGreaterThan(1);
+  const steps = [
+    [30, 0],
+    [30, 30],
+    [31, 31],
+    [40, 40],
+    [10, 10],
+    [30, 30],
+  ];
+  expect(steps.map(countAfter)).toEqual([0, 1, 1, 2, 2, 3]);
 });
 
 test("warns once about a limit that is too low for the keys, and names a sufficient one", () => {
   const { store, warnings, clock } = guarded();
-  store.indexBytes = 80_000_000;
+  store.indexBytes = 50 * MIB;
   clock.advance(10_000);
-  expect(warnings).toEqual([expect.stringMatching(/too low.*at least 402 MiB$/)]);
+  expect(warnings).toEqual([expect.stringMatching(/too low.*at least 296 MiB$/)]);
   expect(guarded(192).warnings).toEqual([expect.stringMatching(/too low.*at least 256 MiB$/)]);
 });
 
@@ -358,65 +441,4 @@ test("collects the garbage of input that is read faster than its timer fires", (
     guard.afterTraffic();
     expect(heap.fixed + heap.garbage + RUNTIME_BYTES).toBeLessThan(0.7 * limit.bytes);
   }
-});
-
-async function startLimited(probes: Partial<MemoryLimit> = {}): Promise<Etcd> {
-  const memoryLimit = { bytes: 256 * MIB, used: () => 0, collect: () => {}, ...probes };
-  const settings = { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [] };
-  const etcd = await Etcd.start(settings, { memory: true, memoryLimit });
-  onTestFinished(() => etcd.stop());
-  return etcd;
-}
-
-test("at the lowest limit, a burst of large writes needs no retry", async () => {
-  const etcd = await startLimited();
-  const failures: unknown[] = [];
-  const put = async (): Promise<void> => {
-    const onAttemptFailed = (failure: unknown): void => void failures.push(failure);
-    const client = new Client({
-      endpoints: [`127.0.0.1:${etcd.clientPort()}`],
-      callTimeoutMs: 60_000,
-      onAttemptFailed,
-    });
-    onTestFinished(() => client.close());
-    await Promise.all(Array.from({ length: 20 }, () => client.kv.put("large", new Uint8Array(500_000))));
-  };
-  await Promise.all([put(), put(), put()]);
-  expect(failures).toEqual([]);
-});
-
-test("resets the JSON watcher whose output fills the kernel's socket buffers", async () => {
-  let bytes = 0;
-  const etcd = await startLimited({
-    sockets: () => bytes,
-    socketQueues: () => (socket) => (socket.remotePort === watcher.localPort ? bytes : 0),
-  });
-  const watcher: Socket = connect(etcd.clientPort(), "127.0.0.1");
-  const body = '{"create_request":{"key":"aw=="}}';
-  watcher.write(
-    `POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
-  );
-  await once(watcher, "data");
-  bytes = 150 * MIB;
-  await expect(once(watcher, "close")).rejects.toMatchObject({ code: "ECONNRESET" });
-});
-
-test("samples in between the responses of one batch of entries", async () => {
-  let sentBytes = (): number => 0;
-  const samples = [0];
-  const used = (): number => {
-    samples.push(sentBytes());
-    return 0;
-  };
-  const etcd = await startLimited({ used });
-  const { rpc } = etcd as unknown as { rpc: RpcServer };
-  sentBytes = () => rpc.group.counters.messageBytesSent;
-  const client = new Client({ endpoints: [`127.0.0.1:${etcd.clientPort()}`] });
-  onTestFinished(() => client.close());
-  await client.kv.put("large", new Uint8Array(MIB));
-  const txn = { success: [op.put("small", ""), op.get("large")] };
-  await Promise.all(Array.from({ length: 40 }, () => client.kv.txn(txn)));
-  used();
-  const gaps = samples.slice(1).map((bytes, i) => bytes - samples[i]);
-  expect(Math.max(...gaps)).toBeLessThan(12 * MIB);
 });
