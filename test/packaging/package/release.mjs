@@ -236,7 +236,7 @@ async function checkImage(architecture) {
 
 async function checkOnDebian() {
   const root = join(folder, "debian");
-  run("debootstrap", "--variant=minbase", "--include=libatomic1", DEBIAN, root);
+  run("debootstrap", "--variant=minbase", DEBIAN, root);
   mountProc(root);
   check("the Debian root has no Node", !existsSync(join(root, "usr/bin/node")));
   checkArchive(root);
