@@ -28,6 +28,7 @@ const HEAVY = [
   "src/backup/replay/reader.test.ts",
   "src/cli/etcdutl/recover.test.ts",
   "src/cli/etcdutl/restore-member.test.ts",
+  "src/cli/etcdutl/setup/install-script.test.ts",
   "src/cli/etcdutl/setup/setup.test.ts",
   "src/compat/etcd3/etcd3.test.ts",
   "src/diagnosis/verdict.test.ts",

@@ -12,7 +12,7 @@ import { SetupDirectory } from "./directory.js";
 import { earlierOf, placesIn, requireFreeAddresses } from "./earlier.js";
 import { afterStart, contactsOf, type Earlier, type Place, planSteps, type Step } from "./plan.js";
 import { warnOfReplacedValues } from "./repeated-variables.js";
-import { backupVariables, extraVariables, machinesOf, removedNames } from "./request.js";
+import { backupVariables, extraVariables, machinesOf, removedNames, unsetNames } from "./request.js";
 import { type Member, planMembers } from "./settings.js";
 
 /** For a flag that may be repeated, and whose values may contain commas. */
@@ -25,6 +25,9 @@ them. The directory "admin" gets the CAs, the certificate and password of the us
 The cluster has mTLS, auto-join, compaction, continuous backup and a metrics listener.
 
 An address is an IP address or a host name. Further ones, after commas, are added to the member's certificates.
+A member listens on the first of its IP addresses that its machine has, or on all interfaces if it has a host name.
+
+Every machine also gets your files from admin/files, in /etc/etcd/files, and admin/systemd.conf as a systemd drop-in.
 
 Repeat the command for every later change. It keeps the CAs and your edits, and without arguments also the
 machines. It contacts no machine, but writes the steps to apply.sh, which takes them over ssh.
@@ -38,6 +41,7 @@ machines. It contacts no machine, but writes the steps to apply.sh, which takes 
     flag("standby", [], "a standby at another site, as NAME=ADDRESS", UNSPLIT),
     flag("remove", [], "names of the machines that leave the cluster, separated by commas", UNSPLIT),
     flag("env", [], "further variable for all members, as NAME=VALUE, or NAME to copy it from this shell (may be repeated)", UNSPLIT),
+    flag("unset", [], "names of variables that all members lose, or that return to their initial values, separated by commas", UNSPLIT),
     flag("dir", "etcd-cluster", "directory to write to"),
   ],
   run: setup,
@@ -53,10 +57,12 @@ async function setup({ args, flags, streams }: Context): Promise<undefined> {
   const kept = placesIn(settings)
     .filter(({ name }) => !removed.includes(name))
     .map(({ name, host, isStandby }) => ({ name, hosts: [host], isStandby }));
+  const extra = extraVariables(flags.list("env"), process.env, warn);
   const request = {
     machines: machinesOf(args, flags.list("standby"), kept).map((one) => directory.withNewAddresses(one)),
     backups: flags.has("backups") ? backupVariables(flags.text("backups").trim()) : {},
-    extra: extraVariables(flags.list("env"), process.env, warn),
+    extra,
+    unset: unsetNames(flags.list("unset"), extra),
     token: randomBytes(8).toString("hex"),
   };
   const wanted = request.machines.map(({ name, hosts: [host], isStandby }) => ({ name, host, isStandby }));

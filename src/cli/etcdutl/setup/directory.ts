@@ -1,13 +1,14 @@
 // The directory that `etcdutl setup` writes. It has a subdirectory for each machine, and "admin", which is also
 // a directory of `etcdctl certificates`.
 //
-// The machines' certificates are copies of those in "admin", so a repeated command distributes renewed ones.
+// The machines' certificates and the operator's own files are copies of those in "admin", so a repeated command
+// distributes changed ones.
 // admin/setup.sha256 has the checksums of what was last written, which tell an outdated file from an edited one.
 
 import { createHash, randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
-import { join, resolve } from "node:path";
-import { badArgs, utf16Text } from "#base";
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { badArgs } from "#base";
 import {
   AUTHORITY_DAYS,
   CERTIFICATE_DAYS,
@@ -22,6 +23,7 @@ import { allOrNothing } from "#storage";
 import { shellWord } from "#text";
 import { UNFINISHED } from "./apply-script.js";
 import { certificateFiles, installScript } from "./install-script.js";
+import { isOwnFile, readOwnFiles, systemdText } from "./own-files.js";
 import { REMOTE_SCRIPT } from "./remote-script.js";
 import type { Machine } from "./request.js";
 import type { Member } from "./settings.js";
@@ -56,13 +58,7 @@ export class SetupDirectory {
       throw badArgs(
         `${this.path("admin/ca.pem")} is missing, and ${names[0]} would reject new CAs: put the directory back, or use another --dir`,
       );
-    return new Map(
-      names.map((name) => {
-        const bytes = this.read(`${name}/etcd.env`);
-        // systemd reads neither UTF-16 nor a byte order mark.
-        return [name, utf16Text(bytes) ?? new TextDecoder().decode(bytes)];
-      }),
-    );
+    return new Map(names.map((name) => [name, systemdText(this.read(`${name}/etcd.env`))]));
   }
 
   readUnfinished(): string | undefined {
@@ -119,6 +115,7 @@ export class SetupDirectory {
     const isNew = !this.has(CHECKSUMS) && this.readSettings().size === 0;
     const names = members.map(({ name }) => name);
     const directories = ["", "admin", ...names];
+    const shared = readOwnFiles(this.path("admin"));
     const issued = names.flatMap((name) =>
       certificateFiles(name).filter((file) => file.startsWith(`${name}.`)),
     );
@@ -129,10 +126,12 @@ export class SetupDirectory {
         for (const directory of directories)
           mkdirSync(this.path(directory), { recursive: true, mode: 0o700 });
         await this.issueMissing(members);
+        const derived = this.derivedFiles(members, shared);
+        const deleted = this.deleteObsolete(names, derived);
         const files = new Map([
           ...[...own].map(([file, text]): [string, Buffer] => [file, Buffer.from(text)]),
           ["admin/remote.sh", Buffer.from(REMOTE_SCRIPT)],
-          ...this.withoutEdited(this.derivedFiles(members)),
+          ...this.withoutEdited(derived),
         ]);
         for (const { name, settings } of members) files.set(`${name}/etcd.env`, Buffer.from(settings));
         if (isNew && !this.has(ROOT_PASSWORD))
@@ -140,8 +139,10 @@ export class SetupDirectory {
         const changed = [...files].filter(
           ([file, bytes]) => !this.has(file) || !this.read(file).equals(bytes),
         );
+        for (const [file] of changed) mkdirSync(dirname(this.path(file)), { recursive: true, mode: 0o700 });
         await writeFiles(changed.map(([file, bytes]) => this.newFile(file, bytes)));
-        return members.filter(({ name }) => changed.some(([file]) => file.startsWith(`${name}/`)));
+        const touched = [...deleted, ...changed.map(([file]) => file)];
+        return members.filter(({ name }) => touched.some((file) => file.startsWith(`${name}/`)));
       },
     );
   }
@@ -175,7 +176,7 @@ export class SetupDirectory {
     }
   }
 
-  private derivedFiles(members: readonly Member[]): Map<string, Buffer> {
+  private derivedFiles(members: readonly Member[], shared: ReadonlyMap<string, Buffer>): Map<string, Buffer> {
     const endpoints = members.flatMap((one) =>
       one.isStandby ? [] : one.variables["ETCD_ADVERTISE_CLIENT_URLS"],
     );
@@ -189,17 +190,37 @@ export ETCDCTL_KEY=${absolute("root.key")}
     const files = new Map<string, Buffer>([[CLIENT_VARIABLES, Buffer.from(variables)]]);
     for (const { name } of members) {
       for (const file of certificateFiles(name)) files.set(`${name}/${file}`, this.read(`admin/${file}`));
+      for (const [file, bytes] of shared) files.set(`${name}/${file}`, bytes);
       files.set(`${name}/install.sh`, Buffer.from(installScript(name)));
     }
     return files;
   }
 
+  /** Deletes and returns the members' unedited copies of the operator's files that "admin" no longer has. */
+  private deleteObsolete(names: readonly string[], derived: ReadonlyMap<string, Buffer>): string[] {
+    const obsolete = this.checksumLines().flatMap((line) => {
+      const [, file, name, path = ""] = /^\w+ {2}(([^/]+)\/(.+))$/.exec(line) ?? [];
+      if (!names.includes(name) || !isOwnFile(path) || derived.has(file) || !this.has(file)) return [];
+      if (line === lineOf(file, this.read(file))) return file;
+      this.warn(`${this.path(file)} was edited, so ${name} keeps it although admin/${path} is gone`);
+      return [];
+    });
+    for (const file of obsolete) {
+      rmSync(this.path(file));
+      for (let parent = dirname(file); this.list(parent).length === 0; parent = dirname(parent))
+        rmdirSync(this.path(parent));
+    }
+    return obsolete;
+  }
+
+  private checksumLines(): string[] {
+    return this.has(CHECKSUMS) ? this.read(CHECKSUMS).toString().split(/\r?\n/) : [];
+  }
+
   /** Leaves out the files that the operator has edited, and adds the checksums. */
   private withoutEdited(files: ReadonlyMap<string, Buffer>): Map<string, Buffer> {
-    const lineOf = (file: string, bytes: Buffer): string =>
-      `${createHash("sha256").update(bytes).digest("hex")}  ${file}`;
     const lines = [...files].map(([file, bytes]) => lineOf(file, bytes));
-    const known = [...lines, ...(this.has(CHECKSUMS) ? this.read(CHECKSUMS).toString().split(/\r?\n/) : [])];
+    const known = [...lines, ...this.checksumLines()];
     const kept = new Map(files);
     for (const file of files.keys()) {
       if (!this.has(file) || known.includes(lineOf(file, this.read(file)))) continue;
@@ -210,7 +231,8 @@ export ETCDCTL_KEY=${absolute("root.key")}
   }
 
   private newFile(file: string, bytes: Buffer): NewFile {
-    return { path: this.path(file), text: bytes.toString("latin1"), isSecret: !/\.(pem|sh)$/.test(file) };
+    const isSecret = file.includes("/files/") || !/\.(pem|sh)$/.test(file);
+    return { path: this.path(file), text: bytes.toString("latin1"), isSecret };
   }
 
   private has(file: string): boolean {
@@ -224,4 +246,8 @@ export ETCDCTL_KEY=${absolute("root.key")}
   private list(directory: string): string[] {
     return this.has(directory) ? readdirSync(this.path(directory)) : [];
   }
+}
+
+function lineOf(file: string, bytes: Buffer): string {
+  return `${createHash("sha256").update(bytes).digest("hex")}  ${file}`;
 }

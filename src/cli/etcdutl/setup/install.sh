@@ -1,49 +1,115 @@
 #!/bin/sh
-# Installs the certificates and settings of a member, and starts it. Run this as root on its machine.
-# With --check, it only checks that it could. With --restore, it first restores the backups, and further
-# arguments go to "etcdutl snapshot restore".
+# Installs the files of this directory, and starts the member. Run this as root on its machine.
+#
+#   etcd.env        becomes /etc/default/etcd
+#   *.pem, *.key    go to /etc/etcd
+#   files/          becomes /etc/etcd/files, which only the service can read
+#   systemd.conf    becomes a drop-in of etcd.service
+#
+# With --check, it only checks that it could. With --certificates, it installs only *.pem and *.key. With --restore,
+# it first restores the backups, and further arguments go to "etcdutl snapshot restore".
 #
 # It checks everything before it copies the first file. It never creates the backup directory, because an empty
 # one in place of an unmounted one would permit an empty cluster. It never restarts a member, because that must
 # happen on one machine at a time.
-set -eu
+set -euf
 cd "$(dirname "$0")"
 NAME=member
-FILES="ca.pem ca.peer.pem $NAME.key $NAME.pem $NAME.peer.key $NAME.peer.pem etcd.env"
-INSTALLED=/etc/etcd/installed.sha256
 . ./machine.sh
+# Lists have one entry per line, because the names of the operator's files may contain spaces.
+IFS='
+'
+lines() { printf '%s\n' "$@"; }
 
-[ $# = 0 ] || [ "$1" = --restore ] || [ "$*" = --check ] ||
-  fail "usage: sh install.sh [--check | --restore [--at TIME] [--identity FILE]]"
+[ $# = 0 ] || [ "$1" = --restore ] || [ "$*" = --check ] || [ "$*" = --certificates ] ||
+  fail "usage: sh install.sh [--check | --certificates | --restore [--at TIME] [--identity FILE]]"
 [ "$(id -u)" = 0 ] || fail "run this script as root"
 id etcd >/dev/null 2>&1 && etcdutl setup --help >/dev/null 2>&1 && systemctl cat etcd >/dev/null ||
   fail "install etcd-ts with its systemd unit and the user etcd first, or give apply.sh the --package"
-has_listen_address etcd.env ||
-  fail "this machine does not have the address $address of $NAME. If it is the right one, behind NAT, give etcdutl setup its own address too: $NAME=$address,PRIVATE_ADDRESS"
+scratch=$(mktemp -d)
+trap 'rm -r "$scratch"' EXIT
 
-# require_file VARIABLE PATH checks a file of the operator's own, which this script does not install.
+# Behind NAT, the machine lacks the member's first address. The member then listens on the first of the others
+# that the machine has, and the kernel chooses the source address of its connections.
+write_nat_settings() {
+  public=$(host_in ETCD_INITIAL_ADVERTISE_PEER_URLS etcd.env)
+  ! has_address "$public" || return 0
+  for private in $(setting FURTHER_ADDRESSES etcd.env | tr -d ' ' | tr , '\n') ""; do ! has_address "$private" || break; done
+  [ -n "$private" ] || return 0
+  case $public in *:*) public="\\[$public\\]" ;; esac
+  case $private in *:*) private="[$private]" ;; esac
+  {
+    echo "# install.sh has written this file, because the machine lacks the first address of $NAME."
+    grep -oE 'ETCD_LISTEN_[A-Z_]+' etcd.env | sort -u | while read -r variable; do
+      setting "$variable" etcd.env | sed "s|//$public:|//$private:|g; s|^|$variable=|"
+    done
+    setting ETCD_FEATURE_GATES etcd.env | sed 's/\(SetMemberLocalAddr=\)[^,]*/\1false/; s/^/ETCD_FEATURE_GATES=/'
+  } >"$scratch/nat.env"
+  lines '[Service]' "EnvironmentFile=$NAT_SETTINGS" >"$scratch/nat.conf"
+}
+
+# The files to install, with each key before its certificate, and the settings after the files that they name.
+FILES=$(lines ca.pem ca.peer.pem "$NAME.key" "$NAME.pem" "$NAME.peer.key" "$NAME.peer.pem")
+# The paths that an earlier run has installed, and that this directory no longer has.
+GONE=
+if [ "$*" != --certificates ]; then
+  write_nat_settings
+  if [ -f "$scratch/nat.env" ]; then has_listen_address "$scratch/nat.env"; else has_listen_address etcd.env; fi ||
+    fail "this machine does not have the address $address of $NAME. If it is the right one, behind NAT, give etcdutl setup its own address too: $NAME=$address,PRIVATE_ADDRESS"
+  FILES=$(
+    lines "$FILES"
+    [ ! -e files ] || find -L files ! -type d || fail "cannot read $PWD/files"
+    for file in systemd.conf "$scratch/nat.env" "$scratch/nat.conf"; do [ ! -e "$file" ] || echo "$file"; done
+    echo etcd.env
+  )
+  GONE=$(optional_targets | grep -vxF "$(for file in $FILES; do target "$file"; done)" || true)
+fi
+
+is_same() { [ -f "$2" ] && [ "$(checksum "$1")" = "$(checksum "$2")" ]; }
+is_as_installed() { [ -f "$1" ] && grep -qsxF "$(checksum "$1")  $1" $INSTALLED; }
+
+# require_file VARIABLE PATH checks that a file that a setting names will be there.
 require_file() {
   # systemd provides its credentials only while the service runs.
   case $2 in "" | [!/]* | /run/credentials/*) return 0 ;; esac
+  for file in $FILES; do [ "$2" != "$(target "$file")" ] || return 0; done
+  ! lines "$GONE" | grep -qxF "$2" ||
+    fail "$1 names $2, which is no longer in $NAME/files. Put the file back, or remove the setting: etcdutl setup --unset $1"
   # Only a new setting is checked, because the service may have access that this check lacks.
   [ "$(setting "$1" etcd.env)" != "$(setting "$1" $SETTINGS)" ] || return 0
-  for file in $FILES; do [ "$2" != "$(target "$file")" ] || return 0; done
   runuser -u etcd -- test -r "$2" ||
-    fail "$1 names $2, which is missing on this machine, or which the user etcd cannot read. Copy that file here yourself and let that user read it, or correct $NAME/etcd.env"
+    fail "$1 names $2, which is missing on this machine, or which the user etcd cannot read. Put the file into admin/files of the setup directory, name it /etc/etcd/files/$(basename "$2") in the setting, and run etcdutl setup"
 }
-for variable in $(grep -oE '(ETCD|AWS)_[A-Z_]+_FILE' etcd.env) AWS_CA_BUNDLE; do
-  require_file "$variable" "$(setting "$variable" etcd.env)"
-done
-for option in pub-key priv-key; do
-  require_file ETCD_AUTH_TOKEN "$(setting ETCD_AUTH_TOKEN etcd.env | tr , '\n' | sed -n "s/^$option=//p")"
-done
+
+# systemd skips a line that it does not understand, and only logs that.
+require_valid_drop_in() {
+  mkdir "$scratch/probe.service.d"
+  cp systemd.conf "$scratch/probe.service.d"
+  lines '[Service]' ExecStart=/bin/true >"$scratch/probe.service"
+  skipped=$(systemd-analyze verify "$scratch/probe.service" 2>&1 |
+    sed -En "/[Ii]gnoring|Invalid section/s|^$scratch/probe.service.d/|$NAME/|p")
+  [ -z "$skipped" ] || fail "systemd does not accept the drop-in. Correct admin/systemd.conf, and run etcdutl setup. $skipped"
+}
+
+if [ "$*" != --certificates ]; then
+  for variable in $(grep -oE '(ETCD|AWS)_[A-Z_]+_FILE' etcd.env) AWS_CA_BUNDLE; do
+    require_file "$variable" "$(setting "$variable" etcd.env)"
+  done
+  for option in pub-key priv-key; do
+    require_file ETCD_AUTH_TOKEN "$(setting ETCD_AUTH_TOKEN etcd.env | tr , '\n' | sed -n "s/^$option=//p")"
+  done
+  [ ! -f systemd.conf ] || require_valid_drop_in
+fi
 
 for file in $FILES; do
   [ -f "$file" ] || fail "$PWD/$file is missing: copy the whole directory"
   old=$(target "$file")
-  grep -qs '^[[:space:]]*[^#[:space:]]' "$old" || continue
-  cmp -s "$file" "$old" || grep -qsxF "$(sha256sum "$old")" "$INSTALLED" ||
-    fail "$old was written or edited on this machine: copy what you need into $NAME/$file, and make both files equal"
+  [ ! -d "$old" ] || fail "$old is a directory on this machine: give $NAME/$file another name"
+  case $file in files/*) [ -e "$old" ] ;; *) grep -qs '^[[:space:]]*[^#[:space:]]' "$old" ;; esac || continue
+  is_same "$file" "$old" || is_as_installed "$old" || case $file in
+  /*) fail "$old was written or edited on this machine: copy what you need into $NAME/etcd.env, and delete that file" ;;
+  *) fail "$old was written or edited on this machine: copy what you need into $NAME/$file, and make both files equal" ;;
+  esac
 done
 
 # Another member's files are replaced only if that member has never had data here.
@@ -61,7 +127,7 @@ fi
 
 # Succeeds if this machine has had the file, and has replaced it since. The checksums are in order of installation.
 is_superseded() {
-  new=$(grep -nsxF "$(sha256sum <"$1" | cut -d' ' -f1)  /etc/etcd/$1" $INSTALLED | cut -d: -f1)
+  new=$(grep -nsxF "$(checksum "$1")  /etc/etcd/$1" $INSTALLED | cut -d: -f1)
   old=$(grep -nsxF "$(sha256sum "/etc/etcd/$1" 2>&1)" $INSTALLED | cut -d: -f1)
   [ -n "$new" ] && [ -n "$old" ] && [ "$new" -lt "$old" ]
 }
@@ -94,16 +160,45 @@ if [ -n "$owner" ] && [ "$(main_pid)" != 0 ] && has_data $SETTINGS && has_listen
 fi
 
 install -d /etc/etcd /etc/default
-cmp -s etcd.env $SETTINGS || main_pid >$OUTDATED
+# A member reloads its certificates. Any other change needs a restart.
+for file in $FILES; do
+  case $file in ca.pem | ca.peer.pem | "$NAME".*pem | "$NAME".*key) continue ;; esac
+  is_same "$file" "$(target "$file")" || main_pid >$OUTDATED
+done
+[ -z "$GONE" ] || main_pid >$OUTDATED
 # The checksums come first, so that a file of an interrupted run does not count as edited.
 for file in $FILES; do
-  line="$(sha256sum <"$file" | cut -d' ' -f1)  $(target "$file")"
+  line="$(checksum "$file")  $(target "$file")"
   grep -qsxF "$line" $INSTALLED || echo "$line" >>$INSTALLED
 done
-for file in $FILES; do install -g etcd -m 0640 "$file" "$(target "$file").part"; done
+for file in $FILES; do
+  new=$(target "$file").part
+  case $new in
+  /etc/systemd/*) install -D -m 0644 "$file" "$new" ;;
+  *) install -D -g etcd -m 0640 "$file" "$new" ;;
+  esac
+done
 sync -f /etc
 for file in $FILES; do mv "$(target "$file").part" "$(target "$file")"; done
 sync -f /etc
+
+for old in $GONE; do
+  if is_as_installed "$old"; then
+    rm "$old"
+    case $old in /etc/etcd/files/*) (cd /etc/etcd && rmdir -p --ignore-fail-on-non-empty "$(dirname "${old#/etc/etcd/}")") ;; esac
+  elif [ -e "$old" ]; then
+    echo "Warning: $old was edited on this machine, so it is not removed" >&2
+  fi
+done
+if [ "$*" != --certificates ] && grep -qF '  /etc/systemd/' $INSTALLED; then systemctl daemon-reload; fi
+# A file that appears at one of these paths later is not one that this script has installed.
+if [ -n "$GONE" ]; then
+  while read -r line; do lines "$GONE" | grep -qxF "${line#*  }" || echo "$line"; done <$INSTALLED >$INSTALLED.part
+  sync -f /etc
+  mv $INSTALLED.part $INSTALLED
+fi
+
+[ "$*" != --certificates ] || exit 0
 
 if [ $# != 0 ]; then
   # A member that only waits for its cluster is "activating".

@@ -139,3 +139,19 @@ export function extraVariables(
   });
   return combinedVariables(pairs, warn);
 }
+
+/** Parses the values of --unset, each of which may have several names. */
+export function unsetNames(values: readonly string[], extra: Variables): string[] {
+  // A value may be a secret, so it is not repeated in the error.
+  if (values.some((value) => /[^\w\s,]/.test(value)))
+    throw badArgs("--unset expects the names of variables, without values");
+  const names = values.flatMap((value) => value.match(/\w+/g) ?? []);
+  for (const name of names) {
+    if (DERIVED.test(name) || name === "ETCD_INITIAL_CLUSTER_TOKEN")
+      throw badArgs(
+        `--unset cannot remove ${name}, which follows from the other arguments or identifies the cluster`,
+      );
+    if (name in extra) throw badArgs(`${name} is given both to --env and to --unset: omit one of them`);
+  }
+  return names;
+}

@@ -1,5 +1,6 @@
 // Computes the settings file of each machine, which becomes its /etc/default/etcd. A file that exists belongs
-// to the operator: only the list of members, the variables of --env, the address and the role are changed in it.
+// to the operator: only the list of members, the variables of --env and --unset, the address and the role are
+// changed in it.
 // A new member inherits whatever the existing ones have in common, such as the token or the credentials for S3.
 
 import { isIP } from "node:net";
@@ -13,6 +14,8 @@ export interface Request {
   /** The variable for --backups, which a repeated command may omit. */
   readonly backups: Variables;
   readonly extra: Variables;
+  /** The variables that are removed, unless the template has them, whose values they get back. */
+  readonly unset: readonly string[];
   /** The token of a cluster that has no settings yet. */
   readonly token: string;
 }
@@ -28,7 +31,12 @@ const STANDBY_COMMENT = '# A standby can start once "etcdctl member add --standb
 const VOTER_COMMENT =
   "# The listed members form the cluster, and one that has lost its data rejoins by itself.";
 
-const NOT_INHERITED = /^ETCD_(NAME|AUTO_JOIN|INITIAL_CLUSTER(_STATE)?|FORCE_.*)$/;
+const FURTHER_COMMENT =
+  "# Behind NAT, install.sh makes the member listen on the first of these that the machine has, in /etc/etcd/nat.env.";
+/** This variable is for install.sh, and etcd ignores it. */
+const FURTHER = "FURTHER_ADDRESSES";
+
+const NOT_INHERITED = /^(ETCD_(NAME|AUTO_JOIN|INITIAL_CLUSTER(_STATE)?|FORCE_.*)|FURTHER_ADDRESSES)$/;
 const GATES = "ETCD_FEATURE_GATES";
 /** Makes a member connect from the address in its certificate, which the kernel may not choose among several. */
 const OWN_SOURCE = "SetMemberLocalAddr=true";
@@ -43,13 +51,14 @@ export function planMembers(
   existing: ReadonlyMap<string, string>,
   warn: (message: string) => void,
 ): Member[] {
-  const { machines, backups, extra, token } = request;
+  const { machines, backups, extra, unset, token } = request;
+  warnOfUnset(unset, machines, existing, warn);
   const voters = machines.flatMap(({ name, isStandby }) => (isStandby ? [] : (existing.get(name) ?? [])));
   const models = (voters.length > 0 ? voters : [...existing.values()]).map(environmentFile);
   const drafts = machines.map((machine) => {
     const old = existing.get(machine.name);
     if (old !== undefined) requireConsistent(machine, environmentFile(old), backups, existing.size === 1);
-    const text =
+    const draft =
       old === undefined
         ? withVariables(template(machine), {
             ETCD_INITIAL_CLUSTER_TOKEN: token,
@@ -57,6 +66,7 @@ export function planMembers(
             ...backups,
           })
         : withAddress(withRole(old, machine), machine);
+    const text = unset.reduce((rest, name) => withInitialValue(rest, name, machine), draft);
     const variables = environmentFile(text);
     if (old === undefined && !("ETCD_BACKUP_DIR" in variables || "ETCD_BACKUP_URL" in variables))
       throw badArgs(
@@ -71,7 +81,8 @@ export function planMembers(
     const formerHost = old === undefined || isAt(old, machine.hosts[0]) ? undefined : hostIn(old);
     const isNewAddress = old === undefined || formerHost !== undefined;
     const gates = gatesOf(environmentFile(text), extra, machine, isNewAddress);
-    const settings = withVariables(text, { ...extra, ...gates, ETCD_INITIAL_CLUSTER: list.join() });
+    const given = withVariables(text, { ...extra, ...gates, ETCD_INITIAL_CLUSTER: list.join() });
+    const settings = withFurtherAddresses(given, machine);
     const variables = environmentFile(settings);
     const parsed = parseArguments([], { ...variables, JOURNAL_STREAM: "set by systemd" }, "");
     if (parsed.kind === "invalid")
@@ -80,12 +91,48 @@ export function planMembers(
   });
 }
 
-/**
- * A member cannot listen on a host name. With a second IP address, the first may be a public one that is on none
- * of its interfaces, unless the second is a loopback address. The wildcard covers IPv6 too.
- */
-function listensEverywhere({ hosts: [host, ...further] }: Machine): boolean {
-  return isIP(host) === 0 || further.some((one) => isIP(one) !== 0 && !LOOPBACK.test(one));
+/** A member cannot listen on a host name. The wildcard covers IPv6 too. */
+function listenHostOf({ hosts: [host] }: Machine): string {
+  return isIP(host) === 0 ? "0.0.0.0" : bracketed(host);
+}
+
+/** Adds the further IP addresses of a member that listens on its first one, which its machine may lack. */
+function withFurtherAddresses(text: string, { hosts: [host, ...further] }: Machine): string {
+  const variables = environmentFile(text);
+  const isOnFirst = Object.entries(variables).some(
+    ([name, urls]) => name.startsWith("ETCD_LISTEN_") && urls.includes(`//${bracketed(host)}:`),
+  );
+  const added = further.filter((one) => isIP(one) !== 0 && !LOOPBACK.test(one));
+  if (!isOnFirst || added.length === 0) return text;
+  const all = new Set([...added, ...(variables[FURTHER]?.split(",") ?? [])]);
+  const commented = FURTHER in variables ? text : withLine(text, FURTHER_COMMENT);
+  return withVariables(commented, { [FURTHER]: [...all].filter((one) => one !== host).join() });
+}
+
+/** Gives a variable the value that `setup` gives it in a new cluster, or else removes it. */
+function withInitialValue(text: string, name: string, machine: Machine): string {
+  const current = environmentFile(text);
+  const initial =
+    name === GATES && current[GATES]?.includes(OWN_SOURCE)
+      ? OWN_SOURCE
+      : environmentFile(template(machine))[name];
+  if (initial !== undefined) return withVariables(text, { [name]: initial });
+  return text.replace(new RegExp(`${assignmentOf(name)}(\\r?\\n)?`, "gms"), "");
+}
+
+function warnOfUnset(
+  unset: readonly string[],
+  machines: readonly Machine[],
+  existing: ReadonlyMap<string, string>,
+  warn: (message: string) => void,
+): void {
+  for (const name of unset) {
+    const initial = environmentFile(template(machines[0]))[name];
+    if (initial !== undefined)
+      warn(`${name} returns to its initial value, such as ${initial}. To change it, use --env`);
+    else if (![...existing.values()].some((text) => name in environmentFile(text)))
+      warn(`--unset ${name} has no effect, because no member has that variable`);
+  }
 }
 
 /** Returns the feature gates, with the one for the source address wherever a member can connect from it. */
@@ -96,7 +143,7 @@ function gatesOf(current: Variables, extra: Variables, machine: Machine, isNewAd
   const listenUrls = { ...current, ...extra }["ETCD_LISTEN_PEER_URLS"] ?? "";
   const hasAddress = listenUrls.split(",").some((url) => hostOfUrl(url) === machine.hosts[0]);
   const isWanted = isNewAddress ? hasAddress : current[GATES]?.includes(OWN_SOURCE) === true;
-  const isOn = isWanted && !listensEverywhere(machine) && !others.join().includes("SetMemberLocalAddr");
+  const isOn = isWanted && isIP(machine.hosts[0]) !== 0 && !others.join().includes("SetMemberLocalAddr");
   const gates = [...others, ...(isOn ? [OWN_SOURCE] : [])].join();
   return given === undefined && gates === "" ? {} : { [GATES]: gates };
 }
@@ -104,7 +151,7 @@ function gatesOf(current: Variables, extra: Variables, machine: Machine, isNewAd
 function template(machine: Machine): string {
   const { name, hosts, isStandby } = machine;
   const address = bracketed(hosts[0]);
-  const listen = listensEverywhere(machine) ? "0.0.0.0" : address;
+  const listen = listenHostOf(machine);
   const joining = isStandby
     ? `${STANDBY_COMMENT}\nETCD_INITIAL_CLUSTER_STATE=existing`
     : `${VOTER_COMMENT}\nETCD_AUTO_JOIN=true`;
@@ -170,11 +217,8 @@ function withAddress(text: string, machine: Machine): string {
 }
 
 function atMachine(variable: string, urls: string, former: string, machine: Machine): string {
-  const isWildcard = variable.startsWith("ETCD_LISTEN_") && listensEverywhere(machine);
-  return urls.replaceAll(
-    `//${bracketed(former)}:`,
-    `//${isWildcard ? "0.0.0.0" : bracketed(machine.hosts[0])}:`,
-  );
+  const host = variable.startsWith("ETCD_LISTEN_") ? listenHostOf(machine) : bracketed(machine.hosts[0]);
+  return urls.replaceAll(`//${bracketed(former)}:`, `//${host}:`);
 }
 
 /** @param isOnlyFile whether no other machine has settings, so that deleting these would lose the token */
@@ -265,14 +309,22 @@ function isDefault(variable: string, model: Variables): boolean {
 /** Replaces or appends the assignments whose values differ, and keeps the rest of the text. */
 function withVariables(text: string, variables: Variables): string {
   const current = environmentFile(text);
-  const newline = text.includes("\r\n") ? "\r\n" : "\n";
   let result = text;
   for (const [name, value] of Object.entries(variables)) {
     if (current[name] === value) continue;
     const line = `${name}=${/[\s"'`$\\;&|<>()]/.test(value) ? `"${value.replace(/["`$\\]/g, "\\$&")}"` : value}`;
-    const assignment = String.raw`^[ \t]*${name}[ \t]*=[ \t]*("(\\.|[^"\\])*"|'[^']*')?(\\\r\n|\\.|[^\r\n])*`;
-    if (name in current) result = result.replace(new RegExp(assignment, "gms"), () => line);
-    else result += (result.endsWith("\n") ? "" : newline) + line + newline;
+    if (name in current) result = result.replace(new RegExp(assignmentOf(name), "gms"), () => line);
+    else result = withLine(result, line);
   }
   return result;
+}
+
+/** Returns the pattern of an assignment, whose value may span several lines. */
+function assignmentOf(name: string): string {
+  return String.raw`^[ \t]*${name}[ \t]*=[ \t]*("(\\.|[^"\\])*"|'[^']*')?(\\\r\n|\\.|[^\r\n])*`;
+}
+
+function withLine(text: string, line: string): string {
+  const newline = text.includes("\r\n") ? "\r\n" : "\n";
+  return text + (text.endsWith("\n") ? "" : newline) + line + newline;
 }

@@ -5,11 +5,13 @@ import { X509Certificate } from "node:crypto";
 import {
   appendFileSync,
   existsSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -254,31 +256,81 @@ test("a mistyped address can be corrected before the script has run", async () =
   expect(steps("bootstrap|remove")).toEqual(["bootstrap m1=10.0.0.1 m2=10.0.0.2"]);
 });
 
-test("a member connects from its own address, unless that may be a public one", async () => {
-  await setup("m1=10.0.0.1 m2=198.51.100.2,10.0.0.2 --backups /backup");
+test("a member connects from its own address, unless it has a host name", async () => {
+  await setup("m1=10.0.0.1 m2=db2.example --backups /backup");
   expect((await setup("--env ETCD_FEATURE_GATES=InitialCorruptCheck=true")).err).not.toContain("replaces");
-  expect(settings("m1")["ETCD_FEATURE_GATES"]).toBe("InitialCorruptCheck=true,SetMemberLocalAddr=true");
-  expect(settings("m2")).toMatchObject({
-    ETCD_FEATURE_GATES: "InitialCorruptCheck=true",
-    ETCD_LISTEN_PEER_URLS: "https://0.0.0.0:2380",
-    ETCD_INITIAL_ADVERTISE_PEER_URLS: "https://198.51.100.2:2380",
-  });
-  await setup("m1=198.51.100.1,10.0.0.1 m2=198.51.100.2");
-  expect(settings("m1")).toMatchObject({
-    ETCD_FEATURE_GATES: "InitialCorruptCheck=true",
-    ETCD_LISTEN_CLIENT_URLS: "https://0.0.0.0:2379",
-  });
+  expect(["m1", "m2"].map(settings)).toMatchObject([
+    { ETCD_FEATURE_GATES: "InitialCorruptCheck=true,SetMemberLocalAddr=true" },
+    { ETCD_FEATURE_GATES: "InitialCorruptCheck=true" },
+  ]);
+  await setup("--unset ETCD_FEATURE_GATES");
+  expect(settings("m1")).toHaveProperty("ETCD_FEATURE_GATES", "SetMemberLocalAddr=true");
+  expect(settings("m2")).not.toHaveProperty("ETCD_FEATURE_GATES");
 });
 
-test("the operator's listen addresses are kept, and a member binds to no address that it may lack", async () => {
+test("a second IP address opens no port on all interfaces, and is not inherited", async () => {
+  await applied("m1=10.0.0.1,10.0.0.100 --backups /backup");
+  expect((await setup("m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3,10.0.0.33")).err).toBe("");
+  expect(["m1", "m3"].map(settings)).toMatchObject([
+    { ETCD_LISTEN_CLIENT_URLS: "https://10.0.0.1:2379", FURTHER_ADDRESSES: "10.0.0.100" },
+    { ETCD_LISTEN_CLIENT_URLS: "https://10.0.0.3:2379", FURTHER_ADDRESSES: "10.0.0.33" },
+  ]);
+  expect(settings("m2")).not.toHaveProperty("FURTHER_ADDRESSES");
+});
+
+test("a member that listens on all interfaces keeps its settings, as 0.9.0 wrote them behind NAT", async () => {
   const line = "m1=198.51.100.1,10.0.0.1 --backups /backup";
-  await setup(line);
-  const edited = read("m1/etcd.env").replaceAll("0.0.0.0", "198.51.100.1");
-  writeFileSync(path("m1/etcd.env"), edited);
-  await setup(line);
-  expect(read("m1/etcd.env")).toBe(edited);
-  await setup(`${line} m2=198.51.100.2 --env ETCD_LISTEN_PEER_URLS=https://0.0.0.0:2380`);
+  await applied(line);
+  const released = read("m1/etcd.env")
+    .replace(/(?<=LISTEN.*)198.51.100.1/g, "0.0.0.0")
+    .replace(/^(# Behind NAT|FURTHER|ETCD_FEATURE_GATES).*\n/gm, "");
+  writeFileSync(path("m1/etcd.env"), released);
+  for (const again of ["", line, "m1=198.51.100.1,10.0.0.7"]) {
+    await setup(again);
+    expect(read("m1/etcd.env"), again).toBe(released);
+  }
+  await setup(`${line} m2=198.51.100.2`);
+  expect(settings("m2")).toHaveProperty("ETCD_LISTEN_PEER_URLS", "https://0.0.0.0:2380");
   expect(settings("m2")).not.toHaveProperty("ETCD_FEATURE_GATES");
+});
+
+test.each(["\n", "\r\n"])("--unset takes back --env, also for later members (%j)", async (newline) => {
+  await applied(ONE);
+  const before = read("m1/etcd.env").replaceAll("\n", newline);
+  writeFileSync(path("m1/etcd.env"), `${before}NOTE="two${newline}lines"${newline}`);
+  await setup("--env ETCD_LOG_LEVEL=warn --env ETCD_AUTO_COMPACTION_RETENTION=8h");
+  const { err } = await setup("--unset ETCD_LOG_LEVEL,NOTE --unset ETCD_AUTO_COMPACTION_RETENTION,TYPO");
+  expect(read("m1/etcd.env")).toBe(before);
+  expect(err.match(/[A-Z_]{4,}/g)).toEqual(["ETCD_AUTO_COMPACTION_RETENTION", "TYPO"]);
+  await setup("--env A=1");
+  await setup(`${THREE} --unset A`);
+  expect(settings("m3")).not.toHaveProperty("A");
+});
+
+test("every member gets the operator's files, and loses only the unedited copies of those that are gone", async () => {
+  await applied(THREE);
+  const binary = Buffer.from([0, 0xff, 0x0d, 0x0a]);
+  for (const directory of ["admin/files/jwt", "m2/files"]) mkdirSync(path(directory), { recursive: true });
+  writeFileSync(path("admin/files/jwt/key.pem"), binary);
+  writeFileSync(path("admin/files/.DS_Store"), "");
+  writeFileSync(path("admin/crl.der"), "list");
+  symlinkSync("../crl.der", path("admin/files/crl.der"));
+  writeFileSync(path("admin/systemd.conf"), "\ufeff[Service]\r\n", "utf16le");
+  writeFileSync(path("m2/files/own"), "mine");
+  expect(await setup("")).toMatchObject({ code: 0, err: "" });
+  const ownFiles = (): string[] =>
+    Object.keys(contents()).filter((one) => /^m[12].(files|systemd)/.test(one));
+  expect(readdirSync(path("m1/files"))).toEqual(["crl.der", "jwt"]);
+  expect(readFileSync(path("m3/files/jwt/key.pem"))).toEqual(binary);
+  expect(statSync(path("m3/files/jwt/key.pem")).mode & 0o077).toBe(0);
+  expect(contents()).toMatchObject({ "m1/files/crl.der": "list", "m1/systemd.conf": "[Service]\r\n" });
+
+  appendFileSync(path("m2/systemd.conf"), "MemoryMax=2G\n");
+  rmSync(path("admin/crl.der"));
+  expect(await setup("")).toMatchObject({ code: 128, err: expect.stringContaining("admin/files/crl.der") });
+  for (const file of ["admin/files", "admin/systemd.conf"]) rmSync(path(file), { recursive: true });
+  expect(await setup("")).toMatchObject({ code: 0, err: expect.stringContaining("m2/systemd.conf") });
+  expect(ownFiles().sort()).toEqual(["m2/files", "m2/files/own", "m2/systemd.conf"]);
 });
 
 test("a new member inherits URLs and files that were set for all, or is told that it cannot", async () => {
@@ -313,7 +365,7 @@ function checkInstallation(): string {
   const programs = { id: "echo 0", etcdutl: "", systemctl: "", runuser: 'shift 3; "$@"' };
   for (const [name, script] of Object.entries(programs))
     writeFileSync(join(root, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
-  const env = { PATH: `${root}:${process.env["PATH"]}` };
+  const env = { PATH: `${root}:/usr/local/bin:${process.env["PATH"]}` };
   return spawnSync("sh", [path("m1/install.sh"), "--check"], { env, encoding: "utf8" }).stderr;
 }
 
@@ -369,6 +421,10 @@ test.each([
   ["m1=a --backups s3://key:secret@bucket", "must not contain a key"],
   [`${ONE} --env ETCD_QUOTA=1`, "not a setting"],
   [`${ONE} --env ETCD_NAME=x`, "cannot set"],
+  [`${ONE} --unset ETCD_BACKUP_DIR`, "cannot remove"],
+  [`${ONE} --unset ETCD_INITIAL_CLUSTER_TOKEN`, "cannot remove"],
+  [`${ONE} --unset A=secret`, "without values"],
+  [`${ONE} --unset A --env A=1`, "both to --env and to --unset"],
   [`${ONE} --env NOT_EXPORTED`, "has no value"],
   [`${ONE} --env ETCD_BACKUP_KEEP=many`, "would reject"],
 ])("%s is rejected, and writes nothing", async (line, message) => {

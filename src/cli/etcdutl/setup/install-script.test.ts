@@ -1,0 +1,194 @@
+// Runs install.sh with a temporary directory in place of /etc, and with stand-ins for root, systemd and the network.
+// test/packaging/walkthrough runs it on real machines.
+
+import { spawnSync } from "node:child_process";
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { environmentFile, type Variables } from "../../etcdctl/takeover/unit-syntax.js";
+import { runEtcdutl } from "../run.js";
+import "./command.js";
+
+const DROP_INS = "etc/systemd/system/etcd.service.d";
+const DROP_IN = `${DROP_INS}/etcdutl-setup.conf`;
+const LIMIT = "[Service]\nMemoryMax=1G\n";
+const PID = "4711";
+
+describe.runIf(process.platform === "linux")("install.sh", () => {
+  let root = "";
+  beforeEach(() => {
+    root = fs.mkdtempSync(join(tmpdir(), "etcd-install-"));
+    const programs = {
+      id: "echo 0",
+      etcdutl: "",
+      ip: "",
+      sync: "",
+      hostname: `cat ${root}/addresses`,
+      runuser: 'shift 3; "$@"',
+      systemctl: `echo "$*" >>${root}/calls; case $* in *MainPID*) echo MainPID=${PID} ;; esac`,
+    };
+    for (const [name, script] of Object.entries(programs)) write(`bin/${name}`, `#!/bin/sh\n${script}\n`);
+    write("addresses", "10.0.0.1");
+  });
+  afterEach(() => fs.rmSync(root, { recursive: true }));
+
+  const has = (file: string): boolean => fs.existsSync(join(root, file));
+  const read = (file: string): string => fs.readFileSync(join(root, file), "utf8");
+  const remove = (file: string): void => fs.rmSync(join(root, file), { recursive: true, force: true });
+
+  function write(file: string, text: string): void {
+    fs.mkdirSync(dirname(join(root, file)), { recursive: true });
+    fs.writeFileSync(join(root, file), text, { mode: 0o755 });
+  }
+
+  async function setup(...args: string[]): Promise<void> {
+    const streams = { out: () => {}, err: () => {} };
+    const flags = ["--dir", join(root, "cluster"), "--backups", "s3://bucket"];
+    expect(await runEtcdutl(["setup", ...flags, ...args], streams)).toBe(0);
+  }
+
+  /** Returns also whether the running member needs a restart, and whether systemd has read its units again. */
+  function install(...args: string[]): Record<string, unknown> {
+    const relocated = (text: string): string => text.replace(/\/etc\b/g, `${root}/etc`);
+    remove("m1");
+    fs.cpSync(join(root, "cluster/m1"), join(root, "m1"), { recursive: true });
+    write("m1/install.sh", relocated(read("m1/install.sh")).replace("-g etcd", ""));
+    write("m1/etcd.env", relocated(read("m1/etcd.env")));
+    remove("etc/etcd/outdated.pid");
+    write("calls", "");
+    const env = { PATH: `${root}/bin:/usr/local/bin:${process.env["PATH"]}` };
+    const { status, stderr } = spawnSync("sh", [join(root, "m1/install.sh"), ...args], { env });
+    const needsRestart = has("etc/etcd/outdated.pid") && read("etc/etcd/outdated.pid").trim() === PID;
+    return {
+      status,
+      stderr: `${stderr}`,
+      needsRestart,
+      hasReloaded: read("calls").includes("daemon-reload"),
+    };
+  }
+
+  test("installs, replaces and removes the operator's files and drop-in", async () => {
+    write("cluster/admin/files/aws/my credentials", "first");
+    write("cluster/admin/systemd.conf", LIMIT);
+    await setup("m1=10.0.0.1");
+    expect(install()).toEqual({ status: 0, stderr: "", needsRestart: true, hasReloaded: true });
+    const file = "etc/etcd/files/aws/my credentials";
+    expect(fs.statSync(join(root, file)).mode & 0o777).toBe(0o640);
+    expect(read(DROP_IN)).toBe(LIMIT);
+    expect(install()).toMatchObject({ status: 0, needsRestart: false });
+
+    write("cluster/admin/files/aws/my credentials", "second");
+    await setup();
+    expect(install()).toMatchObject({ status: 0, needsRestart: true });
+    expect(read(file)).toBe("second");
+
+    for (const one of ["files", "systemd.conf"]) remove(`cluster/admin/${one}`);
+    await setup();
+    expect(install()).toEqual({ status: 0, stderr: "", needsRestart: true, hasReloaded: true });
+    expect(["etc/etcd/files", DROP_IN].filter(has)).toEqual([]);
+
+    write(file, "second");
+    expect(install()).toEqual({ status: 0, stderr: "", needsRestart: false, hasReloaded: false });
+    expect(read(file)).toBe("second");
+  });
+
+  test("neither replaces nor removes what was copied or edited by hand", async () => {
+    const byHand = ["etc/etcd/crl.pem", "etc/etcd/files/key", `${DROP_INS}/override.conf`];
+    for (const file of byHand) write(file, "#mine");
+    write("cluster/admin/files/edited", "theirs");
+    await setup("m1=10.0.0.1", "--env", "ETCD_CLIENT_CRL_FILE=/etc/etcd/crl.pem");
+    expect(install()).toMatchObject({ status: 0, stderr: "" });
+
+    write("etc/etcd/files/edited", "#mine");
+    remove("cluster/admin/files/edited");
+    write("cluster/admin/files/key", "theirs");
+    await setup();
+    expect(install()).toMatchObject({ status: 1, stderr: expect.stringContaining("etcd/files/key") });
+    remove("cluster/admin/files/key");
+    await setup();
+    expect(install()).toMatchObject({
+      status: 0,
+      stderr: expect.stringMatching(/^Warning: .*files\/edited/),
+    });
+    expect(new Set([...byHand, "etc/etcd/files/edited"].map(read))).toEqual(new Set(["#mine"]));
+  });
+
+  test("removes no file that a setting still names", async () => {
+    write("cluster/admin/files/crl.pem", "list");
+    await setup("m1=10.0.0.1", "--env", "ETCD_CLIENT_CRL_FILE=/etc/etcd/files/crl.pem");
+    expect(install()).toMatchObject({ status: 0 });
+    remove("cluster/admin/files/crl.pem");
+    await setup();
+    expect(install()).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining("--unset ETCD_CLIENT_CRL_FILE"),
+    });
+    expect(has("etc/etcd/files/crl.pem")).toBe(true);
+    await setup("--unset", "ETCD_CLIENT_CRL_FILE");
+    expect(install()).toMatchObject({ status: 0 });
+    expect(has("etc/etcd/files/crl.pem")).toBe(false);
+  });
+
+  test("with --certificates, changes nothing else", async () => {
+    write("cluster/admin/files/old", "old");
+    await setup("m1=10.0.0.1");
+    install();
+    remove("cluster/admin/files/old");
+    write("cluster/admin/systemd.conf", LIMIT);
+    await setup("m1=10.0.0.1,lb.example", "--env", "A=1");
+    expect(install("--certificates")).toEqual({
+      status: 0,
+      stderr: "",
+      needsRestart: false,
+      hasReloaded: false,
+    });
+    expect(read("etc/etcd/m1.pem")).toBe(read("cluster/admin/m1.pem"));
+    expect(["etc/etcd/files/old", DROP_IN].filter(has)).toEqual(["etc/etcd/files/old"]);
+    expect(environmentFile(read("etc/default/etcd"))).not.toHaveProperty("A");
+  });
+
+  /** The variables that the service gets. */
+  function effective(): Variables {
+    const override = has(`${DROP_INS}/etcdutl-nat.conf`) ? read("etc/etcd/nat.env") : "";
+    return environmentFile(read("etc/default/etcd") + override);
+  }
+
+  test.each([
+    { given: "10.0.0.1,10.0.0.100", own: "10.0.0.100 10.0.0.1", listen: "10.0.0.1", isSource: true },
+    { given: "198.51.100.1,10.0.0.1", own: "10.0.0.1", listen: "10.0.0.1", isSource: false },
+    {
+      given: "198.51.100.1,10.0.0.9,10.0.0.1,10.0.0.2",
+      own: "10.0.0.2 10.0.0.1",
+      listen: "10.0.0.1",
+      isSource: false,
+    },
+    { given: "2001:db8::1,fd00::1", own: "fd00::1", listen: "[fd00::1]", isSource: false },
+  ])(
+    "a member with $given listens on $listen if its machine has $own",
+    async ({ given, own, listen, isSource }) => {
+      write("addresses", own);
+      await setup(`m1=${given}`);
+      expect(install()).toMatchObject({ status: 0, stderr: "" });
+      expect(effective()).toMatchObject({
+        ETCD_LISTEN_CLIENT_URLS: `https://${listen}:2379`,
+        ETCD_LISTEN_PEER_URLS: `https://${listen}:2380`,
+        ETCD_LISTEN_METRICS_URLS: `http://${listen}:2381`,
+        ETCD_INITIAL_ADVERTISE_PEER_URLS: expect.stringContaining(given.split(",")[0]),
+        ETCD_FEATURE_GATES: `SetMemberLocalAddr=${isSource}`,
+      });
+      expect(install()).toMatchObject({ status: 0, needsRestart: false });
+    },
+  );
+
+  test("rejects a machine with none of the addresses, and follows a machine that gets the first", async () => {
+    await setup("m1=198.51.100.1,10.0.0.7");
+    expect(install()).toMatchObject({ status: 1, stderr: expect.stringContaining("PRIVATE_ADDRESS") });
+    await setup("m1=198.51.100.1,10.0.0.1");
+    expect(install()).toMatchObject({ status: 0 });
+    expect(effective()).toMatchObject({ ETCD_LISTEN_PEER_URLS: "https://10.0.0.1:2380" });
+    write("addresses", "198.51.100.1");
+    expect(install()).toMatchObject({ status: 0, needsRestart: true, hasReloaded: true });
+    expect(effective()).toMatchObject({ ETCD_LISTEN_PEER_URLS: "https://198.51.100.1:2380" });
+  });
+});
