@@ -15,7 +15,7 @@ export function registerBackups(metrics: Metrics, backups: Backups | undefined):
       ["etcd_backup_restorable_timestamp_seconds", "The latest time that the backups and the archive can restore, or 0 if that is unknown.", () => (backups?.restorable?.toMs ?? 0) / 1000],
       ["etcd_backup_last_size_bytes", "Size of the newest backup.", read("newestBytes")],
       ["etcd_backup_interval_seconds", "The value of --backup-interval, or 0 if this member saves no backups.", inSeconds("intervalMs")],
-      ["etcd_backup_unmanaged", "Backups and archives with this cluster's ID that are never deleted, because they are not provably its own.", read("unmanaged")],
+      ["etcd_backup_unmanaged", "Backups and archives that are never deleted, because they are not provably this cluster's. Those of a running cluster with another ID do not count.", read("unmanaged")],
     ],
     counters: [["etcd_backup_failures_total", "Backups that this member could not save.", read("failures")]],
   });

@@ -11,7 +11,7 @@ import { backupName, backupOf, stemOf } from "./backup-files.js";
 import { OUT_OF_TURN_MAX, turnOf } from "./due.js";
 import { Keeper, type KeeperOptions } from "./keeper.js";
 import { historyLabelPath, labelsOf, lineageOfBackup, type Origin } from "./labels.js";
-import type { Policy } from "./retention.js";
+import { ABANDONED_AFTER_MS, type Policy } from "./retention.js";
 import { directoryOf, historyOf, idOf, labelAt, MINUTE, nameAt, recordingLogger, stemAt } from "./testkit.js";
 
 const STEP_MS = 60_000;
@@ -301,6 +301,23 @@ test("what a member saved before it had a history ID still expires after a resta
   await member.run(3);
   expect([world.backups.length, world.spans().length, member.warnings]).toEqual([2, 1, []]);
   expect([...world.files.keys()].filter((name) => name.includes("/000001-"))).toEqual([]);
+});
+
+test.each([
+  {
+    other: "that stopped long ago",
+    agesMs: [ABANDONED_AFTER_MS + STEP_MS, 2 * ABANDONED_AFTER_MS],
+    reported: 2,
+  },
+  { other: "that saves one a week", agesMs: [7 * 86_400_000, 2 * ABANDONED_AFTER_MS], reported: 0 },
+])("the backups of a cluster $other are kept, and $reported are reported", async ({ agesMs, reported }) => {
+  const world = new World();
+  const names = agesMs.map((ageMs) => backupName("d", world.nowMs - ageMs));
+  for (const name of names) world.files.set(name, CONTENT);
+  const member = new Member(world, world.origin("bootstrap"), { keep: 2, intervalMs: INTERVAL_MS });
+  await member.keeper.prune();
+  expect(member.keeper.unmanaged).toBe(reported);
+  expect(world.backups).toEqual(names);
 });
 
 test("where deleting is denied, a member warns once, tries little, and catches up when it is allowed", async () => {

@@ -22,7 +22,7 @@ import {
 } from "./labels.js";
 import { type Adoption, NO_VERDICTS } from "./legacy/adoption.js";
 import type { ArchiveDirectory, Holdings, Owner } from "./ownership.js";
-import { type Cut, type Plan, type Policy, planRetention } from "./retention.js";
+import { abandonedOf, type Cut, type Plan, type Policy, planRetention } from "./retention.js";
 import { type BackupStore, isDenied } from "./store/index.js";
 
 /** While the full backups do not change, the rest of the location is listed this often. */
@@ -69,6 +69,8 @@ export class Keeper {
   private readonly written = new Set<string>();
   /** Those of `written` that were saved before the cluster had a history ID. */
   private readonly unlabeled = new Set<string>();
+  /** The backups of other clusters that have stopped, as of the last pruning. */
+  private abandoned: readonly string[] = [];
   private verdicts = NO_VERDICTS;
   private listed: { readonly holdings: Holdings; readonly key: string; readonly atMs: number } | undefined;
   /** The warnings that are in force. Each is logged once. */
@@ -134,6 +136,7 @@ export class Keeper {
     const deleted: string[] = [];
     let failed = 0;
     await this.tryToDelete(async () => {
+      await this.findAbandoned();
       const { backups, cuts, labels } = this.planFor(await this.listAll());
       for (const paths of backups) {
         if (await this.tryToDelete(() => deleteAll(paths))) deleted.push(stemOf(paths[0]));
@@ -149,6 +152,17 @@ export class Keeper {
       if (deleted.length > 0) this.warned.delete(NOT_DELETED);
     });
     return deleted.length;
+  }
+
+  /** Credentials that cover only this cluster's files are no fault, so a denial is not logged. */
+  private async findAbandoned(): Promise<void> {
+    const { store, clusterId, policy, clock } = this.options;
+    const files = await store
+      .list("", "etcd-")
+      .catch((error) => (isDenied(error) ? [] : Promise.reject(error)));
+    const backups = files.flatMap(({ name, bytes }) => backupOf(name, bytes) ?? []);
+    const others = backups.filter((backup) => backup.clusterId !== clusterId);
+    this.abandoned = abandonedOf(others, policy, clock.wallTime()).map(({ name }) => name);
   }
 
   private async listAll(): Promise<Holdings> {
@@ -283,7 +297,11 @@ export class Keeper {
 
   private report({ backups, directories }: Plan["unmanaged"]): void {
     const { store, clusterId, logger } = this.options;
-    const names = [...directories.map((name) => `${archiveDirectory(clusterId)}/${name}`), ...backups];
+    const names = [
+      ...directories.map((name) => `${archiveDirectory(clusterId)}/${name}`),
+      ...backups,
+      ...this.abandoned,
+    ];
     if (names.length > this.unmanaged)
       logger.warn("keeping backups that are not provably this cluster's", {
         location: store.location,

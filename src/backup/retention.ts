@@ -21,6 +21,9 @@ import { type Backup, byStem, isCopy, madeAtOf, stemOf } from "./backup-files.js
 import { indexOfBackup } from "./labels.js";
 import { type ArchiveDirectory, type Holdings, type Owner, Ownership } from "./ownership.js";
 
+/** A little more than the interval of weekly backups. */
+export const ABANDONED_AFTER_MS = 8 * 86_400_000;
+
 export interface Policy {
   readonly keep: number;
   readonly intervalMs: number;
@@ -115,6 +118,20 @@ export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, 
     ],
     unmanaged: unmanagedOf(holdings, recorded, spared, owner, ownership, policy, nowMs),
   };
+}
+
+/**
+ * Returns the backups of other cluster IDs that have stopped saving any, as after a restore with a new token.
+ * They are only reported. A cluster that shares the location may have a longer interval than this one.
+ */
+export function abandonedOf(
+  others: readonly Backup[],
+  { keep, intervalMs }: Policy,
+  nowMs: number,
+): Backup[] {
+  const sinceMs = nowMs - Math.max(keep * intervalMs, ABANDONED_AFTER_MS);
+  const active = new Set(others.filter(({ madeAt }) => madeAt >= sinceMs).map(({ clusterId }) => clusterId));
+  return others.filter(({ clusterId }) => !active.has(clusterId));
 }
 
 /** Returns the backups that another program has converted to an unknown format. */
