@@ -24,8 +24,8 @@ export const HELM_REMEDIES: Remedies = {
     remedy:
       "find out why those pods do not run (kubectl describe pod, kubectl logs). If their volumes come back, the cluster recovers by itself. Only if they are permanently lost, " +
       (survivor === ""
-        ? "choose the pod with the highest commit index as the survivor"
-        : `compare the commit indexes of all pods (${survivor} has ${index}), choose the highest as the survivor`) +
+        ? "find the pod with the most data (etcdctl check survivor, in any pod)"
+        : `compare the commit indexes of all pods with etcdctl check survivor (${survivor} has ${index}), choose the highest as the survivor`) +
       `, and follow the guide, which begins the recovery with ${upgrade("survivor=POD")}. Without a survivor, restore a backup`,
     section: "docs/helm-recovery.md#lost-quorum",
   }),

@@ -210,7 +210,8 @@ async function recoverQuorum(release: Release, survivor: string, lost: readonly 
   await release.rejects(deleteClaims, /condition not met/, variables);
   await eventually("a response from every member", async () => {
     const lines = await release.run(printData);
-    assert.match(lines, new RegExp(String.raw`^${survivor}: entry [1-9]\d*, \d+\.\d MB$`, "m"));
+    assert.match(lines, new RegExp(String.raw`^${survivor}: entry [1-9]\d*, [\d.]+ [kM]B$`, "m"));
+    assert(lines.includes(`\n${survivor} has the most data.`), lines);
     for (const pod of lost) assert(lines.includes(`${pod}: no usable data, waiting to join\n`), lines);
   });
   await release.run(force, variables);

@@ -14,7 +14,7 @@ import { objectionTo, ROLLOUT_KINDS } from "../rollout.js";
 import { SpareVoter } from "../spare-voter.js";
 
 /** The StatefulSet may have more pods now than afterwards, but no cluster has more members than this. */
-const PODS_MAX = 16;
+export const PODS_MAX = 16;
 /** The CORRUPT alarm makes all members unready, although they have a quorum. */
 const READINESS = "/readyz?exclude=data_corruption&include=disk";
 const USAGE = `check rollout needs a metrics URL with %d for a pod's number, the number of pods, one of ${ROLLOUT_KINDS.join(", ")}, and for a forced one the survivor's number`;
@@ -87,9 +87,8 @@ async function probe(url: string, timeoutMs: number): Promise<Probe> {
     ["/metrics", READINESS].map((path) => fetchPage(url, path, undefined, timeoutMs)),
   );
   if (page.status === "rejected") {
-    const { liveness, body = "" }: { liveness?: Liveness; body?: string } = page.reason;
-    // That is the response of a member without data, which waits for its cluster.
-    const isUnidentified = liveness === "running" && !body.startsWith("auto-join: ");
+    const { liveness }: { liveness?: Liveness } = page.reason;
+    const isUnidentified = liveness === "running" && !isWaitingToJoin(page.reason);
     return { failure: errorText(page.reason), members: 0, isLearner: false, isUnidentified };
   }
   const member = { metrics: metricsIn(page.value.text) };
@@ -100,4 +99,9 @@ async function probe(url: string, timeoutMs: number): Promise<Probe> {
     isLearner: samplesOf(member, "etcd_server_is_learner").some(({ value }) => value === 1),
     startedAt: samplesOf(member, "process_start_time_seconds")[0]?.value,
   };
+}
+
+/** Whether `fetchPage` has failed with the response of a member without data, which waits for its cluster. */
+export function isWaitingToJoin(failure: unknown): boolean {
+  return (failure as { body?: string }).body?.startsWith("auto-join: ") === true;
 }

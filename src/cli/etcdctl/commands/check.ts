@@ -56,6 +56,11 @@ export const CHECK: CtlCommand = {
       run: checkDatascale,
     },
     {
+      name: "survivor",
+      short: "In a pod of the Helm chart, shows which pod has the most data",
+      load: async () => (await import("./check-survivor.js")).CHECK_SURVIVOR,
+    },
+    {
       name: "rollout",
       short: "Checks that a change of the Helm chart's StatefulSet keeps quorum",
       hidden: true,
