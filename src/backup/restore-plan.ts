@@ -67,9 +67,9 @@ function agreedVoters({ inFile, inBackup, inData }: RestoreLists): readonly Peer
   );
 }
 
-/** Whether the command line lists only machines that the backup does not know. */
-export function isCopy(inFlag: readonly Peer[] | undefined, inBackup: readonly Peer[]): boolean {
-  return inFlag?.every((one) => !inBackup.some((other) => sharesUrl(one, other))) ?? false;
+/** Whether a list has only machines that the backup does not know. */
+export function isCopy(list: readonly Peer[] | undefined, inBackup: readonly Peer[]): boolean {
+  return list?.every((one) => !inBackup.some((other) => sharesUrl(one, other))) ?? false;
 }
 
 export function peersOf(initialCluster: string, ownName: string): Peer[] {

@@ -91,7 +91,8 @@ test.each<[string, Responses, object[]]>([
   ["a process that rejects the requests prevents a restore", { report: REJECTED }, [{ name: "m2", failure: "HTTP 401" }]],
   ["a member list identifies a process that gives no report", { report: REJECTED, clusterId: 7n }, [{ name: "m2" }]],
 ])("%s", async (_, responses, expected) => {
-  expect(await runningMembers(peerWith(responses), [MEMBER], 8n)).toEqual(expected);
+  expect(await runningMembers(peerWith(responses), [MEMBER], 8n)).toEqual(
+ expected.map((one) => ({ ...one, peerUrls: MEMBER.peerUrls })));
 });
 
 // biome-ignore format: a table, one case a line

@@ -18,8 +18,7 @@ import type { PeerFacts, PeerState } from "./objections.js";
 
 export type AskPeers = Pick<Questions, "autoJoinReport" | "members" | "peerStatus">;
 
-export interface RunningMember {
-  readonly name: string;
+export interface RunningMember extends Pick<Member, "name" | "peerUrls"> {
   /** Why it cannot be asked. It is undefined if the member is known to have data. */
   readonly failure: string | undefined;
 }
@@ -44,7 +43,7 @@ export async function runningMembers(
         return [];
       const members = await ask.members(entry.peerUrls, IDENTIFY_TIMEOUT_MS);
       if (members.ok && members.value.clusterId === newClusterId) return [];
-      return [{ name: entry.name, failure: members.ok ? undefined : failure }];
+      return [{ name: entry.name, peerUrls: entry.peerUrls, failure: members.ok ? undefined : failure }];
     }),
   );
   return found.flat();

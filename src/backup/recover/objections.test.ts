@@ -74,7 +74,7 @@ test.each<[string, Partial<Facts>, string?]>([
   [
     "an unidentified process, with both remedies",
     voters({ state: "unidentified", reason: "" }, DOWN),
-    "m2 may be running, and may be part of a quorum: its address accepts connections, but it cannot be asked. Stop it, or give a valid peer certificate with --config-file, or with --cacert, --cert and --key. Use --force only if you know that it is stopped, and that a proxy or another program responds there.",
+    "m2 may be running, and may be part of a quorum: its address responds, but it cannot be asked. Stop it, or give a valid peer certificate with --config-file, or with --cacert, --cert and --key. Use --force only if you know that it is stopped, and that a proxy or another program responds there.",
   ],
 ])("%s", (_, changes, objection = undefined) => {
   const facts = {

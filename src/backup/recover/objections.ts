@@ -91,7 +91,7 @@ function objectionOf(peer: PeerFacts, last: LogPosition): string | false {
       return `${name} runs in a cluster that was recovered or restored from this data. ${JOIN_IT}`;
     case "unidentified":
       return (
-        `${name} may be running, and may be part of a quorum: its address accepts connections, but it cannot be asked. ` +
+        `${name} may be running, and may be part of a quorum: its address responds, but it cannot be asked. ` +
         "Stop it, or give a valid peer certificate with --config-file, or with --cacert, --cert and --key. " +
         "Use --force only if you know that it is stopped, and that a proxy or another program responds there."
       );

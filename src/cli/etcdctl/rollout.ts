@@ -19,7 +19,7 @@ export interface Quorum {
   readonly voters: number;
   /** The numbers of the pods whose members are voters and serve linearizable reads. */
   readonly ready: readonly number[];
-  /** The numbers of the pods that accept connections, but do not report their state. They may be ready. */
+  /** The numbers of the pods that respond, but do not report their state. They may be ready. */
   readonly unidentified?: readonly number[];
 }
 

@@ -35,7 +35,7 @@ function peerLine(peer: Facts["peers"][number]): string {
     case "other data":
       return `${who} is running with other data, or none.`;
     case "unidentified":
-      return `${who} accepts connections, but cannot be asked: ${peer.reason}.`;
+      return `${who} responds, but cannot be asked: ${peer.reason}.`;
     default:
       return `${who} cannot be reached: ${peer.reason}.`;
   }

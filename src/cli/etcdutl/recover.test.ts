@@ -17,6 +17,7 @@ import {
   beside,
   etcdutl,
   keysOf,
+  PROXIES,
   path,
   REJECTIONS,
   root,
@@ -160,21 +161,26 @@ test("a mistyped directory is not created", async () => {
   expect(existsSync(path("typo"))).toBe(false);
 });
 
-test("a process that rejects the request is an objection, also for --force-new-cluster, and both can be overridden", async () => {
+test("a process that rejects the request is an objection, also for --force-new-cluster, but a TCP proxy is none", async () => {
   await Promise.all([0, 1].map((i) => start(i, [0, 1])));
   await stop(0, 1);
   for (const [way, reject] of Object.entries(REJECTIONS))
     await beside(1, reject, async () => {
-      expect(await recover("d0"), way).toMatch(
-        /m1 at \S+ accepts connections.*may be running.*--force.*exit 1/s,
-      );
+      expect(await recover("d0"), way).toMatch(/m1 at \S+ responds.*may be running.*--force.*exit 1/s);
       await expect(start(0, [0, 1], { forceNewCluster: true }), way).rejects.toThrow(
         /still answer: m1 .*cannot be asked.*--force-new-cluster-beside-others/,
       );
     });
-  expect(await recover("d0", "--dry-run")).toMatch(/m1 at \S+ cannot be reached.*exit 0/s);
+  for (const [way, proxy] of Object.entries(PROXIES))
+    await beside(1, proxy, async () => {
+      expect(await recover("d0", "--dry-run"), way).toMatch(/m1 at \S+ cannot be reached.*exit 0/s);
+      cpSync(path("d0"), path(way), { recursive: true });
+      const forced = await start(0, [0, 1], { dataDir: path(way), forceNewCluster: true });
+      expect((await forced.cluster.list()).members, way).toHaveLength(1);
+      await stop(0);
+    });
   cpSync(path("d0"), path("forced"), { recursive: true });
-  await beside(1, REJECTIONS["a reset"], async () => {
+  await beside(1, REJECTIONS["HTTP 401"], async () => {
     expect(await recover("d0", "--force")).toMatch(/is now a cluster of one.*exit 0/s);
     const flags = { dataDir: path("forced"), forceNewCluster: true, forceNewClusterBesideOthers: true };
     expect((await (await start(0, [0, 1], flags)).cluster.list()).members).toHaveLength(1);

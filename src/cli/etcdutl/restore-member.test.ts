@@ -3,13 +3,17 @@
 
 import { execSync } from "node:child_process";
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import type { Socket } from "node:net";
+import { TLSSocket } from "node:tls";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { inventoryOf } from "#backup";
+import { loadIssuing } from "#certificates";
 import { rpcpb, standbyAddRequest } from "#proto";
 import {
   beside,
   etcdutl,
   keysOf,
+  PROXIES,
   path,
   REJECTIONS,
   root,
@@ -22,6 +26,7 @@ import {
 } from "./testkit.js";
 
 const BOTH = [0, 1];
+const ALERT_EXPIRED = Uint8Array.of(21, 3, 3, 0, 2, 2, 45);
 let formerId = 0n;
 let listed = BOTH;
 
@@ -102,16 +107,41 @@ test("a running member that only the backup lists prevents a restore, but not an
   expect(await restore(1, true)).toContain(`does not include m0=${urls[0]}.`);
 });
 
-test("a process that rejects the request prevents a restore, unless the operator knows it to be no member", async () => {
+test("a process that rejects the request prevents a restore unless it is overridden, but a TCP proxy does not", async () => {
   await stop(0);
   for (const [way, reject] of Object.entries(REJECTIONS))
     expect(await beside(1, reject, () => restore(0, true)), way).toMatch(
       /may be running on m1 .*--ignore-unidentified.*exit 1/s,
     );
+  for (const [way, proxy] of Object.entries(PROXIES))
+    expect(await beside(1, proxy, () => restore(0, true)), way).toContain("exit 0");
   const ignoring = (i: number) => restore(i, true, "--ignore-unidentified");
-  expect(await beside(1, REJECTIONS["a reset"], () => ignoring(0))).toContain("exit 0");
+  expect(await beside(1, REJECTIONS["HTTP 401"], () => ignoring(0))).toContain("exit 0");
   await resume(0, true);
   expect(await ignoring(1)).toMatch(/running with data on m0.*exit 1/s);
+});
+
+// biome-ignore format: a table, one case a line
+test.each([
+  { source: "has another CA, and the settings do not list it", hasOtherCA: true, isListed: false, isRestored: true },
+  { source: "has another CA, but the settings list it", hasOtherCA: true, isListed: true, isRestored: false },
+  { source: "is not listed, but fails the handshake for another reason", hasOtherCA: false, isListed: false, isRestored: false },
+])("the running member of the snapshot $source", async ({ hasOtherCA, isListed, isRestored }) => {
+  urls[0] = urls[0].replace("http", "https");
+  const { cluster } = running.get(0)!.client();
+  await cluster.update(running.get(0)!["server"].booted.localId, [urls[0]]);
+  await stop(0);
+  const identity = await (await loadIssuing()).selfSigned(["127.0.0.1"], new Date(Date.now() + 1e9));
+  const respond = (socket: Socket): void => {
+    if (hasOtherCA) new TLSSocket(socket, { ...identity, isServer: true }).on("error", () => {}).resume();
+    else socket.resume().end(ALERT_EXPIRED);
+  };
+  listed = isListed ? BOTH : [1];
+  const snapshot = [path("d0/member/snap/db"), "--skip-hash-check"];
+  const output = await beside(0, respond, () => restore(1, true, ...snapshot));
+  expect(output).toMatch(isRestored ? /exit 0$/ : /may be running on m0.*exit 1$/s);
+  // No step may advise stopping the cluster from which a copy was made.
+  expect(output.includes("m0")).toBe(!isRestored);
 });
 
 test("a voter that only the replaced data lists is not left out silently", async () => {

@@ -17,11 +17,13 @@ import {
   type RestoreLists,
   type RestoreOptions,
   type RestorePlan,
+  type RunningMember,
   restoreBackup,
   runningMembers,
   withPeerClient,
 } from "#backup";
 import { badArgs, errorText, type Logger } from "#base";
+import { tlsFailureOf } from "#diagnosis";
 import { membershipIn } from "#offline";
 import { databasePaths, dataDirPaths, NodeDisk, Wal } from "#storage";
 import { shellWord } from "#text";
@@ -54,14 +56,21 @@ export async function restoreMember(
   const chooseMembers: RestoreOptions["chooseMembers"] = async (inBackup, clusterId) => {
     const inData = membersInData(dataDir, await context.logger("warn"));
     // With its own list, this can be a copy of a cluster that keeps running.
-    plan = planRestore({
+    const lists = {
       self,
       inFile,
       inData,
       inBackup: isCopy(inFlag, inBackup) ? [] : inBackup,
       intended: isJoined ? inFile : inFlag,
-    });
-    await checkStopped(settings, plan, clusterId, flags.bool("ignore-unidentified"));
+    };
+    plan = planRestore(lists);
+    let running = await runningIn(plan, settings, clusterId);
+    // So can one that shares neither a member nor a CA with the backup, such as production's snapshot on staging.
+    if (isCopy([self, ...(inFlag ?? inFile)], inBackup) && hasOtherCA(running, inBackup)) {
+      plan = planRestore({ ...lists, inBackup: [] });
+      running = await runningIn(plan, settings, clusterId);
+    }
+    checkStopped(running, flags.bool("ignore-unidentified"));
     if (!isJoined) initialCluster = listText(inFlag ?? [self, ...plan.voters]);
     return initialCluster;
   };
@@ -163,17 +172,25 @@ async function checkNamedDirectories({ flags }: Context, { dataDir, walDir }: Re
     throw new Error(`wal-dir ${JSON.stringify(walDir)} exists: move it away, or give another --wal-dir`);
 }
 
-async function checkStopped(
-  settings: MemberSettings,
+function runningIn(
   { voters, standbys, leftOut }: RestorePlan,
+  settings: MemberSettings,
   newClusterId: bigint,
-  ignoresUnidentified: boolean,
-): Promise<void> {
+): Promise<RunningMember[]> {
   const tls = peerTlsOf(settings);
-  const running = await withPeerClient(
+  return withPeerClient(
     () => tls,
     (ask) => runningMembers(ask, [...voters, ...standbys, ...leftOut], newClusterId),
   );
+}
+
+/** Returns true if a member of the backup runs with a certificate whose CA this member does not trust. */
+function hasOtherCA(running: readonly RunningMember[], inBackup: RestoreLists["inBackup"]): boolean {
+  const untrusted = running.filter(({ failure = "" }) => tlsFailureOf({ failure }) === "untrusted");
+  return !isCopy(untrusted, inBackup);
+}
+
+function checkStopped(running: readonly RunningMember[], ignoresUnidentified: boolean): void {
   const withData = running.filter(({ failure }) => failure === undefined).map(({ name }) => name);
   if (withData.length > 0)
     throw new Error(
@@ -183,9 +200,10 @@ async function checkStopped(
     );
   if (running.length === 0 || ignoresUnidentified) return;
   throw new Error(
-    `etcd may be running on ${running.map(({ name, failure }) => `${name} (${failure})`).join(", ")}, where a process accepts connections ` +
+    `etcd may be running on ${running.map(({ name, failure }) => `${name} (${failure})`).join(", ")}, where a process responds ` +
       "but cannot be asked, so a restore here could create a second cluster. Stop all members and standbys first, or correct this " +
-      "member's peer certificate. If they are stopped, and a proxy or another program responds there, add --ignore-unidentified",
+      "member's peer certificate. If they are stopped, and a proxy or another program responds there, add --ignore-unidentified. " +
+      "For a separate copy, leave them running, and list only its own members with --initial-cluster",
   );
 }
 

@@ -65,8 +65,14 @@ export async function etcdutl(...args: string[]): Promise<string> {
 /** The ways in which a process can respond at a member's address without saying what it is. */
 export const REJECTIONS: Readonly<Record<string, (socket: Socket) => void>> = {
   "HTTP 401": (socket) => socket.resume().end("HTTP/1.1 401 Unauthorized\r\nConnection: close\r\n\r\n"),
+  "another protocol": (socket) => socket.resume().end("SSH-2.0\r\n"),
+};
+
+/** What a TCP proxy does in front of a dead member. */
+export const PROXIES: Readonly<Record<string, (socket: Socket) => void>> = {
   "a closed connection": (socket) => socket.destroy(),
   "a reset": (socket) => socket.resetAndDestroy(),
+  silence: (socket) => socket.resume(),
 };
 
 /** Runs `work` while `onConnection` serves the peer URL of member `i`. */

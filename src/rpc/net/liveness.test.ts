@@ -1,8 +1,12 @@
 import { EventEmitter, once } from "node:events";
 import { Agent, type ClientRequest, get, type RequestOptions } from "node:http";
+import { get as getSecure } from "node:https";
 import { createServer, type Socket } from "node:net";
+import { Duplex, PassThrough } from "node:stream";
+import { type SecureVersion, TLSSocket } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import { freePort } from "#testing";
+import { Authority } from "../../../test/e2e/client/certificates.js";
 import { type Liveness, livenessOfAll, observeLiveness } from "./liveness.js";
 
 async function listen(onConnection: (socket: Socket) => void): Promise<RequestOptions> {
@@ -18,19 +22,45 @@ async function judged(request: ClientRequest): Promise<Liveness> {
   return livenessAfter((await once(request, "error"))[0]);
 }
 
-test.each<[string, (socket: Socket) => void]>([
-  ["closes the connection", (socket) => socket.destroy()],
-  ["resets the connection", (socket) => socket.resetAndDestroy()],
-  ["speaks another protocol", (socket) => socket.end("SSH-2.0\r\n").resume()],
-])("a process that %s is running", async (_, onConnection) => {
-  expect(await judged(get(await listen(onConnection)))).toBe("running");
+const IDENTITY = await (await Authority.create()).issue({ ips: ["127.0.0.1"] });
+const ALERT_EXPIRED = Uint8Array.of(21, 3, 3, 0, 2, 2, 45);
+
+/** Begins the server's handshake, and closes the connection once the client has responded to the certificate. */
+function closeAfterCertificate(maxVersion: SecureVersion): (socket: Socket) => void {
+  return (socket) => {
+    const [toServer, toClient] = [new PassThrough(), new PassThrough()];
+    const inner = Duplex.from({ readable: toServer, writable: toClient });
+    new TLSSocket(inner, { ...IDENTITY, isServer: true, maxVersion }).on("error", () => {});
+    toClient.pipe(socket);
+    socket.once("data", (hello) => {
+      toServer.write(hello);
+      socket.once("data", () => socket.destroy());
+    });
+  };
+}
+
+// A TCP proxy in front of a dead member sends nothing. A member that rejects our certificate does.
+// biome-ignore format: a table, one case a line
+test.each<[string, "http" | "https", Liveness, (socket: Socket, expire: () => void) => void]>([
+  ["closes the connection", "http", "unknown", (socket) => socket.destroy()],
+  ["closes the connection", "https", "unknown", (socket) => socket.resume().end()],
+  ["resets the connection", "http", "unknown", (socket) => socket.resetAndDestroy()],
+  ["resets the connection", "https", "unknown", (socket) => socket.resetAndDestroy()],
+  ["stays silent", "http", "unknown", (socket, expire) => socket.on("data", expire)],
+  ["stays silent", "https", "unknown", (socket, expire) => socket.on("data", expire)],
+  ["speaks another protocol", "http", "running", (socket) => socket.resume().end("SSH-2.0\r\n")],
+  ["speaks another protocol", "https", "running", (socket) => socket.resume().end("SSH-2.0\r\n")],
+  ["sends a TLS alert", "https", "running", (socket) => socket.resume().end(ALERT_EXPIRED)],
+  ["closes after its certificate in TLS 1.2", "https", "running", closeAfterCertificate("TLSv1.2")],
+  ["closes after its certificate in TLS 1.3", "https", "running", closeAfterCertificate("TLSv1.3")],
+])("a process that %s (%s) is %s", async (_, scheme, liveness, onConnection) => {
+  const address = await listen((socket) => onConnection(socket, () => request.destroy(new Error("timeout"))));
+  const request = scheme === "http" ? get(address) : getSecure({ ...address, rejectUnauthorized: false });
+  expect(await judged(request)).toBe(liveness);
 });
 
-test("a process that accepts the connection and stays silent is running", async () => {
-  const request: ClientRequest = get(
-    await listen((socket) => socket.on("data", () => request.destroy(new Error("timeout")))),
-  );
-  expect(await judged(request)).toBe("running");
+test("a process with a certificate of another CA is running", async () => {
+  expect(await judged(getSecure(await listen(closeAfterCertificate("TLSv1.3"))))).toBe("running");
 });
 
 test("silence on a connection that was kept alive proves nothing", async () => {
@@ -59,10 +89,11 @@ const failures = (...codes: string[]): Error =>
 test.each<[string, Error, Liveness]>([
   ["a name that does not exist", failure("ENOTFOUND"), "absent"],
   ["a Unix socket that does not exist", failure("ENOENT"), "absent"],
-  ["a broken pipe", failure("EPIPE"), "running"],
+  ["a broken pipe", failure("EPIPE"), "unknown"],
   ["a DNS server that is down", failure("EAI_AGAIN"), "unknown"],
   ["a missing route", failure("EHOSTUNREACH"), "unknown"],
-  ["a reset during the connect", failure("ECONNRESET"), "running"],
+  ["a reset during the connect", failure("ECONNRESET"), "unknown"],
+  ["a certificate file that cannot be used", failure("ERR_SSL_EE_KEY_TOO_SMALL"), "unknown"],
   ["refusals at all addresses", failures("ECONNREFUSED", "ECONNREFUSED"), "absent"],
   ["a refusal and a timeout", failures("ECONNREFUSED", "ETIMEDOUT"), "unknown"],
 ])("a connection that fails with %s", async (_, error, liveness) => {

@@ -226,7 +226,7 @@ function shrink(survey: Survey): Change | undefined {
   if (leaving.length === 0)
     return {
       do: "wait",
-      reason: `${names} will be removed once stopped, or restarted with the new list; if a proxy accepts connections for a stopped member, use \`etcdctl member remove\``,
+      reason: `${names} will be removed once stopped, or restarted with the new list; if a proxy responds for a stopped member, use \`etcdctl member remove\``,
     };
   if (healthy.length - 1 < quorumOf(voters.length - 1))
     return { do: "wait", reason: "a running voter is removed only if a quorum of healthy voters remains" };
