@@ -9,7 +9,7 @@ const FULL = /prefix quota exceeded: "\/a\/" uses \d+ kB of 100 kB.*etcdctl quot
 
 const kB = (count: number): Uint8Array => new Uint8Array(count * 1000);
 
-async function start(): Promise<{
+async function start(more = {}): Promise<{
   client: Client;
   url: string;
   connect(more: Partial<ClientConfig>): Client;
@@ -19,6 +19,7 @@ async function start(): Promise<{
     listenPeerUrls: [],
     bcryptCost: 4,
     prefixQuotas: ["/*/=100kB"],
+    ...more,
   };
   const etcd = await Etcd.start({ ...settings, logLevel: "error" }, { memory: true });
   onTestFinished(() => etcd.stop());
@@ -99,6 +100,33 @@ test.each([260, 2000, 20_000, 90_000])(
     }
     await kv.put("/a/leader", kB(0.5));
     expect((await kv.get("/a/", { prefix: true })).count).toBe(1);
+  },
+);
+
+test.each([
+  { quotaBackendBytes: 4.8e6, reachesMin: 1.9 },
+  { quotaBackendBytes: 6.4e6, reachesMin: 2.7 },
+])(
+  "the reserve of a 2 MB prefix takes what a space quota of $quotaBackendBytes has to spare",
+  async ({ quotaBackendBytes, reachesMin }) => {
+    const { client } = await start({ prefixQuotas: ["/*/=2MB"], quotaBackendBytes });
+    const { kv } = client;
+    await kv.put("/a/leader", kB(0.5));
+    // The second round reuses the free pages of a file that is nearly as large as the quota.
+    for (const round of [1, 2]) {
+      let puts = 0;
+      const fill = async (): Promise<never> => {
+        for (; ; puts++) await kv.put(`/a/objects/${puts % 40}`, kB(20));
+      };
+      await expect(fill(), `round ${round}`).rejects.toThrow("prefix quota exceeded");
+      expect(puts * 20e3).toBeGreaterThan(reachesMin * 2e6);
+      await kv.put("/a/leader", kB(0.5));
+      await kv.put("/b/other", kB(100));
+      const { header } = await kv.delete("/a/objects/", { prefix: true });
+      await kv.compact(header.revision, { physical: true });
+      await expect.poll(async () => (await client.maintenance.status()).dbSizeInUse).toBeLessThan(1e6);
+    }
+    expect((await client.maintenance.alarms()).alarms).toEqual([]);
   },
 );
 

@@ -8,12 +8,12 @@ test.each([
   ["a quota", 1000, 1000],
   ["none", -1, -1],
 ])("reports %s", (_, configured, reported) => {
-  const quota = new Quota(configured, { sizeOnDisk: () => 2000 });
+  const quota = new Quota(configured, { sizeOnDisk: () => 2000, sizeInUse: () => 2000 });
   expect(quota.reported).toBe(reported);
 });
 
 test("each threshold lies exactly at its share of the quota", () => {
-  const at = (size: number): Quota => new Quota(1000, { sizeOnDisk: () => size });
+  const at = (size: number): Quota => new Quota(1000, { sizeOnDisk: () => size, sizeInUse: () => size });
   expect([at(800).hasRoom, at(801).hasRoom]).toEqual([true, false]);
   expect([at(400).isHalfUsedWith(99), at(400).isHalfUsedWith(100)]).toEqual([false, true]);
   expect([at(900).exceededBy(100), at(900).exceededBy(101)]).toEqual([false, true]);
@@ -22,6 +22,9 @@ test("each threshold lies exactly at its share of the quota", () => {
 
 test("a negative quota is never exceeded, and 0 stands for the default", () => {
   const isExceeded = (configured: number) =>
-    new Quota(configured, { sizeOnDisk: () => DEFAULT_QUOTA_BYTES }).exceededBy(1);
+    new Quota(configured, {
+      sizeOnDisk: () => DEFAULT_QUOTA_BYTES,
+      sizeInUse: () => DEFAULT_QUOTA_BYTES,
+    }).exceededBy(1);
   expect([isExceeded(-1), isExceeded(0)]).toEqual([false, true]);
 });

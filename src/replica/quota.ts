@@ -8,6 +8,8 @@ import { DEFAULT_QUOTA_BYTES } from "#config";
 interface Measured {
   /** The size in bytes. */
   sizeOnDisk(): number;
+  /** The same without the free pages. */
+  sizeInUse(): number;
 }
 
 export class Quota {
@@ -28,6 +30,11 @@ export class Quota {
   /** Whether the database plus `pendingBytes` uses at least half of the quota. */
   isHalfUsedWith(pendingBytes: number): boolean {
     return (this.backend.sizeOnDisk() + pendingBytes) * 2 >= this.bytes;
+  }
+
+  /** What can still be written. It includes the free pages of the file, which are used before the file grows. */
+  get freeBytes(): number {
+    return this.bytes - this.backend.sizeInUse();
   }
 
   /** Whether at least a fifth of the quota is free. */

@@ -77,7 +77,7 @@ export class Services {
       auditor,
     );
     this.health = new HealthService(logger);
-    this.quotas = store.prefixUsage && new Quotas(store);
+    this.quotas = store.prefixUsage && new Quotas(store, replica.quota);
     this.kv = new KvService(store, leases, members, responder, tasks, this.quotas, memory, environment);
     this.lease = new LeaseService(leases, responder, tasks, leaderGuard, clock, this.resources);
     this.watch = new WatchService(state.watch, authorizer, leaderGuard, clock, this.resources);

@@ -16,8 +16,9 @@ import {
   type RpcError,
   TxnRequest,
 } from "#proto";
+import type { Quota } from "#replica";
 import { size } from "#text";
-import { reserveFactor } from "./reserve.js";
+import { type Tier, tierOf } from "./reserve.js";
 
 /** A longer value of a quota key is no size, and is not worth decoding. */
 const SIZE_TEXT_BYTES_MAX = 64;
@@ -43,7 +44,10 @@ export interface QuotaUse {
 
 export class Quotas {
   /** @param store must count prefixes */
-  constructor(private readonly store: Store) {}
+  constructor(
+    private readonly store: Store,
+    private readonly space: Pick<Quota, "freeBytes">,
+  ) {}
 
   /** Returns one charge for each prefix that the request may write to. Of two branches, the larger counts. */
   chargesOf(op: RequestOp): Charge[] {
@@ -61,7 +65,11 @@ export class Quotas {
       const after = counter.bytes + counter.inFlight + bytes;
       if (after <= counter.table.rule.limitBytes) continue;
       const limit = this.limitOf(counter);
-      if (after > limit && puts.some((put) => after > limit * this.reserveOf(put, limit))) return counter;
+      if (after <= limit) continue;
+      const freeAfter = this.space.freeBytes - counter.inFlight - bytes;
+      const fits = ({ use, leavesFree }: Tier): boolean =>
+        after <= use * limit && freeAfter >= leavesFree * limit;
+      if (!puts.every((put) => fits(this.tierOf(put, limit)))) return counter;
     }
     return undefined;
   }
@@ -159,12 +167,12 @@ export class Quotas {
     return this.store.currentValue(key)?.length ?? 0;
   }
 
-  private reserveOf(put: PutRequest, limitBytes: number): number {
+  private tierOf(put: PutRequest, limitBytes: number): Tier {
     const updates = this.store.updatesSinceCompaction(put.key);
     const storedBytes = (): number => this.storedBytes(put);
     const valueBytes = put.ignoreValue ? storedBytes() : put.valueLength;
     const historyBytes = updates === undefined ? undefined : updates * this.costOf(put);
-    return reserveFactor({ valueBytes, historyBytes, storedBytes }, limitBytes);
+    return tierOf({ valueBytes, historyBytes, storedBytes }, limitBytes);
   }
 }
 

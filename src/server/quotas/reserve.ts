@@ -4,17 +4,24 @@
 // The reserve has tiers, so that each kind of runaway stops before it has used up what the next kind of write needs.
 // The higher a tier, the less a value may grow there. So history fills it, which compaction frees, and not live data.
 
-/** The use, as a multiple of the limit, up to which each kind of put is admitted. */
+/** How far one kind of put may go. Both figures are multiples of the prefix's limit. */
+export interface Tier {
+  /** The use of the prefix up to which the put is admitted. */
+  readonly use: number;
+  /** What it must leave free of the space quota, because a full database stops every tenant. */
+  readonly leavesFree: number;
+}
+
 const TIERS = {
-  runaway: 1,
-  ordinary: 1.5,
+  runaway: { use: 1, leavesFree: 0 },
+  ordinary: { use: 1.5, leavesFree: 1 / 4 },
   /**
    * The objects that fill the limit are each stored a second time, with the mark, and then get a tombstone. For the
    * smallest objects, the mark and the tombstone add up to three quarters of their cost.
    */
-  deletionMark: 2.75,
-  renewal: 3,
-} as const;
+  deletionMark: { use: 2.75, leavesFree: 1 / 4 },
+  renewal: { use: 3, leavesFree: 1 / 8 },
+} as const satisfies Record<string, Tier>;
 
 /** The value of a lock, or of an API server's registration. */
 const TINY_VALUE_BYTES = 256;
@@ -35,11 +42,7 @@ export interface PutFacts {
   storedBytes(): number;
 }
 
-/** Returns the use, as a multiple of the limit, up to which the put is admitted. */
-export function reserveFactor(
-  { valueBytes, historyBytes, storedBytes }: PutFacts,
-  limitBytes: number,
-): number {
+export function tierOf({ valueBytes, historyBytes, storedBytes }: PutFacts, limitBytes: number): Tier {
   if (historyBytes === undefined) return valueBytes > TINY_VALUE_BYTES ? TIERS.runaway : TIERS.ordinary;
   if (historyBytes > LOOP_SHARE * limitBytes) return TIERS.runaway;
   const growthBytes = valueBytes - storedBytes();

@@ -37,7 +37,7 @@ class PlayedMember {
 
   /** @param hadAlarm when it was stopped: the alarm is in the log */
   constructor(hadAlarm = false) {
-    const quota = new Quota(100, { sizeOnDisk: () => this.size });
+    const quota = new Quota(100, { sizeOnDisk: () => this.size, sizeInUse: () => this.size });
     const replica = {
       localId: LOCAL,
       isLeader: true,
