@@ -90,8 +90,12 @@ export const WHOLE_REPLY_BYTES = 8 * 1024 * 1024;
  * a few responses are built at a time, but every open stream holds a message.
  */
 export const STREAM_MESSAGES_PER_REPLY = 4;
-/** How long a compaction waits for the client of a response that is sent in chunks, if it is urgent and otherwise. */
-export const RANGE_HOLDS_COMPACTION_MS = 10_000;
+/**
+ * How long a compaction waits for the client of a response that is sent in chunks. An urgent one waits one interval
+ * for a client that has paused, and longer for one that reads, but well below etcdctl's default timeout of 5 s.
+ */
+export const RANGE_HOLDS_COMPACTION_MS = 500;
+export const RANGE_HOLDS_URGENT_COMPACTION_MS = 2500;
 export const RANGE_HOLDS_COMPACTION_MS_MAX = 600_000;
 /** The size of such a chunk. Every long response that is being sent holds at most one. */
 export const RANGE_CHUNK_BYTES = 256 * 1024;

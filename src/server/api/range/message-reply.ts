@@ -10,6 +10,7 @@ import {
   RANGE_CHUNK_BYTES,
   RANGE_HOLDS_COMPACTION_MS,
   RANGE_HOLDS_COMPACTION_MS_MAX,
+  RANGE_HOLDS_URGENT_COMPACTION_MS,
   RANGE_SLICE_BYTES,
   RANGE_SLICE_KEYS,
   WHOLE_REPLY_BYTES,
@@ -178,13 +179,20 @@ export class ChunkedReply extends PacedReply {
     return this.reader;
   }
 
-  private holdCompaction(leftMs: number): void {
+  /** @param urgentMs for how long the response has delayed an urgent compaction */
+  private holdCompaction(leftMs: number, urgentMs = 0): void {
     const { clock, isCompactionUrgent, store } = this.ranges;
+    const { bytesLeft } = this;
     this.holdTimer = clock.setTimer(RANGE_HOLDS_COMPACTION_MS, () => {
-      const isDue = isCompactionUrgent() || leftMs <= RANGE_HOLDS_COMPACTION_MS;
-      this.isHurried = isDue && store.compactedRevision > this.reader.pinnedRevision;
+      const isInTheWay = store.compactedRevision > this.reader.pinnedRevision;
+      const isUrgent = isInTheWay && isCompactionUrgent();
+      const delayedMs = isUrgent ? urgentMs + RANGE_HOLDS_COMPACTION_MS : 0;
+      const isPaused = this.bytesLeft === bytesLeft;
+      this.isHurried =
+        (isUrgent && (isPaused || delayedMs >= RANGE_HOLDS_URGENT_COMPACTION_MS)) ||
+        (isInTheWay && leftMs <= RANGE_HOLDS_COMPACTION_MS);
       if (this.isHurried) this.onDrain();
-      else this.holdCompaction(leftMs - RANGE_HOLDS_COMPACTION_MS);
+      else this.holdCompaction(leftMs - RANGE_HOLDS_COMPACTION_MS, delayedMs);
     });
   }
 

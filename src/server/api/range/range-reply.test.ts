@@ -24,7 +24,8 @@ const HOLD_MS = 999_999;
 vi.mock("../../limits.js", async (original) => ({
   ...(await original<typeof import("../../limits.js")>()),
   RANGE_HOLDS_COMPACTION_MS: 999_999,
-  RANGE_HOLDS_COMPACTION_MS_MAX: 2 * 999_999,
+  RANGE_HOLDS_URGENT_COMPACTION_MS: 3 * 999_999,
+  RANGE_HOLDS_COMPACTION_MS_MAX: 5 * 999_999,
   SORT_AWAITS_CLIENT_MS: 888_888,
   RANGE_SLICE_KEYS: 7,
   RANGE_SLICE_BYTES: 16 * 1024,
@@ -244,41 +245,34 @@ test.each(["read", "cancelled"])("a compaction waits until a long response is %s
   await until(isCompacted, "the compaction");
 });
 
-test.each([false, true])(
-  "a compaction makes a slow response queue its rest late, or soon if NOSPACE is %s",
-  async (isFull) => {
-    await fill(60, 3000);
-    const setTimer = vi.spyOn(NODE_CLOCK, "setTimer");
-    onTestFinished(() => setTimer.mockRestore());
-    const call = ask(new SlowCall());
-    await until(() => call.pieces.length >= 2, "the first piece");
-    const holds = () => setTimer.mock.calls.filter(([ms]) => ms === HOLD_MS);
-    await compactAll();
-    const alarm = vi.spyOn(NoSpace.prototype, "hasAlarm", "get").mockReturnValue(isFull);
-    holds()[0][1]();
-    alarm.mockRestore();
-    expect(holds()).toHaveLength(isFull ? 1 : 2);
-    holds().at(1)?.[1]();
-    await until(isCompacted, "the compaction");
-    expect(answerOf(call).kvs.map(({ value }) => value.length)).toEqual(Array(60).fill(3000));
-  },
-);
-
-test("a slow response delays a physical compaction only briefly", async () => {
+// biome-ignore format: a table, one case a line
+test.each([
+  { compaction: "physical", client: "has paused", intervals: 2 },
+  { compaction: "physical", client: "reads slowly", intervals: 3 },
+  { compaction: "NOSPACE", client: "has paused", intervals: 2 },
+  { compaction: "NOSPACE", client: "reads slowly", intervals: 3 },
+  { compaction: "routine", client: "has paused", intervals: 5 },
+])("a $compaction compaction waits $intervals intervals for a client that $client", async ({ compaction, client, intervals }) => {
   await fill(60, 3000);
-  const setTimer = vi.spyOn(NODE_CLOCK, "setTimer");
-  onTestFinished(() => setTimer.mockRestore());
+  using setTimer = vi.spyOn(NODE_CLOCK, "setTimer");
+  using _alarm = vi.spyOn(NoSpace.prototype, "hasAlarm", "get").mockReturnValue(compaction === "NOSPACE");
   const call = ask(new SlowCall());
   await until(() => call.pieces.length >= 2, "the first piece");
   await compactAll();
-  const finished = new Promise<void>((resolve) =>
-    life.server.tasks.compact.onceFinished(62, { cancelled: false }, resolve),
-  );
+  if (compaction === "physical") life.server.tasks.compact.onceFinished(62, { cancelled: false }, () => {});
   const holds = () => setTimer.mock.calls.filter(([ms]) => ms === HOLD_MS);
-  holds()[0][1]();
-  expect(holds()).toHaveLength(1);
-  await finished;
-  expect(answerOf(call).kvs).toHaveLength(60);
+  // The client has read its first piece in the first interval.
+  for (let i = 0; i < holds().length; i++) {
+    if (client === "reads slowly") {
+      const pieces = call.pieces.length;
+      call.observer?.onDrain?.();
+      await until(() => call.pieces.length > pieces, "the next piece");
+    }
+    holds()[i][1]();
+  }
+  expect(holds()).toHaveLength(intervals);
+  await until(isCompacted, "the compaction");
+  expect(answerOf(call).kvs.map(({ value }) => value.length)).toEqual(Array(60).fill(3000));
 });
 
 test("a slow response stays out of memory while no compaction waits for it", async () => {
@@ -286,7 +280,7 @@ test("a slow response stays out of memory while no compaction waits for it", asy
   using setTimer = vi.spyOn(NODE_CLOCK, "setTimer");
   const call = ask(new SlowCall());
   await until(() => call.pieces.length >= 2, "the first piece");
-  for (let i = 0; i < 4; i++) setTimer.mock.calls.filter(([ms]) => ms === HOLD_MS)[i][1]();
+  for (let i = 0; i < 7; i++) setTimer.mock.calls.filter(([ms]) => ms === HOLD_MS)[i][1]();
   await life.put("x");
   expect(call.pieces).toHaveLength(2);
 });
