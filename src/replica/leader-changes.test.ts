@@ -6,7 +6,7 @@ import { ManualClock } from "#testing";
 import { LeaderChanges } from "./leader-changes.js";
 import { ReplicaStatistics } from "./statistics.js";
 
-function follow() {
+function follow(isLearner = false) {
   const lines: string[] = [];
   const clock = new ManualClock();
   const node = { isCutOff: false, leader: NO_MEMBER, term: 0 };
@@ -16,7 +16,7 @@ function follow() {
   const changes = new LeaderChanges(node, { localId: 0xa1n, statistics }, { clock, config, logger });
   const note = (leader: MemberId, term: number): boolean => {
     Object.assign(node, { leader, term });
-    return changes.note();
+    return changes.note(isLearner);
   };
   return { changes, clock, lines, node, note, statistics };
 }
@@ -50,6 +50,20 @@ test("a leader that directly follows another adds no time without a leader", () 
   clock.advance(500);
   note(0xa1n, 3);
   expect(noteDelay).not.toHaveBeenCalled();
+});
+
+test.each([
+  { who: "a standby whose link has failed", isLearner: true, term: 2, counted: 0 },
+  { who: "a standby that has missed an election", isLearner: true, term: 3, counted: 1 },
+  { who: "a voter whose link has failed", isLearner: false, term: 2, counted: 1 },
+])("$who finds its leader again, and counts $counted changes", ({ isLearner, term, counted }) => {
+  const { note, statistics } = follow(isLearner);
+  note(0xb2n, 2);
+  const before = statistics.leaderChanges;
+  note(NO_MEMBER, 2);
+  // The calls that have waited for a leader go on in every case.
+  expect(note(0xb2n, term)).toBe(true);
+  expect(statistics.leaderChanges - before).toBe(counted);
 });
 
 test("every leader change is logged", () => {

@@ -31,7 +31,7 @@ export class LeaderChanges {
   }
 
   /** Returns whether a leader was elected since the last call, even if it is the same one as before. */
-  note(): boolean {
+  note(isLearner: boolean): boolean {
     const { leader, term } = this.node;
     const { clock, logger } = this.environment;
     const { localId, statistics } = this.origin;
@@ -42,8 +42,9 @@ export class LeaderChanges {
     if (leader === NO_MEMBER) return false;
     if (this.lostAt !== undefined) statistics.delays.note("no leader", clock.now() - this.lostAt);
     this.lostAt = undefined;
+    // A standby forgets its leader when its own link fails, which is no election. A voter counts that, as in etcd.
+    if (!isLearner || term !== this.lastLeaderTerm) statistics.leaderChanges++;
     this.lastLeaderTerm = term;
-    statistics.leaderChanges++;
     return true;
   }
 }

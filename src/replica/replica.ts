@@ -425,7 +425,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   }
 
   onLeadership(): void {
-    if (this.leaderChanges.note()) this.proposals.onLeaderElected();
+    if (this.leaderChanges.note(this.isLearner)) this.proposals.onLeaderElected();
     this.driver.schedule();
     if (this.isCutOff) this.failWaitersThatRequireLeader();
     this.observer.onLeadership();
