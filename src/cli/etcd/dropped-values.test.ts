@@ -25,10 +25,19 @@ test.each([
   ["prefix-quotas", "prefixQuotas", ["/a/=1MB", "/b/=2MB"]],
   ["audit-log-read-prefixes", "auditLogReadPrefixes", ["/a/", "/b/"]],
   ["backup-recipients", "backupRecipients", KEYS],
-])("the values of a repeated --%s add up, and an empty one drops none", (flag, field, values) => {
-  const line = [...values, ""].map((value) => `--${flag}=${value}`).join(" ");
-  expect(parse(line)).toMatchObject({ config: { [field]: values } });
-  expect(warningsOf(line)).toEqual([]);
+])("the values of a repeated --%s add up, and an empty one clears all but quotas", (flag, field, [a, b]) => {
+  const outcomeOf = (...values: string[]) => {
+    const line = values.map((value) => `--${flag}=${value}`).join(" ");
+    const { config } = parse(line) as { config: object };
+    return { values: Reflect.get(config, field), warnings: warningsOf(line).length };
+  };
+  const isCleared = flag !== "prefix-quotas";
+  const dropping = isCleared ? 1 : 0;
+  expect(outcomeOf(a, b)).toEqual({ values: [a, b], warnings: flag === "backup-recipients" ? 1 : 0 });
+  expect(outcomeOf(`${a},${b}`)).toEqual({ values: [a, b], warnings: 0 });
+  expect(outcomeOf("", a)).toEqual({ values: [a], warnings: 0 });
+  expect(outcomeOf(a, "", b)).toEqual({ values: isCleared ? [b] : [a, b], warnings: dropping });
+  expect(outcomeOf(a, b, "")).toEqual({ values: isCleared ? [] : [a, b], warnings: dropping });
 });
 
 test("repeated feature gates add up, and the last value of a gate counts, as in etcd", () => {

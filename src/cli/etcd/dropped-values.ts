@@ -8,14 +8,20 @@ import { ETCD_FLAGS } from "./flags.js";
 /** The flags that etcd has are reported only if they are lists, which an operator may expect to add up. */
 export function repetitionWarnings(given: FlagValues): string[] {
   const replaced = ETCD_FLAGS.filter(({ name }) => given.replaced.has(name));
-  return replaced.flatMap(({ name, type, isAdditive, isNew }) => {
+  const warnings = replaced.flatMap(({ name, type, isAdditive, isNew }) => {
     const fault = `--${name} is given more than once, and its earlier values are ignored`;
-    // Such a flag is replaced only if its values are not valid together.
+    // Such a flag is replaced only by an empty value, or if its values are not valid together.
     if (isAdditive) return fault;
     if (type === "list") return `${fault}. To use all of them, give it once, with commas between the values`;
     return isNew ? fault : [];
   });
+  return given.joined.has("backup-recipients") ? [...warnings, JOINED_RECIPIENTS] : warnings;
 }
+
+/** The operator may have meant to replace a key that is retired or has leaked. */
+const JOINED_RECIPIENTS =
+  "--backup-recipients is given more than once, so the keys of all these flags can decrypt new backups. To replace the earlier keys, " +
+  "remove them, or put an empty --backup-recipients= after them. To keep all of them, give the flag once, with commas between the keys";
 
 /** A configuration file overrules all flags and variables, as in etcd. Those that etcd lacks are reported. */
 export function overruledByFile(given: FlagValues, env: Environment): string[] {

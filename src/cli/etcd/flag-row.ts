@@ -80,6 +80,8 @@ function flagOf(group: string, row: Row, setting: string | undefined): EtcdFlag 
     help,
     // Of etcd's own flags, only the feature gates add up.
     isAdditive: kind === "gates" || (kind === "list" && extras.isNew === true),
+    // No release has let an empty value drop quotas, so units rely on passing a variable that may be empty.
+    isClearable: name !== "prefix-quotas",
     default: zero === "shown" ? 0 : (write(fallback) as FlagValue),
     read: (value) => {
       if (value === 0 && zero !== undefined) return fallback;

@@ -30,6 +30,8 @@ export interface Flag {
    * list flag does that.
    */
   readonly isAdditive?: boolean;
+  /** Whether an empty value of an additive list drops the earlier ones. */
+  readonly isClearable?: boolean;
   /** Replaces the type's parser. It throws a ValueError for an invalid value. */
   readonly parse?: (text: string) => FlagValue;
 }
@@ -110,6 +112,8 @@ export function envName(prefix: string, flag: Flag): string {
 export class FlagValues {
   /** The flags that have lost a value, or entries of their list, because a repetition of the flag has replaced it. */
   readonly replaced = new Set<string>();
+  /** The lists that have entries which their last flag lacks, because the values of repeated flags add up. */
+  readonly joined = new Set<string>();
   private readonly rows = new Map<string, Flag>();
   private readonly values = new Map<string, FlagValue>();
 

@@ -55,14 +55,20 @@ export function assign(values: FlagValues, flag: Flag, text: string, syntax: Fla
 
 function repeatedValue(
   values: FlagValues,
-  { name, isAdditive }: Flag,
+  { name, isAdditive, isClearable }: Flag,
   later: FlagValue,
   syntax: FlagSyntax,
 ): FlagValue {
   const earlier = values.value(name);
   if (typeof later === "string" && isAdditive) return `${earlier},${later}`;
-  if (Array.isArray(later) && (isAdditive || syntax.joinsLists)) return [...values.list(name), ...later];
   const kept = [later].flat();
-  if ([earlier].flat().some((entry) => !kept.includes(entry))) values.replaced.add(name);
+  const differs = [earlier].flat().some((entry) => !kept.includes(entry));
+  const isCleared = isClearable && kept.length === 0;
+  values.joined.delete(name);
+  if (Array.isArray(later) && (isAdditive || syntax.joinsLists) && !isCleared) {
+    if (differs) values.joined.add(name);
+    return [...values.list(name), ...later];
+  }
+  if (differs) values.replaced.add(name);
   return later;
 }
