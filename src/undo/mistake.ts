@@ -4,7 +4,7 @@
 
 import { latin1Text } from "#base";
 import type { Change, Gap } from "./cluster-history.js";
-import type { Facts } from "./plan.js";
+import { type Facts, isSame } from "./plan.js";
 
 /** Twice the time that Kubernetes gives a pod to stop, by default. */
 const PAUSE_MS = 60_000;
@@ -12,6 +12,8 @@ const PAUSE_MS = 60_000;
 export interface Mistake extends Pick<Facts, "until" | "deletedAt" | "deletionsUntil"> {
   /** Whether deletions after `deletionsUntil` could also be part of it. */
   readonly mayContinue: boolean;
+  /** The last revision that brought a key of the mistake back to the target, as an earlier undo does; 0 if none has. */
+  readonly repairedAt: number;
   readonly gaps: readonly Gap[];
 }
 
@@ -29,6 +31,9 @@ export async function mistakeOf(
   let isDeletion = false;
   const pause = new FirstPause();
   let until = given;
+  /** The keys that the mistake has changed, and that are not back yet. */
+  const damaged = new Set<string>();
+  let repairedAt = 0;
   for await (const change of changes) {
     if (!("key" in change)) {
       gaps.push(change);
@@ -40,6 +45,11 @@ export async function mistakeOf(
     if (until === undefined) pause.countFrom(change.timeMs);
     until ??= change.revision;
     const name = latin1Text(change.key);
+    const isBack = isSame(atTarget.get(name), change.after);
+    // A key of the target that is created without a known deletion was deleted in a gap.
+    const wasLostInGap = change.after?.createRevision === change.revision && !deletedAt.has(name);
+    if (isBack && (damaged.delete(name) || wasLostInGap)) repairedAt = change.revision;
+    if (!isBack && change.revision <= until) damaged.add(name);
     if (!atTarget.has(name)) continue;
     if (change.revision === until) firstKeys.add(name);
     if (change.after !== undefined) {
@@ -48,6 +58,7 @@ export async function mistakeOf(
     }
     deletedAt.set(name, change.revision);
     pause.onDeletion(change);
+    if (change.revision <= pause.afterRevision) damaged.add(name);
     isDeletion ||= firstKeys.has(name);
   }
   until ??= target;
@@ -59,7 +70,8 @@ export async function mistakeOf(
     }
   }
   const mayContinue = given === undefined && (until === target || isDeletion);
-  return { until, deletedAt, deletionsUntil: mayContinue ? pause.afterRevision : until, mayContinue, gaps };
+  const deletionsUntil = mayContinue ? pause.afterRevision : until;
+  return { until, deletedAt, deletionsUntil, mayContinue, repairedAt, gaps };
 }
 
 /** Finds the first pause between deletions. */

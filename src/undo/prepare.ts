@@ -27,6 +27,8 @@ export interface Prepared {
   readonly isAssumed: boolean;
   /** Whether the plan leaves deletions as conflicts that may be the rest of the mistake. */
   readonly isInDoubt: boolean;
+  /** Whether keys of the mistake were brought back after the first of those deletions, as by an earlier undo. */
+  readonly isRepeat: boolean;
   /** The revision at which the current keys were read. */
   readonly revision: number;
   /** The gaps in the history that have affected the plan. */
@@ -59,8 +61,10 @@ export async function prepare(
   const plan = planUndo({ ...mistake, atTarget, current, liveLeases, overwritesConflicts });
   const { until, gaps } = mistake;
   const isAssumed = given === undefined && until > target.revision;
-  const isInDoubt = mistake.mayContinue && plan.conflicts.some(({ action }) => action === "create");
-  return { asked: request.to, target, until, isAssumed, isInDoubt, revision, gaps, plan };
+  const firstLeftOut = plan.conflicts.find(({ action }) => action === "create");
+  const isInDoubt = mistake.mayContinue && firstLeftOut !== undefined;
+  const isRepeat = isInDoubt && mistake.repairedAt > firstLeftOut.changedAt;
+  return { asked: request.to, target, until, isAssumed, isInDoubt, isRepeat, revision, gaps, plan };
 }
 
 async function liveLeasesOf(

@@ -199,16 +199,19 @@ test("keys that were deleted one by one are restored", async () => {
 });
 
 test.each([
-  [[], 0],
-  [["--fail-in-doubt"], 1],
+  { flags: [], isRecreated: false, code: 0 },
+  { flags: ["--fail-in-doubt"], isRecreated: false, code: 1 },
+  // The first deletion was harmless, so the undo restores nothing, and the real mistake stays.
+  { flags: [], isRecreated: true, code: 1 },
 ])(
-  "a deletion after a pause is a conflict until the mistake has an end; with %j, undo exits with %i",
-  async (flags, code) => {
+  "a deletion after a pause is a conflict until the mistake has an end: %j",
+  async ({ flags, isRecreated, code }) => {
     // These writes come before the member's first tick, and must have times nevertheless.
     const { client, kv, ctl, keys } = await start(["--heartbeat-interval=2000", "--election-timeout=10000"]);
     await kv.txn({ success: [op.put("/app/a", "1"), op.put("/app/token", "1")] });
     await kv.delete("/app/a");
     await client.call(timelinepb.Timeline.method.marks, {});
+    if (isRecreated) await kv.put("/app/a", "1");
     await kv.delete("/app/token");
     const { marksAfter } = Timeline.prototype;
     const spy = vi.spyOn(Timeline.prototype, "marksAfter").mockImplementation(function (
@@ -223,8 +226,7 @@ test.each([
     const undo = ["undo", "/app/", "--to-revision=2", "--yes"];
     const inDoubt = { stderr: expect.stringContaining("whether they are part of the mistake") };
     expect(await ctl(...undo, ...flags)).toMatchObject({ ...inDoubt, code });
-    // The second run has nothing to write, so it must not look as if it had restored something.
-    expect(await ctl(...undo)).toMatchObject({ ...inDoubt, code: 1 });
+    expect(await ctl(...undo, ...flags), "the repeat").toMatchObject({ ...inDoubt, code });
     expect(JSON.parse((await ctl(...undo, "-w", "json")).stdout).in_doubt).toBe(true);
     expect(await ctl(...undo, "--fail-in-doubt", "--until-revision=3")).toMatchObject({
       code: 0,

@@ -29,8 +29,8 @@ $ etcdctl undo /app/config --exact --to-revision 1200 --yes
 $ etcdctl undo /app/ --to "2026-12-26 14:05" --until "2026-12-26 14:20" --from /backup
 
 The exit code is 0 if the whole plan was written. Otherwise the same command can be run again. If undo warns
-that further deletions may be part of the mistake, name its end with --until. If it has nothing else to
-write, that warning is an error.
+that further deletions may be part of the mistake, name its end with --until. If neither this run nor an
+earlier one has restored anything, that warning is an error.
 `,
   flags: [
     ...pointFlags("to", "POINT to go back to"),
@@ -61,7 +61,8 @@ async function undo(context: Context): Promise<undefined> {
   const hasWrites = prepared.plan.writes.length > 0;
   if (hasWrites) await write(context, client, prepared, isJson);
   if (!prepared.isInDoubt) return;
-  if (!hasWrites || flags.bool("fail-in-doubt")) throw new ExitError(ExitCode.Error, IN_DOUBT);
+  const hasRestored = hasWrites || prepared.isRepeat;
+  if (!hasRestored || flags.bool("fail-in-doubt")) throw new ExitError(ExitCode.Error, IN_DOUBT);
   streams.err(`Warning: ${IN_DOUBT}\n`);
 }
 
