@@ -13,8 +13,10 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { compareBytes, EMPTY_BYTES, equalBytes, FIRST_KEY, getOrCreate, latin1Text, OPEN_END } from "#base";
 import { type Client, EtcdError, WatchCanceledError, type WatchEvent } from "#client";
 import {
+  ErrAuthOldRevision,
   ErrCompacted,
   ErrFutureRev,
+  ErrInvalidAuthToken,
   ErrNoLeader,
   headerMessage,
   keyValueMessage,
@@ -36,6 +38,7 @@ const FILTER = rpcpb.WatchCreateRequest_FilterType;
 const NO_ID = -1n;
 /** How the reason begins if a member rejects a watcher because of a cap, or for lack of memory. */
 const AT_LIMIT = "rpc error: code = ResourceExhausted desc = ";
+const RECONNECT = "grpc-proxy: the watch must be resumed with a new auth token";
 /** Several revisions share a response only up to this size, because many clients reject more than 4 MiB. */
 const RESPONSE_BYTES_MAX = 1024 * 1024;
 /** About what the numbers and tags of a key-value pair take. */
@@ -160,6 +163,13 @@ class ProxyStream implements CallObserver {
     if (error.row === ErrNoLeader) {
       this.onCancel();
       return failAlike(this.call, error);
+    }
+    // A member checks a token only when it creates a watch, so this one had to be created again, as after a
+    // restart. The caller's own stream would have ended then, and it would have logged in again.
+    const isStaleToken = error.row === ErrInvalidAuthToken || error.row === ErrAuthOldRevision;
+    if (isStaleToken && this.creating?.watcher !== watcher) {
+      this.onCancel();
+      return this.call.fail(StatusCode.Unavailable, RECONNECT);
     }
     this.forget(watcher.id);
     if (error.text.startsWith(AT_LIMIT)) return this.rejectAtLimit(watcher, error.text);

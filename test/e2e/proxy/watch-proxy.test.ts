@@ -3,7 +3,16 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Client, type Watcher, type WatchResponse } from "#client";
-import { ErrCompacted, ErrFutureRev, ResponseHeader, rpcpb, StatusCode } from "#proto";
+import {
+  ErrAuthOldRevision,
+  ErrCompacted,
+  ErrFutureRev,
+  ErrInvalidAuthToken,
+  ErrPermissionDenied,
+  ResponseHeader,
+  rpcpb,
+  StatusCode,
+} from "#proto";
 import { inProcessConnector } from "#proxy";
 import { RpcServer } from "#rpc";
 import { turns, until } from "#testing";
@@ -84,6 +93,34 @@ test("a watch is cancelled once when its cluster has older data than before", as
   await expect(next(watcher)).rejects.toMatchObject({ row: ErrFutureRev });
   expect(starts()).toEqual([61n, 61n]);
 });
+
+test.each([
+  { row: ErrInvalidAuthToken, code: "Unauthenticated", isResumed: true },
+  { row: ErrAuthOldRevision, code: "InvalidArgument", isResumed: true },
+  { row: ErrPermissionDenied, code: "PermissionDenied", isResumed: false },
+])(
+  "a restarted member rejects a watch with $code; its caller resumes it: $isResumed",
+  async ({ row, code, isResumed }) => {
+    const watcher = caller.watch.create("k", { metadata: { token: "t" }, createdNotify: true });
+    await until(() => starts().length === 1);
+    cluster.streams[0].respond({ created: true, watchId: 0n, header: { revision } });
+    await next(watcher);
+    cluster.streams[0].observer.onEnd(new CallFailure(StatusCode.Unavailable, "gone"));
+    revision = 70n;
+    const cancelReason = `rpc error: code = ${code} desc = ${row.message}`;
+    // Only a new stream of the caller reads the range again. The proxy's client may retry a few times before that.
+    const isSettled = (): boolean => cluster.calls.length === 2 || watcher.isClosed;
+    for (let attempt = 1; !isSettled(); attempt++) {
+      await until(() => starts().length > attempt || isSettled());
+      if (!isSettled())
+        cluster.streams[attempt].respond({ created: true, canceled: true, watchId: -1n, cancelReason });
+    }
+    if (!isResumed) return expect(next(watcher)).rejects.toMatchObject({ row });
+    await until(() => proxy.broadcasts === 1);
+    expect(new Set(starts())).toEqual(new Set([61n]));
+    expect(watcher.isClosed).toBe(false);
+  },
+);
 
 test("watchers that survive a compaction keep sharing their watch", async () => {
   const early = caller.watch.create("k", { startRevision: 5 });
