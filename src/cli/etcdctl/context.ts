@@ -99,7 +99,7 @@ export class Context {
    * Prints a result now, for commands that have several. A slow reader applies backpressure to the command.
    */
   async print(output: Output): Promise<void> {
-    (await this.printer())(output, this.streams, this.flags.bool("hex"));
+    await (await this.printer())(output, this.streams, this.flags.bool("hex"));
     await this.streams.drained?.();
   }
 

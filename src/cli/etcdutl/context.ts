@@ -57,7 +57,7 @@ export class Context {
       fields: columns.map((one) => field(one.field, one.value)),
       json: () => Object.fromEntries(columns.map(({ json, value }) => [json, value])),
     } as const;
-    printer(response, this.streams, false);
+    await printer(response, this.streams, false);
   }
 
   /** Rejects a missing file or an unknown output format before any work is done. */

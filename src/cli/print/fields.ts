@@ -5,9 +5,10 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { hexId, quoteBytes, quoteText } from "#base";
 import { mvccpb, rpcpb } from "#proto";
 import { field as f, leaseField } from "./go-format.js";
-import { type Output, type Streams, unsupported } from "./output.js";
+import { type Output, type RangeOutput, type Streams, unsupported } from "./output.js";
+import { pairBatches, withoutPairs, writeEach } from "./range-parts.js";
 
-export function printFields(output: Output, streams: Streams, hex: boolean): void {
+export async function printFields(output: Output, streams: Streams, hex: boolean): Promise<void> {
   const header = (message: { header?: rpcpb.ResponseHeader }): string[] => headerFields(message.header, hex);
   const keyValue = (prefix: string, kv: mvccpb.KeyValue | undefined): string[] =>
     kv === undefined
@@ -20,10 +21,17 @@ export function printFields(output: Output, streams: Streams, hex: boolean): voi
           f(`${prefix}Value`, quoteBytes(kv.value)),
           leaseField(`${prefix}Lease`, kv.lease, hex),
         ];
-  const get = (r: rpcpb.RangeResponse): string[] => {
-    const kvs = r.kvs.flatMap((kv) => keyValue("", kv));
-    return [...header(r), ...kvs, f("More", r.more), f("Count", r.count)];
-  };
+  const pairs = (r: rpcpb.RangeResponse): string[] => r.kvs.flatMap((kv) => keyValue("", kv));
+  const totals = (r: rpcpb.RangeResponse): string[] => [f("More", r.more), f("Count", r.count)];
+  const get = (r: rpcpb.RangeResponse): string[] => [...header(r), ...pairs(r), ...totals(r)];
+  function* rangePieces({ responses }: RangeOutput): Generator<string> {
+    const rest = fromBinary(rpcpb.RangeResponseSchema, withoutPairs(responses));
+    yield textOf(header(rest));
+    for (const batch of pairBatches(responses))
+      yield textOf(pairs(fromBinary(rpcpb.RangeResponseSchema, batch)));
+    yield textOf(totals(rest));
+  }
+  if (output.kind === "get") return writeEach(streams, rangePieces(output));
   const put = (r: rpcpb.PutResponse): string[] => [...header(r), ...keyValue("Prev", r.prevKv)];
   const del = (r: rpcpb.DeleteRangeResponse): string[] => [
     ...header(r),
@@ -49,8 +57,6 @@ export function printFields(output: Output, streams: Streams, hex: boolean): voi
   ];
   const lines = (): readonly string[] => {
     switch (output.kind) {
-      case "get":
-        return get(fromBinary(rpcpb.RangeResponseSchema, output.bytes));
       case "put":
         return put(fromBinary(rpcpb.PutResponseSchema, output.bytes));
       case "del":
@@ -66,7 +72,11 @@ export function printFields(output: Output, streams: Streams, hex: boolean): voi
       }
     }
   };
-  streams.out([...lines(), ""].join("\n"));
+  streams.out(textOf(lines()));
+}
+
+function textOf(lines: readonly string[]): string {
+  return [...lines, ""].join("\n");
 }
 
 export function headerFields(header: rpcpb.ResponseHeader | undefined, hex: boolean): string[] {

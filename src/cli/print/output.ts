@@ -9,12 +9,19 @@ import type { rpcpb } from "#proto";
 import type { JsonValue } from "./go-json.js";
 
 export type Output =
-  /** `valuesOnly` omits the keys in the simple format. */
-  | { readonly kind: "get"; readonly bytes: Uint8Array; readonly valuesOnly?: boolean }
+  | RangeOutput
   | { readonly kind: "put" | "del" | "txn"; readonly bytes: Uint8Array }
   /** The response as applications see it, without watch ids or fragments. */
   | { readonly kind: "watch"; readonly response: rpcpb.WatchResponse }
   | CustomOutput;
+
+export interface RangeOutput {
+  readonly kind: "get";
+  /** Encoded RangeResponses that merge into the result. A stream has several. */
+  readonly responses: readonly Uint8Array[];
+  /** Omits the keys in the simple format. */
+  readonly valuesOnly?: boolean;
+}
 
 /** A result with its own representations. As in etcd, requesting a format that it lacks is an error. */
 export interface CustomOutput {
@@ -47,7 +54,7 @@ export interface Streams {
 }
 
 /** @param hex whether keys, values and IDs are shown in hexadecimal */
-export type Printer = (output: Output, streams: Streams, hex: boolean) => void;
+export type Printer = (output: Output, streams: Streams, hex: boolean) => Promise<void>;
 
 /** Creates the error for an output format that a command does not support, with etcd's message. */
 export function unsupported(format: string): ExitError {

@@ -1,13 +1,13 @@
 // The output format `--write-out=protobuf`, which writes the encoded response message without any framing.
 // Results that are not a single message do not support it.
 
-import { type DescMessage, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { create, type DescMessage, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { ExitCode, ExitError } from "#base";
 import { rpcpb } from "#proto";
-import { type CustomOutput, type Output, type Streams, unsupported } from "./output.js";
+import { type CustomOutput, type Output, type RangeOutput, type Streams, unsupported } from "./output.js";
+import { pairBatches, withoutPairs, writeEach } from "./range-parts.js";
 
 const SCHEMAS = {
-  get: rpcpb.RangeResponseSchema,
   put: rpcpb.PutResponseSchema,
   del: rpcpb.DeleteRangeResponseSchema,
   txn: rpcpb.TxnResponseSchema,
@@ -16,7 +16,9 @@ const SCHEMAS = {
 type ResponseMessage = NonNullable<CustomOutput["message"]>;
 
 /** Returns a result's message and its schema, or undefined if the result is not a single message. */
-export function messageOf(output: Output): { schema: DescMessage; message: ResponseMessage } | undefined {
+export function messageOf(
+  output: Exclude<Output, RangeOutput>,
+): { schema: DescMessage; message: ResponseMessage } | undefined {
   if (output.kind === "watch") return { schema: rpcpb.WatchResponseSchema, message: output.response };
   if (output.kind !== "custom") {
     const schema = SCHEMAS[output.kind];
@@ -26,10 +28,19 @@ export function messageOf(output: Output): { schema: DescMessage; message: Respo
   return schema === undefined || message === undefined ? undefined : { schema, message };
 }
 
-export function printProtobuf(output: Output, streams: Streams): void {
+export async function printProtobuf(output: Output, streams: Streams): Promise<void> {
+  if (output.kind === "get") return writeEach(streams, rangePieces(output));
   const found = messageOf(output);
   if (found === undefined) throw unsupported("protobuf");
   streams.out(encoded(found.schema, found.message));
+}
+
+function* rangePieces({ responses }: RangeOutput): Generator<Uint8Array> {
+  const schema = rpcpb.RangeResponseSchema;
+  const { header, ...totals } = fromBinary(schema, withoutPairs(responses));
+  yield toBinary(schema, create(schema, { header }));
+  for (const batch of pairBatches(responses)) yield toBinary(schema, fromBinary(schema, batch));
+  yield toBinary(schema, totals);
 }
 
 /**

@@ -10,7 +10,8 @@ import {
   type TxnResponse,
 } from "#client";
 import { hexBytes } from "./go-format.js";
-import type { CustomOutput, Output, Streams } from "./output.js";
+import type { CustomOutput, Output, RangeOutput, Streams } from "./output.js";
+import { pairBatches, writeEach } from "./range-parts.js";
 
 const NEWLINE = Buffer.from("\n");
 /** The event type names by number. Using the generated enum would load the schemas of all services. */
@@ -22,21 +23,30 @@ type Pair = Readonly<Record<"key" | "value", Uint8Array>>;
 /** A line of text, or a key or value. */
 type Line = string | Uint8Array;
 
-export function printSimple(output: Output, to: Streams, hex: boolean): void {
+export async function printSimple(output: Output, to: Streams, hex: boolean): Promise<void> {
   if (output.kind === "custom") return printCustom(output, to);
-  const parts = linesOf(output).flatMap((line) => {
+  if (output.kind === "get") return writeEach(to, rangePieces(output, hex));
+  const lines = linesOf(output);
+  if (lines.length > 0) to.out(bytesOf(lines, hex));
+}
+
+function* rangePieces({ responses, valuesOnly }: RangeOutput, hex: boolean): Generator<Uint8Array> {
+  for (const batch of pairBatches(responses)) {
+    const { kvs } = decodeGetResponse(batch);
+    yield bytesOf(valuesOnly === true ? kvs.map(({ value }) => value) : pairLines(kvs), hex);
+  }
+}
+
+function bytesOf(lines: readonly Line[], hex: boolean): Uint8Array {
+  const parts = lines.flatMap((line) => {
     if (typeof line === "string") return [utf8(line), NEWLINE];
     return [hex ? utf8(hexBytes(line)) : line, NEWLINE];
   });
-  if (parts.length > 0) to.out(Buffer.concat(parts));
+  return Buffer.concat(parts);
 }
 
-function linesOf(output: Exclude<Output, CustomOutput>): Line[] {
+function linesOf(output: Exclude<Output, CustomOutput | RangeOutput>): Line[] {
   switch (output.kind) {
-    case "get": {
-      const { kvs } = decodeGetResponse(output.bytes);
-      return output.valuesOnly === true ? kvs.map(({ value }) => value) : pairLines(kvs);
-    }
     case "put":
       return operationLines({ type: "put", ...decodePutResponse(output.bytes) });
     case "del":

@@ -4,7 +4,7 @@
 import Table from "cli-table3";
 import { type Cells, type Output, type Streams, unsupported } from "./output.js";
 
-export function printTable(output: Output, streams: Streams): void {
+export async function printTable(output: Output, streams: Streams): Promise<void> {
   if (output.kind !== "custom" || output.table === undefined) throw unsupported("table");
   streams.out(draw(output.table));
 }

@@ -39,11 +39,11 @@ export async function inSession(
 /** Reads a key, and returns it as `etcdctl get` would print it. */
 export async function currentKey(client: Client, key: Uint8Array): Promise<Output> {
   const bytes = await client.forward("/etcdserverpb.KV/Range", encodeRange(rangeRequest(key)));
-  return { kind: "get", bytes };
+  return { kind: "get", responses: [bytes] };
 }
 
 /** Builds the same kind of output from a key and a header that are already known. */
 export function rangeOutput(header: ResponseHeader, kv: KeyValue): Output {
   const response = { header: headerMessage(header), kvs: [keyValueMessage(kv)] };
-  return { kind: "get", bytes: messageBytes(rpcpb.RangeResponseSchema, response) };
+  return { kind: "get", responses: [messageBytes(rpcpb.RangeResponseSchema, response)] };
 }

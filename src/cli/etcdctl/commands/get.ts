@@ -56,24 +56,22 @@ export const GET: CtlCommand = {
 async function get(context: Context): Promise<Output> {
   const request = encodeRange(getRequest(context));
   const caller = await context.caller();
-  const bytes = context.flags.bool("stream")
+  const responses = context.flags.bool("stream")
     ? await streamed(caller.serverStream("/etcdserverpb.KV/RangeStream", request, context.timeout))
-    : await caller.unary("/etcdserverpb.KV/Range", request, context.timeout);
+    : [await caller.unary("/etcdserverpb.KV/Range", request, context.timeout)];
   if (context.flags.bool("count-only") && context.flags.text("write-out") !== "fields") {
     throw badArgs("--count-only is only for `--write-out=fields`");
   }
   const valuesOnly = context.flags.bool("print-value-only");
   if (valuesOnly && !context.isSimple) throw badArgs("print-value-only is only for `--write-out=simple`");
-  return { kind: "get", bytes, valuesOnly };
+  return { kind: "get", responses, valuesOnly };
 }
 
-/**
- * Merges the chunks of a stream into one RangeResponse. Concatenating protobuf encodings merges the messages.
- */
-async function streamed(messages: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+/** Receives the whole stream before any output, so that a slow reader cannot make the call time out. */
+async function streamed(messages: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
   const parts: Uint8Array[] = [];
   for await (const message of messages) parts.push(rangeResponseIn(message));
-  return Buffer.concat(parts);
+  return parts;
 }
 
 /** Builds the request from arguments and flags, for `get` and for the lines of a transaction. */
