@@ -292,6 +292,11 @@ export const ALERTS: readonly Alert[] = [
     `label_replace(${UNSTARTED}, "server_id", "$1", "Remote", "(.*)") unless on (job, server_id) ${LATE_STANDBYS}`,
     { removableId: "{{ $labels.server_id }}", role: "", peerUrl: "its peer URL" },
   ),
+  alert("EtcdWrongPeerURL", "instance", "10m", `etcd_server_wrong_peer_urls${ETCD} == 1`, {
+    id: "{{ $labels.server_id }}",
+    listed: "{{ $labels.listed }}",
+    advertised: "{{ $labels.advertised }}",
+  }),
   alert("EtcdCertificateExpired", "instance", "1m", `${EXPIRY} < time()`, CERTIFICATE),
   alert(
     "EtcdWrongCA",

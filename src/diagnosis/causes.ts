@@ -73,6 +73,7 @@ const SECTION = {
   lostQuorum: "docs/recovery.md#lost-quorum",
   monitoring: "docs/monitoring.md#metrics-and-alerts",
   newMember: "docs/cluster-operations.md#adding-a-member",
+  newAddress: "docs/cluster-operations.md#changing-the-address-by-hand",
   noSpace: "docs/troubleshooting.md#database-space-exceeded",
   partitions: "docs/troubleshooting.md#network-partitions",
   peerCa: "docs/security.md#adding-a-peer-ca",
@@ -202,6 +203,18 @@ export const CAUSES = {
     remedy: "restore network connectivity between these members, on the ports of their peer URLs",
     command: LIST_MEMBERS,
   })),
+  EtcdWrongPeerURL: cause<"id" | "listed" | "advertised">(
+    "peer URL",
+    "warning",
+    SECTION.newAddress,
+    ({ id, listed, advertised }) => ({
+      cause: `the cluster lists the member at ${listed}, but it advertises ${advertised}`,
+      risk: "other members connect to the listed URL, so a new one may be unable to join, and a leader to send a snapshot",
+      remedy:
+        "if the advertised URL is right, tell the cluster. Otherwise correct --initial-advertise-peer-urls",
+      command: `etcdctl member update ${id} --peer-urls ${advertised}`,
+    }),
+  ),
   EtcdMemberUnstarted: cause<"removableId" | "role" | "peerUrl">(
     "unstarted",
     "warning",

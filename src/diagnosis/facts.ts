@@ -125,6 +125,7 @@ const NAMES: ReadonlySet<string> = new Set([
   "etcd_server_standby_lag_seconds",
   "etcd_server_version",
   "etcd_server_writes_stuck",
+  "etcd_server_wrong_peer_urls",
   "os_fd_limit",
   "os_fd_used",
   "process_start_time_seconds",

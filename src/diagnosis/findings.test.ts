@@ -37,6 +37,8 @@ const watchers = (count: number, streams: number) => ({
 const history = (id: string, cause: string): Changes => ({
   [`etcd_server_history{cluster_id="c1",history_id="${id}",cause="${cause}"}`]: 1,
 });
+const WRONG_URLS =
+  'etcd_server_wrong_peer_urls{server_id="3",listed="http://old:2380",advertised="http://new:2380"}';
 const LEARNER = { isLearner: true };
 const STANDBY = { 'etcd_server_standby{server_id="3"}': 1 };
 /** A sole voter with these changes, and its standby. */
@@ -72,6 +74,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     cluster(member(1), member(2), silent(3, "certificate has expired")),
     /--cert-file/,
   ],
+  ["EtcdWrongPeerURL", "m3", third({ [WRONG_URLS]: 1 }), /member update 3 --peer-urls http:\/\/new:2380/],
   ["EtcdSharedCA", "m3", third({ etcd_certificate_peer_port_accepts_clients: 1 }), /authority --peer/],
   ["EtcdCertificateExpired", "m3", third(expiry("peer", "certificate", -1)), /--peer-cert-file/],
   [

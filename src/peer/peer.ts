@@ -88,6 +88,11 @@ export class Peer {
     return this.messages !== undefined && (!this.wasConnected || this.hasPosted);
   }
 
+  /** True while the member reads a stream from this one, for which it has connected to this one's URL. */
+  get hasDialed(): boolean {
+    return this.messages !== undefined;
+  }
+
   hasStreamAt(url: string): boolean {
     return this.readers.some((reader) => reader.isOpenAt(url));
   }

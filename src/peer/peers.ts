@@ -152,6 +152,10 @@ export class Peers {
     return [...this.members.values()].flatMap((peer) => peer.prober.clockOffset ?? []);
   }
 
+  isDialed(): boolean {
+    return [...this.members.values()].some((peer) => peer.hasDialed);
+  }
+
   /** Returns the counters for each remote member. */
   statistics(): Map<MemberId, PeerStatistics> {
     return new Map([...this.members].map(([id, { statistics }]) => [id, statistics]));

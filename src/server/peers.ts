@@ -13,6 +13,8 @@ export interface PeerLinks extends Links {
   updateMembers(): void;
   /** What has to be added to `Clock.now` to get the time of day of each other member, as last probed. */
   clockOffsets(): ClockOffset[];
+  /** Whether another member has a stream from this one, which it has opened at a listed peer URL. */
+  isDialed(): boolean;
 }
 
 /** The requests that a server can send to another member outside of Raft. */

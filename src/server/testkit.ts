@@ -29,6 +29,7 @@ const NO_PEERS: PeerLinks = {
   activeSince: () => undefined,
   updateMembers: () => {},
   clockOffsets: () => [],
+  isDialed: () => false,
 };
 
 export interface LifeOptions {

@@ -112,6 +112,7 @@ export class Network {
       activeSince: (id) => this.activeSince(life, id),
       updateMembers: () => {},
       clockOffsets: () => [],
+      isDialed: () => true,
     };
   }
 

@@ -1,8 +1,8 @@
 // The rules by which `etcdctl doctor` and the web console detect problems with routine maintenance: backups,
-// clock synchronization, upgrades and downgrades.
+// clock synchronization, changes of address, upgrades and downgrades.
 
 import { duration } from "#text";
-import { figureOf, labelOf, type MemberFacts } from "../facts.js";
+import { figureOf, labelOf, type MemberFacts, samplesOf } from "../facts.js";
 import type { Situation } from "../situation.js";
 import { namesOf } from "../texts.js";
 import { perMember, type Rules } from "./rule.js";
@@ -51,6 +51,13 @@ export const MAINTENANCE_RULES = {
     const skewMs = clockAheadMs - referenceClock(situation);
     if (Math.abs(skewMs) < CLOCK_SKEW_MS) return undefined;
     return { params: { difference: `${skewText(skewMs)} the others` } };
+  }),
+
+  EtcdWrongPeerURL: perMember((member) => {
+    const [wrong] = samplesOf(member, "etcd_server_wrong_peer_urls");
+    if (wrong === undefined) return undefined;
+    const { server_id: id, listed, advertised } = wrong.labels;
+    return { params: { id, listed, advertised } };
   }),
 
   EtcdVersionsDiffer({ responding }) {

@@ -67,6 +67,10 @@ function identityMetrics(server: Server, config: EtcdConfig): MetricRows {
     alarms.list(AlarmType.NONE).flatMap(({ memberId, type }) => {
       return one({ server_id: memberId.toString(16), alarm_type: AlarmType[type] });
     });
+  const wrongPeerUrls = (): Sample[] => {
+    const { wrong } = server.tasks.checkPeerUrls;
+    return wrong === undefined ? [] : one({ server_id: booted.localId.toString(16), ...wrong });
+  };
   const features = featureList(config).map(({ name, stage, enabled }) => {
     return { labels: { name, stage }, value: Number(enabled) };
   });
@@ -81,6 +85,7 @@ function identityMetrics(server: Server, config: EtcdConfig): MetricRows {
       ["etcd_build_info", "Which build of etcd-ts is running.", () => one({ build: BUILD })],
       ["etcd_server_id", "Server or member ID in hexadecimal format.", () => one({ server_id: booted.localId.toString(16) })],
       ["etcd_server_history", "The history ID of the data, and the event that created that ID.", history],
+      ["etcd_server_wrong_peer_urls", "Present while the cluster lists this member at other peer URLs than it advertises.", wrongPeerUrls],
       ["etcd_cluster_version", "Which version the cluster runs.", clusterVersion],
       ["etcd_debugging_server_alarms", "Alarms active.", activeAlarms],
       ["etcd_server_feature_enabled", "Whether a feature is enabled.", () => features],

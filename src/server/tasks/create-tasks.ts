@@ -17,6 +17,7 @@ import { StuckWrites } from "../stuck-writes.js";
 import { Timeline } from "../timeline.js";
 import { autoCompact } from "./auto-compact.js";
 import { type BackgroundTask, together } from "./background-task.js";
+import { CheckPeerUrls } from "./check-peer-urls.js";
 import { ClusterVersion } from "./cluster-version.js";
 import { Compact } from "./compact.js";
 import { CorruptionCheck } from "./corruption-check.js";
@@ -42,6 +43,7 @@ export interface BackgroundTasks {
   /** What the backup module reports to the other members, in `PeerStatus`. */
   readonly archive: { lastSegment?: string };
   readonly askPeerStatus: AskPeerStatus;
+  readonly checkPeerUrls: CheckPeerUrls;
   readonly compact: Compact;
   readonly defragment: Defragment;
   readonly diskCheck: DiskCheck;
@@ -116,6 +118,7 @@ export function createBackgroundTasks(
   );
   if (booted.origin.contents !== undefined) timeline.onRestart();
   const standbyLag = new StandbyLag(members, replica);
+  const checkPeerUrls = new CheckPeerUrls(members, replica, links, environment);
   const all = together([
     timeline,
     votingRight,
@@ -135,6 +138,7 @@ export function createBackgroundTasks(
     placeLeader,
     reportStalls(replica, environment.logger),
     standbyLag,
+    checkPeerUrls,
     corruptionCheck,
     readiness,
     leader,
@@ -143,6 +147,7 @@ export function createBackgroundTasks(
     all,
     archive: {},
     askPeerStatus,
+    checkPeerUrls,
     compact,
     defragment,
     diskCheck: new DiskCheck(replica, fullDisk, environment),

@@ -98,6 +98,10 @@ export class Transport implements PeerLinks {
     return this.peers.get(id)?.dialed?.sinceMs;
   }
 
+  isDialed(): boolean {
+    return true;
+  }
+
   clockOffsets(): never[] {
     return [];
   }

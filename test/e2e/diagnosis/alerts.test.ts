@@ -128,6 +128,7 @@ const FAULTS: Readonly<Partial<Record<CauseName, readonly [Series, Series, Serie
     {},
     {},
   ],
+  EtcdWrongPeerURL: [{}, {}, { 'etcd_server_wrong_peer_urls{server_id="3",listed="a",advertised="b"}': 1 }],
   EtcdCertificateExpired: [{}, {}, expiry(0)],
   EtcdSharedCA: [{}, {}, { etcd_certificate_peer_port_accepts_clients: 1 }],
   EtcdCertificateEnds: [{}, {}, expiry(20)],

@@ -215,6 +215,17 @@ groups:
           remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}check that its pod runs, and read its log (kubectl logs). Network policies must let the leader connect to its peer URL{{ else if query `last_over_time(etcd_server_deployment{job="etcd", kind="setup"}[1d])` }}run sh etcd-cluster/apply.sh on the administrator''s machine, which finishes an interrupted change. If the member is running, check the firewall: the leader must be able to connect to its peer URL{{ else if query `last_over_time(etcd_server_deployment{job="etcd", kind="auto-join"}[1d])` }}start it with its usual settings, and read its log. If it is running, check the firewall: the leader must be able to connect to its peer URL{{ else }}start it with --initial-cluster-state=existing. If it is running, check its --listen-peer-urls and the firewall: the leader must be able to connect to its peer URL. If it was added by mistake, remove it (etcdctl member remove {{ $labels.server_id }}){{ end }}'
           command: etcdctl member list --consistency=s
           guide: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}docs/helm.md#resize{{ else if query `last_over_time(etcd_server_deployment{job="etcd", kind="auto-join"}[1d])` }}docs/auto-join.md#what-a-member-does-at-its-start{{ else }}docs/cluster-operations.md#adding-a-member{{ end }}'
+      - alert: EtcdWrongPeerURL
+        expr: etcd_server_wrong_peer_urls{job="etcd"} == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the cluster lists the member at {{ $labels.listed }}, but it advertises {{ $labels.advertised }}'
+          risk: other members connect to the listed URL, so a new one may be unable to join, and a leader to send a snapshot
+          remedy: if the advertised URL is right, tell the cluster. Otherwise correct --initial-advertise-peer-urls
+          command: etcdctl member update {{ $labels.server_id }} --peer-urls {{ $labels.advertised }}
+          guide: docs/cluster-operations.md#changing-the-address-by-hand
       - alert: EtcdCertificateExpired
         expr: last_over_time(etcd_certificate_expiry_timestamp_seconds{job="etcd"}[1d]) < time()
         for: 1m
