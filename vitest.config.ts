@@ -101,6 +101,7 @@ const HEAVY = [
   "test/e2e/client/queue-faults.test.ts",
   "test/e2e/client/queue.test.ts",
   "test/e2e/client/recipes.test.ts",
+  "test/e2e/client/silent.test.ts",
   "test/e2e/server/as-root.test.ts",
   "test/e2e/server/auto-join-volumes.test.ts",
   "test/e2e/server/auto-join.test.ts",

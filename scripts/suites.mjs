@@ -137,7 +137,7 @@ export const SUITES = {
   },
   recipes: {
     shows:
-      "The queue, lock, semaphore, election, registry, view, update and stm match their models under seeded faults.",
+      "The queue, lock, semaphore, election, registry, view, update, stm and plain calls match their models, and recover in time, under seeded faults.",
     needs: "nothing",
     takes: "30 seconds for 150 seeds",
     prepare: "",

@@ -1,10 +1,10 @@
-// The client-side load balancer, which picks a connection for each call. Every endpoint has at most one
-// connection (link.ts), and calls go round-robin over those that are ready. While none is ready, the balancer
+// The client-side load balancer, which picks a connection for each call. Every endpoint has one connection
+// in use (link.ts), and calls go round-robin over those that are ready. While none is ready, the balancer
 // dials all endpoints at once, and callers wait until one connects or their deadline passes. A lost
 // connection is redialed with exponential backoff.
 //
-// The balancer also owns the timer that drives the links' health checks, and it decides when to fail over:
-// calls move away from an unhealthy member only after another member has passed a probe.
+// The balancer also owns the health timer. At each tick it applies the verdict of health.ts to every link, and
+// it moves calls and streams only to a connection that has just passed a probe.
 
 import { type Backoff, backoffMs, errorText, listenForAbort } from "#base";
 import { StatusCode } from "#proto";
@@ -12,25 +12,33 @@ import type { ResolvedConfig } from "./config.js";
 import { parseEndpoint } from "./endpoint.js";
 import { canceled, deadlineExceeded, UnreachableError } from "./errors.js";
 import { isSlow } from "./failure-kinds.js";
-import { Link, type LinkOwner, TICKS_PER_TIMEOUT } from "./link.js";
+import { type Alternatives, TICKS_PER_TIMEOUT, tickMsOf } from "./health.js";
+import { Link, type LinkOwner } from "./link.js";
 import { StatusBoard } from "./status.js";
 import { CallFailure, type Target } from "./transport.js";
 import { timerMs } from "./within.js";
 
 const REDIALING: Backoff = { firstMs: 50, maxMs: 3000, growth: 1.6 };
-/**
- * The interval of the health timer when `silentAfterMs` is 0. It then only probes members that are avoided.
- */
-const DEFAULT_TICK_MS = 250;
+const NOT_NEEDED = "the connection is not needed";
 
 class Endpoint {
   link: Link | undefined;
+  /** A second connection, which replaces a stuck `link` if it passes a probe. */
+  spare: Link | undefined;
+  /** The ticks since `spare` was dialed or has connected. */
+  spareTicks = 0;
   redials = 0;
   timer: NodeJS.Timeout | undefined;
   /** Why the endpoint is unusable. Undefined if it is usable or has not been tried yet. */
   failure: CallFailure | undefined;
 
   constructor(readonly name: string) {}
+
+  dropSpare(): void {
+    const { spare } = this;
+    this.spare = undefined;
+    spare?.close(new CallFailure(StatusCode.Canceled, NOT_NEEDED));
+  }
 }
 
 /** What a call requires of its connection. */
@@ -39,6 +47,8 @@ export interface PickCriteria {
   readonly endpoint?: string | undefined;
   /** Whether the call should wait rather than go to a member that is known to have no leader. */
   readonly needsLeader: boolean;
+  /** Whether the call should wait rather than go to a member that is in doubt. */
+  readonly needsTrust: boolean;
 }
 
 interface Waiter {
@@ -146,10 +156,10 @@ export class Balancer implements LinkOwner {
   }
 
   /**
-   * Returns the next ready connection in round-robin order. If none is ready, it returns an avoided one as a
-   * last resort, or undefined if the call should wait.
+   * Returns the next trusted connection in round-robin order. If there is none, it returns a doubted or an
+   * avoided one as a last resort, or undefined if the call should wait.
    */
-  readyPick({ endpoint: name, needsLeader }: PickCriteria): Link | undefined {
+  readyPick({ endpoint: name, needsLeader, needsTrust }: PickCriteria): Link | undefined {
     // Closed links fail calls with a retryable error, so handing one out would only cause retries.
     if (this.isClosed) return undefined;
     if (name !== undefined) {
@@ -157,17 +167,20 @@ export class Balancer implements LinkOwner {
       return link?.state === "dialing" ? undefined : link;
     }
     const count = this.endpoints.length;
+    let doubted: Link | undefined;
     let avoided: Link | undefined;
     for (let i = 0; i < count; i++) {
       const { link } = this.endpoints[(this.next + i) % count];
       if (link === undefined || link.state === "dialing") continue;
-      if (link.state === "ready") {
+      if (link.isTrusted) {
         this.next = (this.next + i + 1) % count;
         return link;
       }
-      if (avoided === undefined || link.state === "unable") avoided = link;
+      if (link.isDoubted) doubted ??= link;
+      else if (avoided === undefined || link.state === "unable") avoided = link;
     }
-    return needsLeader && avoided?.state === "unable" ? undefined : avoided;
+    if (needsTrust) return undefined;
+    return doubted ?? (needsLeader && avoided?.state === "unable" ? undefined : avoided);
   }
 
   close(): void {
@@ -177,6 +190,7 @@ export class Balancer implements LinkOwner {
     const failure = new CallFailure(StatusCode.Canceled, "the client was closed");
     for (const endpoint of [...this.endpoints, ...this.extra.values()]) {
       clearTimeout(endpoint.timer);
+      endpoint.dropSpare();
       endpoint.link?.close(failure);
     }
     for (const link of this.draining) link.close(failure);
@@ -184,7 +198,7 @@ export class Balancer implements LinkOwner {
   }
 
   onBusy(): void {
-    if (this.healthTimer === undefined && this.detectsSilence) this.startHealthTimer();
+    if (this.healthTimer === undefined && this.config.silentAfterMs > 0) this.startHealthTimer();
   }
 
   onChange(link: Link): void {
@@ -192,6 +206,10 @@ export class Balancer implements LinkOwner {
     if (state === "draining") this.draining.add(link);
     else if (state === "closed") this.draining.delete(link);
     const endpoint = this.known(link.endpoint);
+    if (endpoint?.spare === link && state === "ready") {
+      endpoint.spareTicks = 0;
+      link.probe(true);
+    }
     if (endpoint?.link !== link || this.isClosed) return;
     endpoint.failure = cause;
     this.status.set(endpoint.name, state === "ready" ? "connected" : "disconnected", cause?.reason);
@@ -199,17 +217,25 @@ export class Balancer implements LinkOwner {
     this.wasReached ||= state === "ready";
     if (state === "draining" || state === "closed") this.lost(endpoint, link);
     if (state === "closed" && cause?.isLasting !== true) return;
-    for (const waiter of this.waiters)
-      if (waiter.endpoint === undefined || waiter.endpoint === endpoint.name) waiter.ready();
+    this.wake(endpoint);
   }
 
-  onStuck(link: Link): void {
-    for (const { link: other } of this.endpoints) if (other !== link) other?.probe();
+  onStreamLost(link: Link): void {
+    this.doubtAll(link, false);
+  }
+
+  onOverdue(): void {
+    this.doubtAll(undefined, true);
   }
 
   onHealthy(link: Link): void {
-    if (!this.endpoints.some((endpoint) => endpoint.link === link)) return;
-    for (const { link: other } of this.endpoints) if (other !== link) other?.failOver();
+    const endpoint = this.endpoints.find((each) => each.link === link || each.spare === link);
+    if (endpoint === undefined) return;
+    if (endpoint.spare === link) this.replace(endpoint, link);
+    else endpoint.dropSpare();
+    for (const { link: other } of this.endpoints) if (other?.isStuck === true) other.failOver();
+    for (const each of this.links) each.restartOverdue();
+    this.wake(endpoint);
   }
 
   /** Creates the error that lists every candidate endpoint and why it is unusable. */
@@ -226,28 +252,73 @@ export class Balancer implements LinkOwner {
     return !this.wasReached && candidates.every(({ failure }) => failure?.isLasting === true);
   }
 
+  /** All links that may have calls. */
   private get links(): Link[] {
-    return [...this.endpoints, ...this.extra.values()].flatMap(({ link }) => link ?? []);
-  }
-
-  /** Detecting an unresponsive member is useful only if there is another member to fail over to. */
-  private get detectsSilence(): boolean {
-    return this.endpoints.length > 1 && this.config.silentAfterMs > 0;
+    const inUse = [...this.endpoints, ...this.extra.values()].flatMap(({ link }) => link ?? []);
+    return [...inUse, ...this.draining];
   }
 
   private startHealthTimer(): void {
     if (this.healthTimer !== undefined || this.isClosed) return;
-    const { silentAfterMs } = this.config;
-    this.healthTimer = setInterval(
-      () => this.tick(),
-      silentAfterMs === 0 ? DEFAULT_TICK_MS : silentAfterMs / TICKS_PER_TIMEOUT,
-    ).unref();
+    this.healthTimer = setInterval(() => this.tick(), tickMsOf(this.config)).unref();
   }
 
   private tick(): void {
-    const { detectsSilence, links } = this;
-    for (const link of links) link.tick(detectsSilence);
-    if (!links.some((link) => link.isAvoided || (detectsSilence && link.isBusy))) this.stopHealthTimer();
+    const { links } = this;
+    for (const link of links) link.tick();
+    const verdicts = links.map((link) => ({ link, ...link.verdict(this.alternativesTo(link)) }));
+    for (const { link, probes, leaves, redials, pings, closes } of verdicts) {
+      const endpoint = this.endpoints.find((each) => each.link === link);
+      if (probes) link.probe();
+      if (leaves && endpoint !== undefined && link.hasSomethingToMove) this.doubtAll(link, false);
+      if (redials && endpoint !== undefined) this.dialSpare(endpoint);
+      else endpoint?.dropSpare();
+      if (closes) link.abandon();
+      else if (pings) link.ping();
+    }
+    if (!links.some((link) => link.isBusy || link.isAvoided || link.isDoubted)) this.stopHealthTimer();
+  }
+
+  private alternativesTo(link: Link): Alternatives {
+    if (this.endpoints.length === 1) return "none";
+    return this.endpoints.some(({ link: other }) => other !== link && other?.isTrusted)
+      ? "serving"
+      : "failing";
+  }
+
+  /** Probes every endpoint but `except`. The first one that passes gets what has to move. */
+  private doubtAll(except: Link | undefined, needsQuorum: boolean): void {
+    for (const { link } of this.endpoints) if (link !== except) link?.doubt(needsQuorum);
+    this.startHealthTimer();
+  }
+
+  /**
+   * A spare has `silentAfterMs` to pass its probe. The next one may then reach another member behind the same
+   * address.
+   */
+  private dialSpare(endpoint: Endpoint): void {
+    const { name, spare } = endpoint;
+    if (spare !== undefined && (++endpoint.spareTicks < TICKS_PER_TIMEOUT || spare.state === "dialing"))
+      return;
+    endpoint.dropSpare();
+    endpoint.spareTicks = 0;
+    endpoint.spare = new Link(name, parseEndpoint(name, this.config.tls !== undefined), this.config, this);
+  }
+
+  /** Puts a spare into use. The stuck link stays open for its writes, which may still succeed. */
+  private replace(endpoint: Endpoint, spare: Link): void {
+    const stuck = endpoint.link;
+    const cause = stuck?.cause ?? new CallFailure(StatusCode.Unavailable, `${endpoint.name} does not answer`);
+    this.status.set(endpoint.name, "disconnected", cause.reason);
+    endpoint.link = spare;
+    endpoint.spare = undefined;
+    endpoint.failure = undefined;
+    this.status.set(endpoint.name, "connected", undefined);
+    stuck?.retire(cause);
+  }
+
+  private wake({ name }: Endpoint): void {
+    for (const waiter of this.waiters) if ((waiter.endpoint ?? name) === name) waiter.ready();
   }
 
   private stopHealthTimer(): void {
@@ -314,11 +385,13 @@ export class Balancer implements LinkOwner {
     endpoint.link = undefined;
     clearTimeout(endpoint.timer);
     this.status.forget(endpoint.name);
-    link?.retire();
+    endpoint.dropSpare();
+    link?.retire(new CallFailure(StatusCode.Unavailable, `${endpoint.name} is no longer an endpoint`));
   }
 
   private lost(endpoint: Endpoint, { connectedAt }: Link): void {
     endpoint.link = undefined;
+    endpoint.dropSpare();
     if (this.forget(endpoint)) return;
     if (connectedAt === undefined) return this.redialLater(endpoint);
     // If connections keep closing soon after they are established, as with a proxy that has no backend, only

@@ -46,6 +46,8 @@ const LOCAL: ReadonlySet<string> = new Set([
   "/grpc.health.v1.Health/Check",
 ]);
 
+const RENEWAL = "/etcdserverpb.Lease/LeaseKeepAlive";
+
 export interface Call extends PickCriteria {
   readonly path: string;
   readonly metadata: CallOptions["metadata"];
@@ -89,6 +91,8 @@ export function beginCall(
     signal,
     deadline: isLimited ? performance.now() + ms : undefined,
     needsLeader,
+    // A short lease would expire before the client noticed that it had chosen a frozen member.
+    needsTrust: needsLeader && path === RENEWAL,
     requireLeader: requireLeader === true || needsLeader,
     isRepeatable,
     isMovable: endpoint === undefined && isRepeatable,

@@ -4,6 +4,7 @@
 
 import { splitAddresses } from "#base";
 import { checkFunction, milliseconds, mustBe } from "./check.js";
+import type { HealthOptions } from "./health.js";
 import { checkOptions, type OptionNames } from "./options.js";
 import { rpcConnector } from "./rpc-transport.js";
 import type { Connector, TlsOptions } from "./transport.js";
@@ -56,17 +57,18 @@ export interface ClientConfig {
   /** The timeout of unary calls that do not set their own. Default: none. */
   callTimeoutMs?: number | undefined;
   /**
-   * Sends a keepalive ping after a connection with calls in flight has been silent for this long. Without
-   * pings, calls to a single endpoint would hang forever if it froze or lost its network. Default: 30 s; 0
-   * disables pings. By default, servers reject pings that are less than 5 s apart.
+   * Sends a keepalive ping after a connection with calls in flight has been silent for this long. If this or
+   * `keepaliveTimeoutMs` is set, they alone decide when a silent connection is closed. Default: 30 s; 0 disables
+   * pings. By default, servers reject pings that are less than 5 s apart.
    */
   keepaliveMs?: number | undefined;
   /** Closes a connection if a ping is not acknowledged within this time. Default: 6 s. */
   keepaliveTimeoutMs?: number | undefined;
   /**
-   * Fails over from a member that has not responded for this long, provided that another member is healthy.
-   * Watches and lease keep-alives move to that member, and reads are retried there. Writes keep waiting,
-   * because they may already have been applied. Default: 2 s; 0 disables this.
+   * Fails over from a member that has not responded for this long, to another endpoint or to a new connection
+   * to the same address, whichever passes a probe. Watches and lease keep-alives move there, and reads are
+   * retried there. Writes keep waiting, because they may already have been applied. If the member does not even
+   * acknowledge a ping, they fail after five times this long, but not before 10 s. Default: 2 s; 0 disables this.
    */
   silentAfterMs?: number | undefined;
   /** Refreshes the endpoints from the member list at this interval, as `sync` does once. Default: never. */
@@ -194,7 +196,8 @@ type Optional = "tls" | "username" | "password" | "token" | "credentials" | "cal
 
 export type ResolvedConfig = {
   readonly [K in Exclude<keyof ClientConfig, Optional>]-?: Exclude<ClientConfig[K], undefined>;
-} & Readonly<Pick<ClientConfig, Optional>>;
+} & Readonly<Pick<ClientConfig, Optional>> &
+  HealthOptions;
 
 export function resolveConfig(config: ClientConfig | ClientConfigWithText): ResolvedConfig {
   if (typeof config === "object") checkOptions(config, DEFAULTS, "a client");
@@ -214,6 +217,7 @@ export function resolveConfig(config: ClientConfig | ClientConfigWithText): Reso
     keepaliveMs: timerMs(resolved.keepaliveMs),
     keepaliveTimeoutMs: timerMs(resolved.keepaliveTimeoutMs),
     silentAfterMs: timerMs(resolved.silentAfterMs),
+    closesSilent: (config.keepaliveMs ?? config.keepaliveTimeoutMs ?? undefined) === undefined,
     autoSyncMs: resolved.autoSyncMs && timerMs(resolved.autoSyncMs),
   };
 }

@@ -1,5 +1,5 @@
 // Classifies failed calls by what they reveal about the member: it has no leader, it timed out, it requires
-// authentication, and so on. The health checks (link.ts) and the retry loop (caller.ts) decide on this basis.
+// authentication, and so on. The probes (link.ts) and the retry loop (caller.ts) decide on this basis.
 
 import {
   ErrDiskBehind,

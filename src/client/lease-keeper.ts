@@ -1,6 +1,6 @@
 // Keeps all of a client's leases alive over one LeaseKeepAlive stream. A lease is renewed when a third of its
-// TTL has passed. If the stream breaks, or stays silent for another third, it is reopened on any endpoint and
-// every lease is renewed immediately.
+// TTL has passed. A renewal without a response for another third is reported as overdue, and the balancer
+// decides whether the stream moves (health.ts). On a new stream every lease is renewed immediately.
 //
 // A lease that could not be renewed within its TTL counts as lost, because the server may have expired it.
 // The server counts the TTL from when it receives a renewal, and the client counts from when it sent it. The
@@ -126,6 +126,7 @@ export class LeaseKeeper implements StreamObserver {
   private heardAt = 0;
   /** Cancels a stream that is still being opened, because waiting for a server keeps the process alive. */
   private opening: AbortController | undefined;
+  /** The earliest time for another stream, so that a member that rejects each one is not flooded. */
   private retryAt = 0;
   private timer: NodeJS.Timeout | undefined;
   /** Why the last stream ended or could not be opened. */
@@ -199,9 +200,9 @@ export class LeaseKeeper implements StreamObserver {
   onEnd(failure: CallFailure | undefined): void {
     this.lastError = failure === undefined ? undefined : errorOf(failure);
     if (failure !== undefined) this.caller.credentials.isRefusal(failure.detail);
-    this.retryAt = performance.now() + TICK_MS;
     this.postponePending();
     this.disconnect();
+    this.tick();
   }
 
   /**
@@ -238,10 +239,7 @@ export class LeaseKeeper implements StreamObserver {
     for (const lease of [...this.kept.values()])
       if (now + TICK_MS > lease.deadline) finish(lease, notRenewed(lease.id, this.lastError));
     if (this.kept.size === 0) return;
-    if (this.isOverdue(now)) {
-      this.stream?.distrust();
-      this.disconnect();
-    }
+    if (this.isOverdue(now)) this.stream?.distrust();
     if (this.stream === undefined) {
       if (now >= this.retryAt) void this.open();
       return;
@@ -266,6 +264,7 @@ export class LeaseKeeper implements StreamObserver {
     const { signal } = this.opening;
     try {
       const stream = await this.caller.stream(PATH, this, { signal });
+      this.retryAt = performance.now() + TICK_MS;
       if (signal.aborted || stream.isEnded) return stream.cancel();
       this.stream = stream;
       this.tick();
@@ -293,6 +292,7 @@ export class LeaseKeeper implements StreamObserver {
   private stop(): void {
     clearInterval(this.timer);
     this.timer = undefined;
+    this.retryAt = 0;
     this.opening?.abort();
     this.stream?.cancel();
     this.stream = undefined;

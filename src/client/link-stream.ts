@@ -2,6 +2,7 @@
 // can judge the member's health from them. On failover the link fails every stream that is marked `movable`,
 // and the stream's owner reopens it on another member.
 
+import { StatusCode } from "#proto";
 import type { CallFailure, ClientStream, StreamObserver } from "./transport.js";
 
 /** The link that carries the stream. */
@@ -9,12 +10,16 @@ interface Carrier {
   onResponse(): void;
   onFailure(failure: CallFailure): void;
   onStreamEnd(stream: LinkStream): void;
-  markUnresponsive(): void;
+  onStreamLost(): void;
+  onOverdue(): void;
+  readonly isStuck: boolean;
 }
 
 export class LinkStream implements ClientStream, StreamObserver {
   inner: ClientStream | undefined;
   isEnded = false;
+  /** Whether `distrust` was called after the last message. */
+  isOverdue = false;
 
   constructor(
     private readonly link: Carrier,
@@ -22,7 +27,13 @@ export class LinkStream implements ClientStream, StreamObserver {
     readonly movable: boolean,
   ) {}
 
+  /** Whether the member does not respond or cannot serve, so that messages may be missing. */
+  get isStuck(): boolean {
+    return this.link.isStuck;
+  }
+
   onMessage(message: Uint8Array): void {
+    this.isOverdue = false;
     this.link.onResponse();
     this.observer.onMessage(message);
   }
@@ -30,6 +41,7 @@ export class LinkStream implements ClientStream, StreamObserver {
   onEnd(failure: CallFailure | undefined): void {
     this.end();
     if (failure !== undefined) this.link.onFailure(failure);
+    if (this.movable && failure?.code === StatusCode.Unavailable) this.link.onStreamLost();
     this.observer.onEnd(failure);
   }
 
@@ -60,12 +72,14 @@ export class LinkStream implements ClientStream, StreamObserver {
   }
 
   /**
-   * Cancels the stream and makes new calls avoid its member. The stream's owner calls this when a response is
-   * overdue, which only the owner can know. The name is part of the released type declarations.
+   * Reports that a response is overdue, which only the stream's owner can know. Unless it arrives first, the
+   * stream fails as soon as a member has shown that it serves. The name is part of the released type
+   * declarations.
    */
   distrust(): void {
-    this.cancel();
-    this.link.markUnresponsive();
+    if (this.isOverdue) return;
+    this.isOverdue = true;
+    this.link.onOverdue();
   }
 
   private end(): void {

@@ -1,5 +1,5 @@
-// The connection to one endpoint, with the health checks of the member behind it. The balancer routes calls
-// by `state`:
+// The connection to one endpoint, and what is known of the member behind it. The balancer routes calls by
+// `state`:
 //
 //   dialing    The connection is not established yet.
 //   ready      The member is healthy, and gets its share of the calls.
@@ -10,21 +10,15 @@
 //
 // A call that finds the link without a connection was certainly not sent, so even a write may go elsewhere.
 //
-// The connections of a frozen or unreachable member stay open. Keepalive pings need half a minute to detect
-// that, because servers reject frequent pings. So the link sends its own probe: after half of `silentAfterMs`
-// without a response while a call or stream is open, and immediately when a call times out. If the probe gets
-// no response during the other half, or shows that the member has no leader, the link is stuck. As soon as
-// another member passes a probe, a stuck link fails over: its streams are reopened and its reads are retried
-// elsewhere. Writes that are not `repeatable` stay, because they may already have been applied.
-//
-// Time is counted in ticks of the balancer's timer, not read from a clock. If the client process itself was
-// suspended, only one tick has passed, so it does not mistake its own pause for a silent member.
+// The link observes its connection and sends probes. What follows from the observations is decided in
+// health.ts.
 
 import { errorText } from "#base";
 import { StatusCode } from "#proto";
 import type { ResolvedConfig } from "./config.js";
 import type { CallMetadata } from "./credentials.js";
 import { cannotServe, isLeaderNew, isTimeout, requiresUser } from "./failure-kinds.js";
+import { type Alternatives, judge, tickMsOf, type Verdict } from "./health.js";
 import { LinkStream } from "./link-stream.js";
 import {
   CallFailure,
@@ -33,9 +27,6 @@ import {
   type StreamObserver,
   type Target,
 } from "./transport.js";
-
-/** The number of health timer ticks per `silentAfterMs`. */
-export const TICKS_PER_TIMEOUT = 8;
 
 /**
  * Any running member responds to this probe. With the metadata `hasleader`, it fails if there is no leader.
@@ -58,8 +49,10 @@ export interface LinkOwner {
   onChange(link: Link): void;
   /** A call, stream or probe has started, so the health timer must run. */
   onBusy(): void;
-  /** The member is not serving. The owner should probe the other members, in order to fail over to one. */
-  onStuck(link: Link): void;
+  /** A stream has to be reopened. The owner should find out which of the other members respond. */
+  onStreamLost(link: Link): void;
+  /** A lease renewal is overdue. The owner should find out which members have a quorum. */
+  onOverdue(): void;
   /** The member has just passed a probe. */
   onHealthy(link: Link): void;
 }
@@ -70,12 +63,19 @@ export class Link {
   cause: CallFailure | undefined;
   /** When the connection was established, on the clock of `performance.now()`. */
   connectedAt: number | undefined;
+  /** Something else has failed, and the member has not passed a probe since. */
+  isDoubted = false;
   private connection: Connection | undefined;
   private readonly givenUp = new AbortController();
   private readonly calls = new Set<OpenCall>();
   private readonly streams = new Set<LinkStream>();
-  /** The number of consecutive ticks without a response. */
   private quietTicks = 0;
+  private silentTicks = 0;
+  /** Whether a whole message has arrived since the last tick. */
+  private hasMessage = false;
+  /** The connection's `receivedAt` at the last tick. */
+  private receivedAt: number | undefined;
+  private isPinged = false;
   /** Whether a probe is in flight. */
   private isProbing = false;
   private mayListMembers = true;
@@ -84,7 +84,7 @@ export class Link {
   constructor(
     readonly endpoint: string,
     target: Target,
-    config: ResolvedConfig,
+    private readonly config: ResolvedConfig,
     private readonly owner: LinkOwner,
   ) {
     const { tls, dialTimeoutMs: timeoutMs, keepaliveMs, keepaliveTimeoutMs } = config;
@@ -119,6 +119,25 @@ export class Link {
   /** Whether new calls should prefer other links. */
   get isAvoided(): boolean {
     return this.state === "unable" || this.state === "silent";
+  }
+
+  /** Whether the member has passed its latest probe, or has given no reason for one. */
+  get isTrusted(): boolean {
+    return this.state === "ready" && !this.isDoubted;
+  }
+
+  /** Whether the client would leave this connection if it had a better one. */
+  get isStuck(): boolean {
+    return this.verdict("none").leaves;
+  }
+
+  /** Whether failing over would change anything. */
+  get hasSomethingToMove(): boolean {
+    return this.state === "ready" || [...this.calls, ...this.streams].some(({ movable }) => movable);
+  }
+
+  get hasOverdue(): boolean {
+    return [...this.streams].some(({ isOverdue }) => isOverdue);
   }
 
   /** @param movable whether the call may be retried on another connection while it is in flight */
@@ -160,8 +179,7 @@ export class Link {
   }
 
   /** Stops accepting calls, fails the movable calls and streams, and closes once the others have finished. */
-  retire(): void {
-    const failure = unavailable(`${this.endpoint} is no longer an endpoint`);
+  retire(failure: CallFailure): void {
     if (this.connection === undefined) return this.close(failure);
     this.moveAll(failure);
     this.drain(failure);
@@ -182,6 +200,7 @@ export class Link {
    * health, because a member that cannot serve may still send messages. Only the probe's result decides.
    */
   onResponse(): void {
+    this.hasMessage = true;
     if (!this.isProbing) this.quietTicks = 0;
   }
 
@@ -197,29 +216,72 @@ export class Link {
     this.checkIdle();
   }
 
-  /** Makes new calls avoid the member, because a response is overdue. */
-  markUnresponsive(): void {
-    this.avoid("silent", unavailable(`${this.endpoint} does not answer`));
+  onStreamLost(): void {
+    this.owner.onStreamLost(this);
+  }
+
+  onOverdue(): void {
+    this.owner.onOverdue();
+  }
+
+  /** Counts one tick of the balancer's timer. */
+  tick(): void {
+    const { hasMessage, isBusy } = this;
+    const receivedAt = this.connection?.receivedAt;
+    const hasBytes = receivedAt !== this.receivedAt;
+    this.receivedAt = receivedAt;
+    this.hasMessage = false;
+    if (hasBytes) this.isPinged = false;
+    this.silentTicks = !isBusy || hasBytes || hasMessage ? 0 : this.silentTicks + 1;
+    if (!isBusy || this.state === "draining") this.quietTicks = 0;
+    // Bytes without a message are part of a large one, and the response to a probe may be queued behind it.
+    else if (hasMessage || !hasBytes) this.quietTicks++;
+  }
+
+  verdict(alternatives: Alternatives): Verdict {
+    const { quietTicks, silentTicks, isAvoided, isDoubted, hasOverdue: isOverdue } = this;
+    const canPing = this.connection?.ping !== undefined;
+    const signs = { quietTicks, silentTicks, isAvoided, isDoubted, isOverdue, canPing };
+    return judge(signs, alternatives, this.config);
+  }
+
+  /** Sends a ping, unless nothing has arrived since the last one. */
+  ping(): void {
+    const { connection } = this;
+    if (connection === undefined || this.isPinged) return;
+    this.isPinged = true;
+    // A server forgives earlier pings whenever it sends a response, so this call keeps the client within any
+    // --grpc-keepalive-min-time. Only the arrival of bytes matters, not the result.
+    const settings = { metadata: this.owner.metadata(false), timeoutMs: PROBE_TIMEOUT_MS };
+    connection.unary(LIVENESS_PROBE.path, LIVENESS_PROBE.request, settings).catch(() => {});
+    connection.ping?.();
+  }
+
+  /** Closes a connection on which nothing arrives. */
+  abandon(): void {
+    const seconds = Math.round((this.silentTicks * tickMsOf(this.config)) / 1000);
+    const cause = unavailable(`${this.endpoint} has not responded for ${seconds} s`);
+    this.connection?.destroy?.(cause.detail);
+    this.close(cause);
+  }
+
+  /** Makes calls prefer other links until the member has passed a probe. */
+  doubt(needsQuorum: boolean): void {
+    if (this.state !== "ready") return;
+    this.isDoubted = true;
+    this.probe(needsQuorum);
   }
 
   /**
-   * Runs one step of the health check.
-   * @param detectsSilence whether a member that stops responding should be detected
+   * Sends a probe, unless one is already in flight.
+   * @param needsQuorum whether a mere response is not enough, even if no call is waiting for the member
    */
-  tick(detectsSilence: boolean): void {
-    if (this.isAvoided) this.probe();
-    else if (!detectsSilence || !this.isBusy) this.quietTicks = 0;
-    else if (++this.quietTicks === TICKS_PER_TIMEOUT / 2) this.probe();
-    if (this.isStuck) this.owner.onStuck(this);
-  }
-
-  /** Sends a probe, unless one is already in flight. */
-  probe(): void {
+  probe(needsQuorum = false): void {
     const { connection, state } = this;
-    if (connection === undefined || this.isProbing) return;
+    if (connection === undefined || state === "draining" || this.isProbing) return;
     this.isProbing = true;
     const isReady = state === "ready";
-    const isLivenessProbe = !this.mayListMembers || (isReady && this.calls.size === 0);
+    const isLivenessProbe = !this.mayListMembers || !(needsQuorum || this.calls.size > 0 || this.isStuck);
     const { path, request } = isLivenessProbe ? LIVENESS_PROBE : QUORUM_PROBE;
     const metadata = this.owner.metadata(isReady || isLivenessProbe);
     const onResult = (failure?: unknown): void => {
@@ -231,33 +293,32 @@ export class Link {
         this.mayListMembers = false;
         this.probe();
       } else if (cannotServe(failure) || isTimeout(failure)) this.avoid("unable", failure);
-      // Unavailable, from a lost connection or a proxy without a backend, decides nothing. A later probe may.
       else if (failure.code !== StatusCode.Unavailable || isLeaderNew(failure)) this.onHealthy();
+      // A learner or a proxy without a backend has responded, but nothing should move to it.
+      else this.isDoubted = false;
     };
     connection
       .unary(path, request, { metadata, timeoutMs: PROBE_TIMEOUT_MS })
       .then(() => onResult(), onResult);
   }
 
-  /**
-   * Called when another member is healthy. If this link is stuck, its movable calls and streams move away.
-   */
+  /** Avoids the member, and fails the movable calls and streams, so that they are retried elsewhere. */
   failOver(): void {
-    if (!this.isStuck) return;
-    this.markUnresponsive();
+    this.avoid("silent", unavailable(`${this.endpoint} does not answer`));
     this.moveAll(unavailable(`${this.endpoint} does not serve`));
   }
 
-  private get isStuck(): boolean {
-    return this.isAvoided || (this.state === "ready" && this.quietTicks >= TICKS_PER_TIMEOUT);
+  /** Fails the streams with an overdue renewal, so that they are reopened. */
+  restartOverdue(): void {
+    for (const stream of [...this.streams])
+      if (stream.isOverdue) stream.fail(unavailable(`${this.endpoint} does not answer`));
   }
 
   /** Makes new calls avoid the link until its member passes a probe. */
   private avoid(state: "unable" | "silent", cause: CallFailure): void {
     if (this.state !== "ready") return;
     this.become(state, cause);
-    // Replace any probe in flight with one that waits until the member can serve again.
-    this.isProbing = false;
+    // This probe waits until the member can serve again.
     this.probe();
     this.owner.onBusy();
   }
@@ -265,12 +326,15 @@ export class Link {
   private onConnected(connection: Connection): void {
     if (this.state !== "dialing") return connection.close();
     this.connection = connection;
+    this.receivedAt = connection.receivedAt;
     this.connectedAt = performance.now();
     this.become("ready", undefined);
   }
 
   private onHealthy(): void {
     this.quietTicks = 0;
+    this.hasMessage = true;
+    this.isDoubted = false;
     if (this.isAvoided) this.become("ready", undefined);
     this.owner.onHealthy(this);
   }
@@ -284,6 +348,8 @@ export class Link {
   private become(state: LinkState, cause: CallFailure | undefined): void {
     this.state = state;
     this.cause = cause;
+    this.isProbing = false;
+    this.isDoubted = false;
     this.owner.onChange(this);
   }
 

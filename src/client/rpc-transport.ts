@@ -88,6 +88,19 @@ class RpcConnection implements Connection {
   close(): void {
     this.connection.close();
   }
+
+  get receivedAt(): number {
+    return this.connection.receivedMs;
+  }
+
+  ping(): void {
+    this.connection.ping();
+  }
+
+  destroy(reason: string): void {
+    this.connection.onUnusable = undefined;
+    this.connection.destroy(reason);
+  }
 }
 
 function optionsOf({ metadata, timeoutMs, signal }: CallSettings): CallOptions {

@@ -124,6 +124,15 @@ export interface Connection {
   stream(path: string, settings: CallSettings, observer: StreamObserver): Promise<ClientStream>;
   /** Closes the connection. Calls in flight fail. */
   close(): void;
+  /**
+   * When the last bytes arrived, on any clock. The client only checks whether the value changes. Without
+   * `receivedAt`, `ping` and `destroy`, it leaves a silent connection to the transport's own keepalive.
+   */
+  readonly receivedAt?: number;
+  /** Sends an HTTP/2 ping. */
+  ping?(): void;
+  /** Closes the connection without waiting for the server. Calls in flight fail with Unavailable and `reason`. */
+  destroy?(reason: string): void;
 }
 
 /** The settings with which a `Connector` opens a connection. */

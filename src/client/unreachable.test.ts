@@ -1,12 +1,13 @@
 // Tests the errors of a client that cannot reach its cluster. A misconfiguration is reported immediately, and
 // an outage is reported while the client waits.
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { StatusCode } from "#proto";
 import { RpcListener, RpcServer, TlsRules } from "#rpc";
 import { until } from "#testing";
 import { Authority } from "../../test/e2e/client/certificates.js";
 import { Client } from "./client.js";
+import type { ClientConfig } from "./config.js";
 import type { HoldOptions } from "./recipes/hold.js";
 import { FakeCluster } from "./testkit.js";
 import { CallFailure, type Connector } from "./transport.js";
@@ -74,6 +75,47 @@ test.each(WAITING)("%s: an outage is waited out, and an abort during it names th
       message: /enough; cannot reach .*refused/,
     });
   client.close();
+});
+
+/** What "Outages" in docs/client.md says of an application that starts while its cluster is down. */
+const STARTS: readonly { failure: string; options: Partial<ClientConfig>; givesUp: boolean }[] = [
+  { failure: "connection refused", options: {}, givesUp: true },
+  { failure: "connection refused", options: { username: "app", password: "secret" }, givesUp: true },
+  { failure: "connection refused", options: { callTimeoutMs: 10 }, givesUp: false },
+  {
+    failure: "connection refused",
+    options: { callTimeoutMs: 10, username: "a", password: "b" },
+    givesUp: false,
+  },
+  { failure: "i/o timeout", options: {}, givesUp: false },
+];
+
+test.each(STARTS)("at a start with $failure and $options, they give up: $givesUp", async (start) => {
+  const failure = new CallFailure(StatusCode.Unavailable, start.failure, true);
+  const connector: Connector = { connect: () => Promise.reject(failure) };
+  const outcomes = WAITING.map(([, call]) => {
+    const client = new Client({ endpoints: ["a:1"], connector, unreachableAfterMs: 10, ...start.options });
+    onTestFinished(() => client.close());
+    return new Promise<string>((resolve) => {
+      let retries = 0;
+      const onRetry = (): unknown => ++retries === 3 && resolve("waits");
+      call(client, { onRetry }).catch(() => resolve("gives up"));
+    });
+  });
+  expect(await Promise.all(outcomes)).toEqual(WAITING.map(() => (start.givesUp ? "gives up" : "waits")));
+});
+
+test("a client that keeps waiting for a cluster that it has never reached emits a warning", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const cluster = new FakeCluster();
+  cluster.down.add(7);
+  const client = cluster.client([7], { callTimeoutMs: 10 });
+  const view = client.view("a/").catch((error: unknown) => error);
+  await until(() => warn.mock.calls.length > 0);
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining("127.0.0.1:7"), { code: "ETCD_UNREACHABLE" });
+  client.close();
+  expect(await view).toMatchObject({ code: StatusCode.Canceled });
 });
 
 test("an https port without https:// is an error at once", async () => {

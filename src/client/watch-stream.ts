@@ -25,8 +25,9 @@ import { type Caller, pathOf } from "./caller.js";
 import type { CallOptions } from "./config.js";
 import { EtcdError, errorOf, rowOf, WatchCanceledError } from "./errors.js";
 import { isAtLimit } from "./failure-kinds.js";
+import type { LinkStream } from "./link-stream.js";
 import { eventOf, headerOf, type WatchEvent } from "./messages.js";
-import type { CallFailure, ClientStream, StreamObserver } from "./transport.js";
+import type { CallFailure, StreamObserver } from "./transport.js";
 import type { Watcher } from "./watcher.js";
 
 const PATH = pathOf(rpcpb.Watch.method.watch);
@@ -69,7 +70,7 @@ export class WatchStream implements StreamObserver {
    * Watches that have resumed on a member whose revision is behind theirs, while `compareHistory` checks why.
    */
   private readonly ahead = new Set<Entry>();
-  private stream: ClientStream | undefined;
+  private stream: LinkStream | undefined;
   /** Cancels a stream that is still being opened, because waiting for a server keeps the process alive. */
   private opening: AbortController | undefined;
   /** True while the stream is paused because its only watch has too many unread responses. */
@@ -104,7 +105,7 @@ export class WatchStream implements StreamObserver {
   }
 
   isServed(watcher: Watcher): boolean {
-    return (this.entries.get(watcher)?.id ?? NO_ID) !== NO_ID;
+    return (this.entries.get(watcher)?.id ?? NO_ID) !== NO_ID && this.stream?.isStuck !== true;
   }
 
   requestProgress(): void {

@@ -200,6 +200,8 @@ export class Etcd {
     return this.clients.create({
       ...config,
       endpoints: ["in-process:1"],
+      // A server in the same process cannot go silent.
+      silentAfterMs: 0,
       connector: inProcessConnector(this.rpc, { origin: { via: "embedded" } }),
     });
   }

@@ -85,7 +85,7 @@ export class InProcessClients {
     const own = { via: this.via, remote, commonName: origin?.commonName ?? commonName };
     const caller = { commonName, origin: own, bytesPerTurn: BYTES_PER_TURN };
     const connector = inProcessConnector(this.server, caller);
-    const client = new Client({ endpoints: ["in-process:1"], connector });
+    const client = new Client({ endpoints: ["in-process:1"], connector, silentAfterMs: 0 });
     const deputy = { client, connection, calls: 0, idleTimer: undefined };
     this.deputies.set(connection, deputy);
     return deputy;

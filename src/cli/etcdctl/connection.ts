@@ -34,6 +34,8 @@ export async function connectionOf(flags: FlagValues, host: Host): Promise<Clien
     dialTimeoutMs: dialTimeoutOfFlag(flags.ms("dial-timeout")),
     keepaliveMs: keepaliveOfFlag(flags.ms("keepalive-time")),
     keepaliveTimeoutMs: flags.ms("keepalive-timeout"),
+    // As with etcd's tool, a command for one endpoint uses one connection, and only the flags limit its wait.
+    silentAfterMs: endpoints.length === 1 ? 0 : undefined,
     maxSendBytes: positive("max-request-bytes"),
     maxReceiveBytes: positive("max-recv-bytes"),
     connector: reportingRejections(host.connector ?? rpcConnector(), (endpoint, { detail }) => {

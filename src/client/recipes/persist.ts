@@ -3,8 +3,9 @@
 // backoff until their signal is aborted.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { backoffMs } from "#base";
+import { backoffMs, errorText } from "#base";
 import { canceled, EtcdError, isOutOfSpace, UnreachableError } from "../errors.js";
+import { warnOnce } from "../warn-once.js";
 import { shareSignal, within } from "../within.js";
 
 const PAUSE_MS_MIN = 50;
@@ -13,7 +14,8 @@ const TIDY_MS = 500;
 
 /**
  * Retries `work` until it succeeds or fails permanently, however long an outage lasts. A client that has
- * never reached its cluster probably has a wrong endpoint, so the second such failure in a row is final.
+ * never reached its cluster and is refused probably has a wrong endpoint, so the second such failure in a row is
+ * final. With `callTimeoutMs` it causes only a warning, because such applications rely on waiting at their start.
  * @param mayRetry whether another attempt may succeed after this error
  * @param onRetry called with every error that is followed by a retry
  * @throws EtcdError Canceled if `signal` is aborted
@@ -31,6 +33,11 @@ export async function persist<T>(
       return await work();
     } catch (error) {
       if (!mayRetry(error) || signal?.aborted || (isUnreached(last) && isUnreached(error))) throw error;
+      if (onRetry === undefined && isUnreached(last?.cause) && isUnreached((error as Error).cause))
+        warnOnce(
+          "ETCD_UNREACHABLE",
+          `${errorText(last?.cause)}. The client keeps trying. Check its endpoints.`,
+        );
       last = error as Error;
     }
     onRetry?.(last);

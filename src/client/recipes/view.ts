@@ -108,8 +108,8 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
   }
 
   /**
-   * True while no member is serving the watch, that is, during an outage and after `close`. The view then has
-   * the last known values.
+   * True while no member is serving the watch, that is, during an outage, once its member has been silent for
+   * `silentAfterMs`, and after `close`. The view then has the last known values.
    */
   get stale(): boolean {
     return this.watcher?.isServed !== true;

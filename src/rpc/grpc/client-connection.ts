@@ -8,7 +8,7 @@ import { StatusCode } from "#proto";
 import { Http2Connection } from "../http2/connection.js";
 import type { ConnectionGroup } from "../http2/connection-group.js";
 import type { FrameReader } from "../http2/frame-reader.js";
-import { writeHeaders } from "../http2/frame-writer.js";
+import { writeHeaders, writePing } from "../http2/frame-writer.js";
 import type { HeaderBlock } from "../http2/hpack-decoder.js";
 import { type HeaderPair, literalBlock } from "../http2/hpack-encoder.js";
 import { IncomingFrames } from "../http2/incoming-frames.js";
@@ -43,6 +43,7 @@ export interface CallOptions {
 }
 
 const NO_METADATA: CallMetadata = [];
+const PING_PAYLOAD = Buffer.alloc(8);
 
 export class ClientConnection extends Http2Connection {
   protected override readonly reader: FrameReader = new IncomingFrames(this, false).reader;
@@ -113,6 +114,12 @@ export class ClientConnection extends Http2Connection {
   moveToBackground(): void {
     this.isBackground = true;
     if (this.streams.size === 0) this.socket.unref();
+  }
+
+  /** Sends a PING. Its acknowledgement shows in `receivedMs`. */
+  ping(): void {
+    writePing(this.out, false, PING_PAYLOAD, 0);
+    this.touch();
   }
 
   /** Closes the connection. Open calls fail with Unavailable. */

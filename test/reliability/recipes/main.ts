@@ -2,6 +2,7 @@
 
 import { errorStack } from "#base";
 import { seedRangeOf } from "../../../src/sim/options.js";
+import { calls } from "./models/calls.js";
 import { election, lock, semaphore } from "./models/holders.js";
 import { queue } from "./models/queue.js";
 import { registry, view } from "./models/registry.js";
@@ -17,6 +18,7 @@ const MODELS: Readonly<Record<string, Model>> = {
   view,
   update,
   stm,
+  calls,
 };
 
 export interface Options {

@@ -1,135 +1,234 @@
-// The connection between one simulated process and the server. Any request can be lost before it takes effect
-// or afterwards, or take effect long after the client has seen it fail. The process can die or pause at any
-// call.
+// The connections between one simulated process and the members. Any request can be lost before it takes
+// effect or afterwards, or take effect long after the client has seen it fail. The process can die or pause
+// at any call. A member that cannot serve rejects, delays or times out a request as etcd does.
 
+import { fromBinary } from "@bufbuild/protobuf";
 import { copyBytes } from "#base";
 import { CallFailure } from "#client";
-import { StatusCode } from "#proto";
+import { ErrLeaderChanged, ErrNoLeader, ErrTimeout, type RpcError, rpcpb, StatusCode } from "#proto";
 import type {
   CallSettings,
   ClientStream,
   Connection,
   Connector,
+  ConnectSettings,
   StreamObserver,
+  Target,
 } from "../../../src/client/transport.js";
-import type { Process, Scheduler } from "./scheduler.js";
-import type { Server } from "./server.js";
+import { ELECTION_MS } from "./cluster.js";
+import type { Run } from "./run.js";
+import type { Process } from "./scheduler.js";
+import { Wire } from "./wire.js";
 
-/** How long keepalive pings take to detect a connection on which nothing arrives. */
-const KEEPALIVE_MS = 36_000;
+/** The address of the load balancer. Member n has the port n. */
+export const BALANCED = "127.0.0.1:9";
+export const ENDPOINTS = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];
+/** etcd's timeout for a request that waits for a quorum. */
+export const REQUEST_TIMEOUT_MS = 7000;
+const READS = ["Range", "MemberList"];
 
 /** What happens to one request. */
-export type Fate = "served" | "request lost" | "response lost" | "applied late" | "unanswered";
+export type Fate = "served" | "request lost" | "response lost" | "applied late";
 
-export interface Faults {
-  /** Called for each unary call. It may kill or pause the process. */
-  fateOfCall(process: Process): Fate;
-  latencyMs(): number;
-}
-
-export class Network implements Connector, Connection {
-  /** Each function fails one open call. */
-  private readonly calls = new Set<() => void>();
+export class Network implements Connector {
+  /** For each lease, when the oldest renewal without a response was sent, and on which connection. */
+  readonly renewals = new Map<bigint, { readonly sentAt: number; readonly wire: Wire }>();
 
   constructor(
-    private readonly scheduler: Scheduler,
-    private readonly server: Server,
-    private readonly faults: Faults,
-    private readonly process: Process,
+    private readonly run: Run,
+    readonly process: Process,
   ) {}
 
-  async connect(): Promise<Connection> {
-    return this;
+  connect(target: Target, settings: ConnectSettings): Promise<Connection> {
+    const { run, process } = this;
+    const { scheduler, cluster } = run;
+    const member = (target.kind === "tcp" && cluster.members[target.port - 1]) || cluster.balanced();
+    return new Promise((resolve, reject) => {
+      const fail = (detail: string): void => reject(new CallFailure(StatusCode.Unavailable, detail, true));
+      const cancelTimeout = scheduler.after(settings.timeoutMs, process, () => fail("i/o timeout"));
+      scheduler.after(2 * run.latencyMs(), process, () => {
+        if (member === undefined || process.partitionedUntil > scheduler.now) return;
+        if (member.condition === "killed") return fail("connection refused");
+        if (!member.responds) return;
+        cancelTimeout();
+        resolve(new SimConnection(this, run, process, member, settings));
+      });
+    });
+  }
+}
+
+class SimConnection extends Wire implements Connection {
+  constructor(
+    private readonly network: Network,
+    ...wire: ConstructorParameters<typeof Wire>
+  ) {
+    super(...wire);
   }
 
-  close(): void {
-    for (const fail of [...this.calls, ...this.process.streams]) fail();
-  }
-
-  unary(path: string, request: Uint8Array, { signal, timeoutMs }: CallSettings): Promise<Uint8Array> {
-    const { scheduler, process } = this;
+  unary(path: string, request: Uint8Array, settings: CallSettings): Promise<Uint8Array> {
+    const { run, process } = this;
+    const { scheduler } = run;
+    const { signal, timeoutMs } = settings;
     const method = methodOf(path);
     if (process.isOver) return new Promise(() => {});
-    const fate = this.isPartitioned ? "request lost" : this.faults.fateOfCall(process);
-    if (fate !== "served") scheduler.say(() => `${method}: ${fate}`);
+    if (this.isClosed) return Promise.reject(notSent());
+    const fate = run.fateOfCall(process);
+    scheduler.say(() => `${method} to ${this.member.name}${fate === "served" ? "" : `: ${fate}`}`);
     const sent = copyBytes(request);
     return new Promise((resolve, reject) => {
-      const settle = (result: Uint8Array | Error): void => {
-        cancelDeadline();
+      const settle = (result: Uint8Array | CallFailure): void => {
+        cancelDeadline?.();
         signal?.removeEventListener("abort", cancel);
-        this.calls.delete(cancel);
-        if (result instanceof Error) reject(result);
-        else resolve(result);
+        this.open.delete(lose);
+        if (result instanceof Uint8Array) resolve(result);
+        else reject(result);
       };
-      const cancel = (): void => settle(failure(StatusCode.Canceled, "context canceled"));
-      const late = (): Error =>
-        timeoutMs === undefined ? reset() : failure(StatusCode.DeadlineExceeded, "context deadline exceeded");
-      const cancelDeadline = scheduler.after(timeoutMs ?? KEEPALIVE_MS, process, () => settle(late()));
-      this.calls.add(cancel);
+      const lose = (reason: string): void => settle(new CallFailure(StatusCode.Unavailable, reason));
+      const cancel = (): void => settle(new CallFailure(StatusCode.Canceled, "context canceled"));
+      const expire = (): void =>
+        settle(new CallFailure(StatusCode.DeadlineExceeded, "context deadline exceeded"));
+      const cancelDeadline =
+        timeoutMs === undefined ? undefined : scheduler.after(timeoutMs, process, expire);
+      this.open.add(lose);
       signal?.addEventListener("abort", cancel);
       if (signal?.aborted) return cancel();
-      if (fate !== "served" && fate !== "unanswered")
-        scheduler.after(20 + scheduler.duration(1500), process, () => settle(reset()));
-      if (fate === "request lost" || (fate === "unanswered" && scheduler.chance(0.5))) return;
-      const delayMs = fate === "applied late" ? 4000 * scheduler.random.float() : this.faults.latencyMs();
-      this.atServer(delayMs, () => {
-        const response = this.server.call(method, sent);
-        if (fate !== "served") return;
-        const result = response instanceof Uint8Array ? response : failure(response.code, response.message);
-        scheduler.after(this.faults.latencyMs(), process, () => settle(result));
-      });
+      if (fate !== "served") this.toClient(20 + scheduler.duration(1500), () => lose("stream reset"));
+      if (fate === "request lost") return;
+      const delayMs = fate === "applied late" ? 4000 * scheduler.random.float() : run.latencyMs();
+      this.toMember(delayMs, () =>
+        this.handle(method, sent, settings, (response) => {
+          if (fate !== "served") return;
+          const result = response instanceof Uint8Array ? response : failureOf(response);
+          this.toClient(run.latencyMs(), () => settle(result));
+        }),
+      );
     });
   }
 
-  async stream(path: string, _settings: CallSettings, observer: StreamObserver): Promise<ClientStream> {
-    const { scheduler, process } = this;
-    if (this.isPartitioned) throw reset();
-    let isOpen = true;
-    // A constant latency keeps the messages of the stream in order.
-    const latencyMs = this.faults.latencyMs();
-    const remote = this.server.openStream(methodOf(path), (message) => {
-      scheduler.after(latencyMs, process, () => isOpen && observer.onMessage(message));
+  async stream(path: string, settings: CallSettings, observer: StreamObserver): Promise<ClientStream> {
+    const { run, process, member } = this;
+    const { scheduler, cluster } = run;
+    if (this.isClosed) throw notSent();
+    const method = methodOf(path);
+    scheduler.say(() => `${method} opens at ${member.name}`);
+    // A constant latency and the two queues keep the messages of the stream in order.
+    const latencyMs = run.latencyMs();
+    const [requests, responses]: Uint8Array[][] = [[], []];
+    let arrived = 0;
+    const isOpen = (): boolean => this.open.has(lose);
+    const flush = (): void => {
+      if (!isOpen() || this.isBlocked || !member.serves) return;
+      for (; arrived > 0; arrived--) remote.receive(requests.shift()!);
+      for (const message of responses.splice(0))
+        this.toClient(latencyMs, () => {
+          if (!isOpen()) return;
+          if (method === "LeaseKeepAlive") this.network.renewals.delete(renewedBy(message));
+          observer.onMessage(message);
+        });
+    };
+    const remote = run.server.openStream(method, (message) => {
+      responses.push(message);
+      scheduler.after(0, undefined, flush);
     });
     const cancel = (): void => {
-      isOpen = false;
+      this.open.delete(lose);
       process.streams.delete(breakStream);
+      cluster.listeners.delete(onChange);
       remote.close();
     };
+    const end = (failure: CallFailure): void => {
+      if (!isOpen()) return;
+      cancel();
+      observer.onEnd(failure);
+    };
+    const lose = (reason: string): void => end(new CallFailure(StatusCode.Unavailable, reason));
     const breakStream = (): void => {
-      remote.close();
-      scheduler.after(latencyMs, process, () => {
-        if (!isOpen) return;
-        cancel();
-        observer.onEnd(reset());
-      });
+      if (process.isOver) cancel();
+      else this.toClient(latencyMs, () => lose("stream reset"));
     };
+    const endIfLeaderless = (ms: number): void => {
+      if (isOpen() && needsLeader(settings) && cluster.isFailingFor(member, ms))
+        this.toClient(latencyMs, () => end(failureOf(ErrNoLeader)));
+    };
+    const onChange = (): void => {
+      flush();
+      if (!member.serves)
+        scheduler.after(4 * ELECTION_MS + 1, undefined, () => endIfLeaderless(4 * ELECTION_MS));
+    };
+    this.open.add(lose);
     process.streams.add(breakStream);
+    cluster.listeners.add(onChange);
+    this.toMember(latencyMs, () => {
+      endIfLeaderless(ELECTION_MS);
+      onChange();
+    });
     const send = (message: Uint8Array): void => {
-      const sent = copyBytes(message);
-      if (!process.isOver) this.atServer(latencyMs, () => isOpen && remote.receive(sent));
+      if (process.isOver) return;
+      requests.push(copyBytes(message));
+      if (method === "LeaseKeepAlive") this.checkRenewal(message);
+      this.toMember(latencyMs, () => {
+        arrived++;
+        flush();
+      });
     };
     return { send, cancel, halfClose() {}, pause() {}, resume() {} };
   }
 
-  private get isPartitioned(): boolean {
-    return this.process.partitionedUntil > this.scheduler.now;
+  private handle(
+    method: string,
+    request: Uint8Array,
+    settings: CallSettings,
+    respond: (response: Uint8Array | RpcError) => void,
+  ): void {
+    const { member } = this;
+    const { cluster, scheduler, server } = this.run;
+    const knowsNoLeader = cluster.isFailingFor(member, ELECTION_MS);
+    if (knowsNoLeader && needsLeader(settings)) return respond(ErrNoLeader);
+    if (member.serves || method === "Check") return respond(server.call(method, request));
+    let isWaiting = true;
+    const finish = (response: () => Uint8Array | RpcError): void => {
+      if (isWaiting) respond(response());
+      isWaiting = false;
+    };
+    scheduler.after(REQUEST_TIMEOUT_MS, undefined, () => finish(() => ErrTimeout));
+    const retry = (): void => {
+      if (!member.serves) this.onNextChange(() => isWaiting && retry());
+      else if (READS.includes(method)) finish(() => ErrLeaderChanged);
+      // A write that was forwarded to the former leader is lost.
+      else if (knowsNoLeader) finish(() => server.call(method, request));
+    };
+    retry();
   }
 
-  private atServer(delayMs: number, serve: () => void): void {
-    const { scheduler, server } = this;
-    // Messages that were sent during a freeze are served after it, in the order of their sending.
-    scheduler.after(Math.max(delayMs, server.frozenUntil - scheduler.now), undefined, serve);
+  private checkRenewal(message: Uint8Array): void {
+    const { run, network } = this;
+    const { ID } = fromBinary(rpcpb.LeaseKeepAliveRequestSchema, message);
+    const earlier = network.renewals.get(ID);
+    if (earlier === undefined)
+      return void network.renewals.set(ID, { sentAt: run.scheduler.now, wire: this });
+    if (earlier.wire === this) return;
+    run.count("renewal moved");
+    const isBlind = this.isBlocked && this.receivedAt < earlier.sentAt;
+    run.check(!isBlind, "a renewal moved to a member that has not responded");
   }
+}
+
+function renewedBy(response: Uint8Array): bigint {
+  return fromBinary(rpcpb.LeaseKeepAliveResponseSchema, response).ID;
+}
+
+function needsLeader({ metadata }: CallSettings): boolean {
+  return metadata["hasleader"] === "true";
 }
 
 function methodOf(path: string): string {
   return path.slice(path.lastIndexOf("/") + 1);
 }
 
-function failure(code: StatusCode, detail: string): CallFailure {
-  return new CallFailure(code, detail);
+function failureOf({ code, message }: RpcError): CallFailure {
+  return new CallFailure(code, message);
 }
 
-function reset(): CallFailure {
-  return failure(StatusCode.Unavailable, "connection reset");
+function notSent(): CallFailure {
+  return new CallFailure(StatusCode.Unavailable, "the connection was lost", true);
 }

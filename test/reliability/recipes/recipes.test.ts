@@ -14,9 +14,17 @@ test("the recipes keep their guarantees under seeded faults", async () => {
       resolve(stdout + stderr),
     );
   });
-  const models = ["queue", "lock", "semaphore", "election", "registry", "view", "update", "stm"];
+  const models = ["queue", "lock", "semaphore", "election", "registry", "view", "update", "stm", "calls"];
   const verdicts = output.split("\n").filter((line) => line !== "" && !line.startsWith("  seen:"));
   expect(verdicts).toEqual(models.map((model) => `${model}: 0 of ${seeds} seeds failed`));
-  for (const situation of ["job done", "response lost", "process killed", "held", "change seen"])
+  for (const situation of [
+    "job done",
+    "response lost",
+    "process killed",
+    "held",
+    "change seen",
+    "election",
+    "ping",
+  ])
     expect(output).toContain(situation);
 });

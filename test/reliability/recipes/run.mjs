@@ -1,14 +1,14 @@
 #!/usr/bin/env node
-// npm run suite recipes -- --seeds 1-5000 [--models queue,lock] [--trace] [--library FILE]
+// npm run suite recipes -- --seeds 1-5000 [--models queue,lock] [--trace] [--library PATH]
 //
 // Runs the model-based tests of the client's recipes on a virtual clock.
 //
 //   --seeds A-B     these seeds; a single number N means 1-N (default 200)
-//   --models a,b    of queue, lock, semaphore, election, registry, view, update and stm (default: all)
+//   --models a,b    of queue, lock, semaphore, election, registry, view, update, stm and calls (default: all)
 //   --trace         prints every fault and every revision
-//   --library FILE  tests another build of the client, such as dist/client/index.js of an earlier release
+//   --library PATH  tests another build of the client: a built checkout, or its dist/client/index.js
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -24,9 +24,13 @@ const { values } = parseArgs({
   },
 });
 
+function entryOf(path) {
+  return statSync(path).isDirectory() ? resolve(path, "dist/client/index.js") : resolve(path);
+}
+
 const otherLibrary = {
   name: "other-library",
-  resolveId: (id) => (id === "#client" ? { id: resolve(values.library), external: true } : null),
+  resolveId: (id) => (id === "#client" ? { id: entryOf(values.library), external: true } : null),
 };
 
 // The tests replace the global timers, so they need a process of their own, and Node 20 cannot run

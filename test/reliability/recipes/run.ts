@@ -1,14 +1,20 @@
-// One run of one model from one seed. It has three phases: faults; recovery, in which the model must make
-// progress again; and shutdown, after which the model checks what is left in the store.
+// One run of one model from one seed. It has three phases: faults; recovery, in which a quorum is reachable
+// and the model must make progress within the bounds of setup.ts, although a member and some connections may
+// stay silent; and shutdown, after which the model checks what is left in the store.
 
 import { errorStack } from "#base";
-import { Client } from "#client";
-import { type Fate, type Faults, Network } from "./network.js";
+import { Client, type ClientConfig } from "#client";
+import { Cluster, type Condition, type Member } from "./cluster.js";
+import { type Fate, Network } from "./network.js";
 import { Process, Scheduler } from "./scheduler.js";
 import { Server } from "./server.js";
+import { type Bounds, boundsOf, optionsOf } from "./setup.js";
+import type { Wire } from "./wire.js";
 
 const FAULTS_MS = 10_000;
-const RECOVERY_MS_MAX = 200_000;
+/** The time for which a process pauses at most. */
+const PAUSE_MS_MAX = 4000;
+const CONDITIONS: readonly Condition[] = ["killed", "frozen", "powerless", "partitioned"];
 /** After its stop signal and its own grace period, a recipe must return within this time. */
 const SHUTDOWN_MS_MAX = 5000;
 /** Time for late requests to arrive and for leases to expire. */
@@ -21,6 +27,8 @@ export const TTL = 2;
 
 /** What a model checks after the faults. It checks everything else as it happens, with `Run.check`. */
 export interface Expectations {
+  /** How long the model's processes need by design to recover, once every call has ended. */
+  readonly ownMs: number;
   /** Describes what has not recovered yet. Returns undefined once everything has. */
   pending(): string | undefined;
   /** Called after all processes have stopped. */
@@ -42,9 +50,13 @@ interface Instance {
   shutDown(): void;
 }
 
-export class Run implements Faults {
+export class Run {
   readonly scheduler: Scheduler;
   readonly server: Server;
+  readonly cluster: Cluster;
+  readonly bounds: Bounds;
+  /** The open connections. */
+  readonly wires = new Set<Wire>();
   /** The first broken promise. */
   violation: string | undefined;
   /** How often each notable situation occurred. It shows that the checks had something to check. */
@@ -53,6 +65,11 @@ export class Run implements Faults {
   readonly extraFaults: (() => void)[] = [];
   private phase: "faults" | "recovery" | "shutdown" | "over" = "faults";
   private readonly instances = new Set<Instance>();
+  private readonly options: ClientConfig;
+  private readonly balancerLagMs: number;
+  private readonly boundedChecks: { readonly ms: number; readonly check: () => void }[] = [];
+  /** When the faults that have begun will be over. */
+  private faultsEndAt = 0;
   private readonly lossRate: number;
   private readonly latencyMsMax: number;
   private processes = 0;
@@ -63,6 +80,11 @@ export class Run implements Faults {
     this.server = new Server(this.scheduler);
     this.lossRate = this.scheduler.pick([0, 0.02, 0.1, 0.3]);
     this.latencyMsMax = this.scheduler.pick([2, 20, 150]);
+    this.balancerLagMs = this.scheduler.pick([0, 3000]);
+    this.cluster = new Cluster(this.scheduler, this.server, this.balancerLagMs, () => this.count("election"));
+    this.options = optionsOf(this.scheduler);
+    this.bounds = boundsOf(this.options);
+    this.scheduler.say(() => `options: ${JSON.stringify(this.options)}`);
   }
 
   get hasFaults(): boolean {
@@ -78,6 +100,11 @@ export class Run implements Faults {
   count(situation: string): void {
     this.counts.set(situation, (this.counts.get(situation) ?? 0) + 1);
     this.scheduler.say(() => situation);
+  }
+
+  /** Runs `check` when a quorum has been reachable for `ms` after the faults. */
+  afterQuorum(ms: number, check: () => void): void {
+    this.boundedChecks.push({ ms, check });
   }
 
   /**
@@ -99,11 +126,11 @@ export class Run implements Faults {
     process.onOver.push(() => {
       this.instances.delete(instance);
       for (const breakStream of process.streams) breakStream();
+      for (const wire of this.wires) if (wire.process === process) this.wires.delete(wire);
       scheduler.after(scheduler.duration(1000), undefined, () => this.supervise(role, main, graceMs));
     });
     scheduler.after(0, process, async () => {
-      const connector = new Network(scheduler, this.server, this, process);
-      const client = new Client({ endpoints: ["127.0.0.1:1"], connector });
+      const client = new Client({ ...this.options, connector: new Network(this, process) });
       try {
         await main({ client, process, stop: stop.signal });
         this.check(stop.signal.aborted, `a ${role} ended although nobody had stopped it`);
@@ -129,9 +156,7 @@ export class Run implements Faults {
       else this.pause(process);
       return scheduler.pick(["served", "request lost"]);
     }
-    const fate = scheduler.chance(0.03)
-      ? "unanswered"
-      : scheduler.pick<Fate>(["request lost", "response lost", "applied late"]);
+    const fate = scheduler.pick<Fate>(["request lost", "response lost", "applied late"]);
     this.count(fate);
     return fate;
   }
@@ -145,7 +170,7 @@ export class Run implements Faults {
     await this.scheduler.world.run(() => this.phase === "over" || this.violation !== undefined);
   }
 
-  private async direct({ pending, atEnd }: Expectations): Promise<void> {
+  private async direct({ ownMs, pending, atEnd }: Expectations): Promise<void> {
     const { scheduler, server } = this;
     // Each seed leaves out about half of the kinds of faults, so that the others come together more often.
     const faults = [...this.generalFaults(), ...this.extraFaults].filter(() => scheduler.chance(0.5));
@@ -155,10 +180,13 @@ export class Run implements Faults {
     }
     this.phase = "recovery";
     server.hasNoSpace = false;
-    await scheduler.sleep(Math.max(0, server.frozenUntil - scheduler.now) + SETTLE_MS);
-    const deadline = scheduler.now + RECOVERY_MS_MAX;
-    while (pending() !== undefined && scheduler.now < deadline) await scheduler.sleep(250);
-    this.check(pending() === undefined, `no recovery: ${pending()}`);
+    await this.reachQuorum();
+    const since = scheduler.now;
+    for (const { ms, check } of this.boundedChecks) scheduler.after(ms, undefined, check);
+    await scheduler.sleep(Math.max(SETTLE_MS, ...this.boundedChecks.map(({ ms }) => ms)));
+    const withinMs = this.bounds.callsMs + ownMs;
+    while (pending() !== undefined && scheduler.now < since + withinMs) await scheduler.sleep(250);
+    this.check(pending() === undefined, `no recovery within ${withinMs} ms: ${pending()}`);
     this.phase = "shutdown";
     for (const instance of this.instances) instance.shutDown();
     while (this.instances.size > 0) await scheduler.sleep(250);
@@ -167,8 +195,45 @@ export class Run implements Faults {
     this.phase = "over";
   }
 
+  /** Waits for the end of the faults. In half of the runs, one member then fails for good. */
+  private async reachQuorum(): Promise<void> {
+    const { scheduler, cluster } = this;
+    await scheduler.sleep(Math.max(0, this.faultsEndAt - scheduler.now) + 1);
+    if (scheduler.chance(0.5)) {
+      const condition = scheduler.pick(CONDITIONS);
+      this.count(`member ${condition} for good`);
+      cluster.set(scheduler.pick(cluster.members), condition);
+    }
+    while (cluster.leader === undefined) await scheduler.sleep(50);
+    if (this.options.endpoints.length === 1) await scheduler.sleep(this.balancerLagMs);
+    scheduler.say(() => "a quorum is reachable");
+  }
+
+  /** Returns the time at which a fault of this length ends. */
+  private lasting(ms: number): number {
+    this.faultsEndAt = Math.max(this.faultsEndAt, this.scheduler.now + ms);
+    return this.scheduler.now + ms;
+  }
+
+  private fail(members: readonly Member[], condition: Condition, ms: number): void {
+    const { scheduler, cluster } = this;
+    this.lasting(ms);
+    for (const member of members.filter((each) => each.condition === "healthy")) {
+      this.count(`member ${condition}`);
+      cluster.set(member, condition);
+      scheduler.after(ms, undefined, () => cluster.set(member, "healthy"));
+    }
+  }
+
   private generalFaults(): (() => void)[] {
-    const { scheduler, server } = this;
+    const { scheduler, server, cluster } = this;
+    const { members } = cluster;
+    const failOne = (member: Member): void => {
+      // A client that is refused by every endpoint at its start gives up, as the manual says.
+      const mayRefuse = members.every(({ condition }) => condition !== "killed");
+      const condition = scheduler.pick(mayRefuse ? CONDITIONS : CONDITIONS.slice(1));
+      this.fail([member], condition, 8000 * scheduler.random.float());
+    };
     const any = (): Instance => scheduler.pick([...this.instances]);
     const breakStreams = ({ streams }: Process): void => {
       for (const breakStream of streams) breakStream();
@@ -182,12 +247,20 @@ export class Run implements Faults {
       () => {
         this.count("partition");
         const { process } = any();
-        process.partitionedUntil = scheduler.now + scheduler.duration(5000);
-        breakStreams(process);
+        const ms = scheduler.duration(5000);
+        process.partitionedUntil = Math.max(process.partitionedUntil, this.lasting(ms));
+        scheduler.after(ms, undefined, () => cluster.notify());
       },
       () => {
-        this.count("cluster frozen");
-        server.frozenUntil = Math.max(server.frozenUntil, scheduler.now + scheduler.duration(10_000));
+        if (this.wires.size === 0) return;
+        this.count("connection silent");
+        scheduler.pick([...this.wires]).drop();
+      },
+      () => failOne(scheduler.pick(members)),
+      () => failOne(cluster.leader ?? members[0]),
+      () => {
+        this.count("quorum lost");
+        this.fail(members.slice(scheduler.pick([0, 1])), "frozen", scheduler.duration(14_000));
         if (scheduler.chance(0.5)) any().shutDown();
       },
     ];
@@ -197,8 +270,8 @@ export class Run implements Faults {
     const { scheduler } = this;
     if (process.busyUntil > scheduler.now) return;
     this.count("process paused");
-    const ms = 4000 * scheduler.random.float();
-    process.busyUntil = scheduler.now + ms;
+    const ms = PAUSE_MS_MAX * scheduler.random.float();
+    process.busyUntil = this.lasting(ms);
     process.pausedMs += ms;
   }
 

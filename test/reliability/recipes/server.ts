@@ -1,4 +1,4 @@
-// The cluster as a recipe sees it: the real MVCC store and watch hub, with leases, a request size limit and
+// The state that the members share: the real MVCC store and watch hub, with leases, a request size limit and
 // the NOSPACE alarm, but without Raft, disks or sockets. Models observe every revision through `onCommit`.
 
 import { fromBinary } from "@bufbuild/protobuf";
@@ -67,8 +67,8 @@ export class Server implements Leases {
   readonly data = new Map<string, Entry>();
   onCommit: (changes: readonly KeyChange[], revision: number) => void = () => {};
   hasNoSpace = false;
-  /** The cluster neither responds nor expires leases before this time. */
-  frozenUntil = 0;
+  /** Only a leader expires leases. */
+  hasLeader = true;
   private readonly store = new Store(new TestBackend(), { leases: this });
   private readonly hub: WatchHub;
   private readonly leases = new Map<LeaseId, Lease>();
@@ -111,6 +111,11 @@ export class Server implements Leases {
   /** Revokes a random lease, as an operator would. */
   revokeAny(): void {
     if (this.leases.size > 0) this.revoke(this.scheduler.pick([...this.leases.keys()]));
+  }
+
+  /** Gives every lease its full TTL again, as a new leader does. */
+  extendAll(): void {
+    for (const id of this.leases.keys()) this.extend(id);
   }
 
   /** Serves one unary call. */
@@ -204,9 +209,7 @@ export class Server implements Leases {
     if (lease === undefined) return 0;
     lease.cancelExpiry();
     lease.cancelExpiry = this.scheduler.after(lease.ttl * 1000, undefined, () => {
-      // A new leader gives every lease its full TTL again.
-      if (this.frozenUntil > this.scheduler.now) this.extend(id);
-      else this.revoke(id);
+      if (this.hasLeader) this.revoke(id);
     });
     return lease.ttl;
   }

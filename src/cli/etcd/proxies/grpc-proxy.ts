@@ -110,11 +110,15 @@ async function clientOf(flags: FlagValues, logger: Logger): Promise<ClientConfig
   const insecureSkipVerify = flags.bool("insecure-skip-tls-verify");
   const isSecure = insecureSkipVerify || Object.values(paths).some((path) => path !== "");
   const unlessZero = (ms: number): number | undefined => (ms > 0 ? ms : undefined);
+  const endpoints = await endpointsOf(flags, ca);
+  const autoSyncMs = unlessZero(flags.ms("endpoints-auto-sync-interval"));
   return {
-    endpoints: await endpointsOf(flags, ca),
+    endpoints,
     tls: isSecure ? { certificates, insecureSkipVerify } : undefined,
     dialTimeoutMs: CONNECT_MS,
-    autoSyncMs: unlessZero(flags.ms("endpoints-auto-sync-interval")),
+    autoSyncMs,
+    // As with etcd's proxy, only the keepalive flags end the connection to a sole endpoint.
+    silentAfterMs: endpoints.length === 1 && autoSyncMs === undefined ? 0 : undefined,
     keepaliveMs: keepaliveOfFlag(flags.ms("dial-keepalive-time")),
     keepaliveTimeoutMs: unlessZero(flags.ms("dial-keepalive-timeout")),
     maxSendBytes: unlessZero(flags.number("max-send-bytes")),

@@ -1,7 +1,7 @@
 // Locks, semaphores and elections. The model is the list of contenders' keys in the order of their creation:
 // only the first `holders` of them may hold, and only they may write.
 
-import { Election, EtcdError, op, type TxnOp, utf8Text } from "#client";
+import { Election, EtcdError, type Leadership, op, type TxnOp, utf8Text } from "#client";
 import { addNoSpaceFault, type Expectations, type Program, type Run, TTL } from "../run.js";
 import type { Process } from "../scheduler.js";
 
@@ -9,6 +9,8 @@ const NAME = "contest";
 const GUARDED = "guarded";
 /** The longest time for which a holder works. */
 const WORK_MS = 1500;
+/** The time for abandoned keys to expire, and for every contender to have its turn. */
+const TURNS_MS = 12_000;
 
 interface Held {
   readonly revision: number;
@@ -53,7 +55,7 @@ class Contest {
   async hold(
     { process, stop }: Program,
     held: Held,
-    write: (ops: TxnOp[]) => Promise<boolean>,
+    write: (ops: TxnOp[]) => Promise<boolean | undefined>,
   ): Promise<void> {
     const { run } = this;
     run.count("held");
@@ -62,7 +64,7 @@ class Contest {
     await run.scheduler.sleep(run.scheduler.duration(WORK_MS), stop);
     if (stop.aborted) return;
     const value = `${held.revision} ${++this.writes}`;
-    const hasWritten = await orUndefined(write([op.put(GUARDED, value)]));
+    const hasWritten = await write([op.put(GUARDED, value)]);
     if (hasWritten === undefined) return;
     run.count(`guarded write returned ${hasWritten}`);
     run.check(hasWritten === this.written.has(value), `a guarded write returned ${hasWritten} wrongly`);
@@ -109,7 +111,9 @@ function locks(run: Run, holders: number): Expectations {
           run.check(isSafe, "remainingMs promises a lock that is lost");
         };
         checkSafety();
-        await contest.hold(program, lock, (operations) => lock.whileHeld(operations, { signal }));
+        await contest.hold(program, lock, (operations) =>
+          orUndefined(lock.whileHeld(operations, { signal })),
+        );
         checkSafety();
         if (scheduler.chance(0.2)) throw bug;
       });
@@ -120,7 +124,7 @@ function locks(run: Run, holders: number): Expectations {
     }
   };
   for (let i = 0; i < holders + 2; i++) run.supervise("contender", contend);
-  return { pending: () => contest.pending(), atEnd: () => contest.atEnd() };
+  return { ownMs: TURNS_MS, pending: () => contest.pending(), atEnd: () => contest.atEnd() };
 }
 
 export function election(run: Run): Expectations {
@@ -133,17 +137,26 @@ export function election(run: Run): Expectations {
     const { client, process, stop: signal } = program;
     contest.join(process);
     while (!signal.aborted) {
-      await client.lead(
-        NAME,
-        process.name,
-        async (leadership) => {
-          const write = (operations: TxnOp[]) => leadership.whileLeader(operations, { signal });
-          await contest.hold(program, leadership, write);
-          // Terms are longer after the faults, so that the observers can catch up.
-          if (!run.hasFaults) await scheduler.sleep(1500, leadership.signal);
-        },
-        { ttl: TTL, signal },
-      );
+      const bug = new Error("the leader has a bug");
+      let hasThrown = false;
+      const work = async (leadership: Leadership): Promise<void> => {
+        run.check(!hasThrown, "an error of the application did not end the election");
+        // A retryable error is left to `lead`, which has to survive it.
+        const write = (operations: TxnOp[]): Promise<boolean | undefined> =>
+          leadership.whileLeader(operations, { signal }).catch((error: unknown) => {
+            if (!(error instanceof EtcdError) || error.retryable) throw error;
+            return undefined;
+          });
+        await contest.hold(program, leadership, write);
+        // Terms are longer after the faults, so that the observers can catch up.
+        if (!run.hasFaults) await scheduler.sleep(1500, leadership.signal);
+        hasThrown = !leadership.signal.aborted && scheduler.chance(0.1);
+        if (hasThrown) throw bug;
+      };
+      await client.lead(NAME, process.name, work, { ttl: TTL, signal }).catch((error: unknown) => {
+        run.check(!(error instanceof EtcdError && error.retryable), "an outage has ended the election");
+        if (error !== bug) throw error;
+      });
     }
   };
   const observe = async ({ client, process, stop: signal }: Program): Promise<void> => {
@@ -173,5 +186,5 @@ export function election(run: Run): Expectations {
     const isBehind = [...observed].some(([{ isOver }, token]) => !isOver && token !== leader);
     return isBehind ? "an observer does not see the leader" : undefined;
   };
-  return { pending: () => contest.pending() ?? lagging(), atEnd: () => contest.atEnd() };
+  return { ownMs: TURNS_MS, pending: () => contest.pending() ?? lagging(), atEnd: () => contest.atEnd() };
 }

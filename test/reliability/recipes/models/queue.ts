@@ -42,6 +42,8 @@ export function queue(run: Run): Expectations {
 }
 
 class QueueModel implements Expectations {
+  /** The workers have to run the backlog, with its retries and timeouts. */
+  readonly ownMs = 60_000;
   private readonly ledger: Ledger;
   private readonly retries: number;
   /** Which kinds of trouble this run has. */

@@ -1,5 +1,6 @@
 // The service registry and views. A registration must end up with its latest value for as long as its process
-// lives. A view must always show the store as it was at the view's revision, and catch up after the faults.
+// lives. A view must always show the store as it was at the view's revision, say that it is stale when it
+// falls behind, and catch up after the faults.
 
 import type { View } from "#client";
 import { addNoSpaceFault, type Expectations, type Program, type Run, TTL } from "../run.js";
@@ -7,6 +8,7 @@ import type { Process } from "../scheduler.js";
 import { orUndefined } from "./holders.js";
 
 const PREFIX = "services/";
+const SAMPLE_MS = 250;
 
 function describe(entries: Iterable<readonly [string, string]>): string {
   return JSON.stringify([...entries].sort());
@@ -21,6 +23,17 @@ function startViewers(run: Run, count: number): () => string | undefined {
   server.onCommit = (_changes, revision) => history.set(revision, state());
   const views = new Map<Process, { view: View<string>; replayed: Map<string, string> }>();
 
+  /** Time is counted in samples, so a pause of the process does not count. */
+  const checkHonesty = async (view: View<string>, stop: AbortSignal): Promise<void> => {
+    for (let samples = 0, shown = 0; !stop.aborted; await scheduler.sleep(SAMPLE_MS, stop)) {
+      if (view.stale) run.count("view stale");
+      const isMisleading = !view.stale && view.revision === shown && describe(view) !== state();
+      samples = isMisleading ? samples + 1 : 0;
+      shown = view.revision;
+      run.check(samples * SAMPLE_MS <= run.bounds.staleMs, "a view gets no updates, and is not stale");
+    }
+  };
+
   const follow = async ({ client, process, stop: signal }: Program): Promise<void> => {
     let isOpen = false;
     const hasBug = scheduler.chance(0.2);
@@ -32,6 +45,7 @@ function startViewers(run: Run, count: number): () => string | undefined {
     isOpen = true;
     const replayed = new Map(view);
     views.set(process, { view, replayed });
+    void checkHonesty(view, signal);
     let revision = view.revision;
     for await (const change of view.changes()) {
       run.count("change seen");
@@ -56,6 +70,10 @@ function startViewers(run: Run, count: number): () => string | undefined {
 export function view(run: Run): Expectations {
   const { server, scheduler } = run;
   const pending = startViewers(run, 2);
+  const { readsMs } = run.bounds;
+  // The last write comes when a member may just have failed for good.
+  run.afterQuorum(0, () => server.put(`${PREFIX}last`, "1"));
+  run.afterQuorum(readsMs, () => run.check(pending() === undefined, `${pending()} after ${readsMs} ms`));
   const write = (): void => {
     const key = PREFIX + scheduler.random.below(5);
     if (scheduler.chance(0.3)) server.delete(key);
@@ -64,7 +82,7 @@ export function view(run: Run): Expectations {
     if (run.hasFaults) scheduler.after(scheduler.duration(600), undefined, write);
   };
   write();
-  return { pending };
+  return { ownMs: 0, pending };
 }
 
 export function registry(run: Run): Expectations {
@@ -113,6 +131,8 @@ export function registry(run: Run): Expectations {
     return undefined;
   };
   return {
+    // A lease has to expire, or a retry has to wait for its backoff.
+    ownMs: 5000,
     pending: () => wrongKey() ?? laggingView(),
     atEnd: () => run.check(server.keysBelow(PREFIX).length === 0, "a registration is left behind"),
   };

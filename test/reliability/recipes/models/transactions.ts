@@ -57,7 +57,8 @@ function appends(run: Run, keysPerOperation: number, append: Append): Expectatio
     }
   };
   for (let i = 0; i < 3; i++) run.supervise("writer", write);
-  return { pending: () => (hasRecovered ? undefined : "no operation succeeds") };
+  // A writer sleeps for 4 s between its operations.
+  return { ownMs: 5000, pending: () => (hasRecovered ? undefined : "no operation succeeds") };
 }
 
 export function update(run: Run): Expectations {

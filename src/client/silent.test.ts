@@ -1,0 +1,255 @@
+// Tests when the client gives up on a connection (health.ts), and when it must not.
+
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { ErrNoLeader, messageBytes, rpcpb, StatusCode } from "#proto";
+import { Client } from "./client.js";
+import type { ClientConfig } from "./config.js";
+import type { EtcdError } from "./errors.js";
+import { DEAD_AFTER_MS, PING_AFTER_MS } from "./health.js";
+import { FakeStream } from "./testkit.js";
+import { CallFailure, type CallSettings, type Connection, type StreamObserver } from "./transport.js";
+
+/**
+ * - electing: responds to health checks, and holds all other calls, as during an election or a defragmentation.
+ * - slow: acknowledges only pings.
+ * - sending: is in the middle of a large response.
+ */
+type Behavior = "healthy" | "leaderless" | "electing" | "slow" | "sending" | "silent";
+
+class FakeConnection implements Connection {
+  readonly streams: FakeStream[] = [];
+  readonly pings: number[] = [];
+  private received = 0;
+  private held: { resolve(response: Uint8Array): void; reject(failure: CallFailure): void }[] = [];
+
+  constructor(
+    readonly port: number,
+    public behavior: Behavior,
+  ) {}
+
+  get receivedAt(): number {
+    return this.behavior === "sending" ? performance.now() : this.received;
+  }
+
+  async unary(path: string, _request: Uint8Array, { metadata }: CallSettings): Promise<Uint8Array> {
+    const { behavior } = this;
+    if (behavior === "leaderless" && metadata["hasleader"] === "true")
+      throw new CallFailure(ErrNoLeader.code, ErrNoLeader.message);
+    const checksHealth = path.endsWith("/Check") && (behavior === "electing" || behavior === "leaderless");
+    if (behavior !== "healthy" && !checksHealth)
+      return new Promise((resolve, reject) => this.held.push({ resolve, reject }));
+    this.received++;
+    return new Uint8Array(0);
+  }
+
+  async stream(_path: string, settings: CallSettings, observer: StreamObserver): Promise<FakeStream> {
+    this.streams.push(new FakeStream(this.port, settings, observer));
+    return this.streams.at(-1)!;
+  }
+
+  ping(): void {
+    this.pings.push(performance.now());
+    if (this.behavior !== "silent") this.received++;
+  }
+
+  recover(): void {
+    this.behavior = "healthy";
+    for (const { resolve } of this.held.splice(0)) resolve(new Uint8Array(0));
+  }
+
+  destroy(reason: string): void {
+    for (const { reject } of this.held.splice(0)) reject(new CallFailure(StatusCode.Unavailable, reason));
+  }
+
+  close(): void {
+    this.destroy("closed");
+  }
+}
+
+const SILENT_AFTER_MS = 2000;
+let connections: FakeConnection[];
+let behaviorOfNew: Behavior;
+let client: Client;
+
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"] });
+  connections = [];
+  behaviorOfNew = "healthy";
+});
+
+afterEach(() => {
+  client.close();
+  vi.useRealTimers();
+});
+
+async function start(ports: number[], options: Partial<ClientConfig> = {}): Promise<void> {
+  client = new Client({
+    endpoints: ports.map((port) => `127.0.0.1:${port}`),
+    connector: {
+      async connect(target) {
+        connections.push(new FakeConnection(target.kind === "tcp" ? target.port : 0, behaviorOfNew));
+        return connections.at(-1)!;
+      },
+    },
+    ...options,
+  });
+  await client.kv.get("a");
+  await vi.advanceTimersByTimeAsync(1000);
+}
+
+function setAll(behavior: Behavior): void {
+  behaviorOfNew = behavior;
+  for (const connection of connections) connection.behavior = behavior;
+}
+
+/** The result of a call and its duration, once it has ended. */
+function outcomeOf(call: Promise<unknown>): { code?: StatusCode; ms?: number } {
+  const outcome = {};
+  const began = performance.now();
+  const end = (code: StatusCode): unknown => Object.assign(outcome, { code, ms: performance.now() - began });
+  call.then(
+    () => end(StatusCode.OK),
+    (error: EtcdError) => end(error.code),
+  );
+  return outcome;
+}
+
+describe.each([[[1]], [[1, 2, 3]]])("a write with the endpoints %j", (ports) => {
+  const failed = (ms: number) => ({ code: StatusCode.Unavailable, ms });
+
+  test.each<[Behavior, Partial<ClientConfig>, object]>([
+    ["silent", {}, failed(DEAD_AFTER_MS)],
+    ["silent", { silentAfterMs: 4000 }, failed(20_000)],
+    ["silent", { silentAfterMs: 0 }, {}],
+    ["silent", { keepaliveMs: 0 }, {}],
+    ["silent", { keepaliveTimeoutMs: 60_000 }, {}],
+    ["electing", {}, {}],
+    ["slow", {}, {}],
+    ["sending", {}, {}],
+  ])("to a member that is %s, with %j, has the outcome %j", async (behavior, options, expected) => {
+    await start(ports, options);
+    setAll(behavior);
+    const write = outcomeOf(client.kv.put("a", "b"));
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(write).toEqual(expected);
+  });
+
+  test("survives a blocked event loop of the client", async () => {
+    await start(ports);
+    setAll("silent");
+    const write = outcomeOf(client.kv.put("a", "b"));
+    const now = performance.now.bind(performance);
+    const clock = vi.spyOn(performance, "now").mockImplementation(() => now() + 60_000);
+    await vi.advanceTimersByTimeAsync(500);
+    for (const connection of connections) connection.recover();
+    await vi.advanceTimersByTimeAsync(0);
+    clock.mockRestore();
+    expect(write.code).toBe(StatusCode.OK);
+  });
+});
+
+describe("with one address", () => {
+  test.each<[Behavior, boolean]>([
+    ["silent", true],
+    ["slow", true],
+    ["leaderless", true],
+    ["sending", false],
+  ])("a read on a connection that is %s moves to a new one: %s", async (behavior, moves) => {
+    await start([1]);
+    connections[0].behavior = behavior;
+    const read = outcomeOf(client.kv.get("a"));
+    await vi.advanceTimersByTimeAsync(SILENT_AFTER_MS + 300);
+    expect({ code: read.code, connections: connections.length }).toEqual(
+      moves ? { code: StatusCode.OK, connections: 2 } : { code: undefined, connections: 1 },
+    );
+  });
+
+  test.each([
+    { recovers: true, code: StatusCode.OK },
+    { recovers: false, code: StatusCode.Unavailable },
+  ])("a write stays on the replaced connection, which recovers: $recovers", async ({ recovers, code }) => {
+    await start([1]);
+    connections[0].behavior = "silent";
+    const write = outcomeOf(client.kv.put("a", "b"));
+    await vi.advanceTimersByTimeAsync(DEAD_AFTER_MS - 1000);
+    expect({ write, connections: connections.length }).toEqual({ write: {}, connections: 2 });
+    if (recovers) connections[0].recover();
+    await vi.advanceTimersByTimeAsync(1000);
+    expect(write.code).toBe(code);
+  });
+
+  test("a watch is not served while its member is slow, but stays if no other connection is better", async () => {
+    await start([1]);
+    const watcher = client.watch.create("a");
+    await vi.advanceTimersByTimeAsync(0);
+    const [stream] = connections[0].streams;
+    stream.respond({ created: true, watchId: 0n, header: { revision: 10n } });
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect({ isServed: watcher.isServed, pings: connections[0].pings }).toEqual({
+      isServed: true,
+      pings: [],
+    });
+    setAll("slow");
+    await vi.advanceTimersByTimeAsync(SILENT_AFTER_MS);
+    expect(watcher.isServed).toBe(false);
+    await vi.advanceTimersByTimeAsync(20_000);
+    const { pings } = connections[0];
+    expect(pings).toHaveLength(3);
+    expect(Math.min(pings[1] - pings[0], pings[2] - pings[1])).toBeGreaterThanOrEqual(PING_AFTER_MS);
+    expect(connections.length).toBeLessThanOrEqual(2 + 20_000 / SILENT_AFTER_MS);
+    connections[0].recover();
+    await vi.advanceTimersByTimeAsync(0);
+    expect({ isServed: watcher.isServed, canceled: stream.canceled }).toEqual({
+      isServed: true,
+      canceled: false,
+    });
+  });
+});
+
+describe("a renewal", () => {
+  /** Keeps a lease of 3 s alive. Returns the connection of its stream, and then the others. */
+  async function keepLease(ports: number[]): Promise<FakeConnection[]> {
+    await start(ports);
+    client.lease.keepAlive(7n);
+    await vi.advanceTimersByTimeAsync(0);
+    const sorted = [...connections].sort((a, b) => b.streams.length - a.streams.length);
+    sorted[0].streams[0].observer.onMessage(
+      messageBytes(rpcpb.LeaseKeepAliveResponseSchema, { ID: 7n, TTL: 3n }),
+    );
+    return sorted;
+  }
+
+  const renewals = ({ streams }: FakeConnection): number =>
+    streams.filter(({ canceled }) => !canceled).length;
+
+  test.each([1, 2])("waits for an election, and then avoids the frozen leader %d", async (index) => {
+    const members = await keepLease([1, 2, 3]);
+    const [own, leader, other] = [members[0], members[index], members[3 - index]];
+    setAll("electing");
+    leader.behavior = "silent";
+    await vi.advanceTimersByTimeAsync(2300);
+    expect([own, leader, other].map(({ streams }) => streams.length)).toEqual([1, 0, 0]);
+    other.recover();
+    await vi.advanceTimersByTimeAsync(0);
+    expect([own, leader, other].map(renewals)).toEqual([0, 0, 1]);
+  });
+
+  test.each([1, 2])("whose stream fails avoids the frozen member %d", async (index) => {
+    const members = await keepLease([1, 2, 3]);
+    members[index].behavior = "silent";
+    members[0].behavior = "leaderless";
+    members[0].streams[0].observer.onEnd(new CallFailure(ErrNoLeader.code, ErrNoLeader.message));
+    await vi.advanceTimersByTimeAsync(500);
+    expect([members[index], members[3 - index]].map(renewals)).toEqual([0, 1]);
+  });
+
+  test("is sent again to the only member after an election, which may have lost it", async () => {
+    const [only] = await keepLease([1]);
+    setAll("electing");
+    await vi.advanceTimersByTimeAsync(2300);
+    only.recover();
+    await vi.advanceTimersByTimeAsync(0);
+    expect(only.streams.map(({ canceled }) => canceled)).toEqual([true, false]);
+    expect(only.streams[1].messages).toHaveLength(1);
+  });
+});
