@@ -6,7 +6,7 @@
 // The balancer also owns the health timer. At each tick it applies the verdict of health.ts to every link, and
 // it moves calls and streams only to a connection that has just passed a probe.
 
-import { type Backoff, backoffMs, errorText, listenForAbort } from "#base";
+import { type Backoff, backoffMs, errorText, listenForAbort, type Timer } from "#base";
 import { StatusCode } from "#proto";
 import type { ResolvedConfig } from "./config.js";
 import { parseEndpoint } from "./endpoint.js";
@@ -15,10 +15,14 @@ import { isSlow } from "./failure-kinds.js";
 import { type Alternatives, TICKS_PER_TIMEOUT, tickMsOf } from "./health.js";
 import { Link, type LinkOwner } from "./link.js";
 import { StatusBoard } from "./status.js";
-import { CallFailure, type Target } from "./transport.js";
+import { CallFailure, type Connector, type Target } from "./transport.js";
 import { timerMs } from "./within.js";
 
 const REDIALING: Backoff = { firstMs: 50, maxMs: 3000, growth: 1.6 };
+const GLOBAL_BACKGROUND_TIMERS: NonNullable<Connector["timers"]> = {
+  setTimer: (ms, callback) => setTimeout(callback, ms).unref(),
+  clearTimer: (timer) => clearTimeout(timer as NodeJS.Timeout),
+};
 const NOT_NEEDED = "the connection is not needed";
 
 class Endpoint {
@@ -72,7 +76,7 @@ export class Balancer implements LinkOwner {
   /** Whether any endpoint has ever been ready, which shows that the client is configured correctly. */
   private wasReached = false;
   /** The health timer. It runs only while there is a link to monitor or to probe. */
-  private healthTimer: NodeJS.Timeout | undefined;
+  private healthTimer: Timer | undefined;
 
   /** @param metadata returns the gRPC metadata for probes */
   constructor(
@@ -185,7 +189,7 @@ export class Balancer implements LinkOwner {
 
   close(): void {
     this.isClosed = true;
-    this.stopHealthTimer();
+    if (this.healthTimer !== undefined) this.timers.clearTimer(this.healthTimer);
     this.status.end();
     const failure = new CallFailure(StatusCode.Canceled, "the client was closed");
     for (const endpoint of [...this.endpoints, ...this.extra.values()]) {
@@ -258,12 +262,17 @@ export class Balancer implements LinkOwner {
     return [...inUse, ...this.draining];
   }
 
+  private get timers(): NonNullable<Connector["timers"]> {
+    return this.config.connector.timers ?? GLOBAL_BACKGROUND_TIMERS;
+  }
+
   private startHealthTimer(): void {
     if (this.healthTimer !== undefined || this.isClosed) return;
-    this.healthTimer = setInterval(() => this.tick(), tickMsOf(this.config)).unref();
+    this.healthTimer = this.timers.setTimer(tickMsOf(this.config), () => this.tick());
   }
 
   private tick(): void {
+    this.healthTimer = undefined;
     const { links } = this;
     for (const link of links) link.tick();
     const verdicts = links.map((link) => ({ link, ...link.verdict(this.alternativesTo(link)) }));
@@ -276,7 +285,7 @@ export class Balancer implements LinkOwner {
       if (closes) link.abandon();
       else if (pings) link.ping();
     }
-    if (!links.some((link) => link.isBusy || link.isAvoided || link.isDoubted)) this.stopHealthTimer();
+    if (links.some((link) => link.isBusy || link.isAvoided || link.isDoubted)) this.startHealthTimer();
   }
 
   private alternativesTo(link: Link): Alternatives {
@@ -319,11 +328,6 @@ export class Balancer implements LinkOwner {
 
   private wake({ name }: Endpoint): void {
     for (const waiter of this.waiters) if ((waiter.endpoint ?? name) === name) waiter.ready();
-  }
-
-  private stopHealthTimer(): void {
-    clearInterval(this.healthTimer);
-    this.healthTimer = undefined;
   }
 
   private candidates(name: string | undefined): Endpoint[] {

@@ -1,7 +1,7 @@
 // Tests the client over real connections of the rpc module.
 
 import { createServer, type Socket } from "node:net";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { RpcListener, RpcServer, type ServerCall } from "#rpc";
 import { Client } from "./client.js";
 
@@ -75,4 +75,26 @@ test("a watch whose connection is lost before it starts is served by the next co
   client.close();
   server.close();
   await listener.close();
+});
+
+test("an application's fake timers do not make a connection look silent", async () => {
+  const server = new RpcServer();
+  const put = new Promise<ServerCall>((resolve) =>
+    server.register("etcdserverpb.KV", "Put", "unary", resolve),
+  );
+  const listener = new RpcListener({ rpc: server });
+  await listener.listen({ host: "127.0.0.1", port: 0 });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"] });
+  const client = new Client({ endpoints: [`127.0.0.1:${listener.port}`] });
+  onTestFinished(async () => {
+    client.close();
+    vi.useRealTimers();
+    server.close();
+    await listener.close();
+  });
+  const write = client.kv.put("a", "b");
+  const call = await put;
+  vi.runAllTimers();
+  call.reply(new Uint8Array(0));
+  await expect(write).resolves.toHaveProperty("header");
 });

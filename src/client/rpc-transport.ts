@@ -30,7 +30,7 @@ import {
  * @param openSocket replaces node:net and node:tls, for an in-process transport
  */
 export function rpcConnector(openSocket?: () => Socket): Connector {
-  return { connect: (target, settings) => connect(target, settings, openSocket) };
+  return { connect: (target, settings) => connect(target, settings, openSocket), timers: BACKGROUND_CLOCK };
 }
 
 async function connect(target: Target, settings: ConnectSettings, openSocket: (() => Socket) | undefined) {

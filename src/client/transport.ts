@@ -6,6 +6,7 @@
 // established, so a request that fails before then cannot have reached a server. caller.ts relies on this to
 // retry writes safely.
 
+import type { Clock } from "#base";
 import type { StatusCode } from "#proto";
 
 /** The address of an endpoint, and whether it uses TLS. */
@@ -162,4 +163,9 @@ export interface Connector {
    * cause.
    */
   connect(target: Target, settings: ConnectSettings): Promise<Connection>;
+  /**
+   * The timers of the client's health checks, which must not keep the process alive. A real transport supplies
+   * real ones, or an application's fake timers would make its connections look silent. Default: the global ones.
+   */
+  readonly timers?: Pick<Clock, "clearTimer" | "setTimer">;
 }
