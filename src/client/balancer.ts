@@ -6,16 +6,17 @@
 // The balancer also owns the health timer. At each tick it applies the verdict of health.ts to every link, and
 // it moves calls and streams only to a connection that has just passed a probe.
 
-import { type Backoff, backoffMs, errorText, listenForAbort, type Timer } from "#base";
+import { type Backoff, backoffMs, listenForAbort, type Timer } from "#base";
 import { StatusCode } from "#proto";
 import type { ResolvedConfig } from "./config.js";
 import { parseEndpoint } from "./endpoint.js";
+import { checkReadable, describeFailures, Endpoint, targetOf, whyWaiting } from "./endpoint-state.js";
 import { canceled, deadlineExceeded, UnreachableError } from "./errors.js";
 import { isSlow } from "./failure-kinds.js";
 import { type Alternatives, TICKS_PER_TIMEOUT, tickMsOf } from "./health.js";
 import { Link, type LinkOwner } from "./link.js";
 import { StatusBoard } from "./status.js";
-import { CallFailure, type Connector, type Target } from "./transport.js";
+import { CallFailure, type Connector } from "./transport.js";
 import { timerMs } from "./within.js";
 
 const REDIALING: Backoff = { firstMs: 50, maxMs: 3000, growth: 1.6 };
@@ -23,27 +24,6 @@ const GLOBAL_BACKGROUND_TIMERS: NonNullable<Connector["timers"]> = {
   setTimer: (ms, callback) => setTimeout(callback, ms).unref(),
   clearTimer: (timer) => clearTimeout(timer as NodeJS.Timeout),
 };
-const NOT_NEEDED = "the connection is not needed";
-
-class Endpoint {
-  link: Link | undefined;
-  /** A second connection, which replaces a stuck `link` if it passes a probe. */
-  spare: Link | undefined;
-  /** The ticks since `spare` was dialed or has connected. */
-  spareTicks = 0;
-  redials = 0;
-  timer: NodeJS.Timeout | undefined;
-  /** Why the endpoint is unusable. Undefined if it is usable or has not been tried yet. */
-  failure: CallFailure | undefined;
-
-  constructor(readonly name: string) {}
-
-  dropSpare(): void {
-    const { spare } = this;
-    this.spare = undefined;
-    spare?.close(new CallFailure(StatusCode.Canceled, NOT_NEEDED));
-  }
-}
 
 /** What a call requires of its connection. */
 export interface PickCriteria {
@@ -425,33 +405,4 @@ export class Balancer implements LinkOwner {
     // Waiting callers have their own timers, and an idle client must not keep the process alive.
     endpoint.timer.unref();
   }
-}
-
-function describeFailures(endpoints: readonly Endpoint[]): string {
-  const causes = endpoints.map(({ name, failure }) => `${name}: ${failure?.reason ?? "no answer"}`);
-  const isReached = endpoints.some(({ link }) => link?.state === "unable");
-  return `etcdclient: ${isReached ? "no endpoint can serve" : "cannot reach"} ${causes.join("; ")}`;
-}
-
-/** Describes why a call had to wait, if any endpoint has a recorded failure. */
-function whyWaiting(endpoints: readonly Endpoint[]): string | undefined {
-  return endpoints.some(({ failure }) => failure !== undefined) ? describeFailures(endpoints) : undefined;
-}
-
-/** Parses an endpoint, and returns a permanent failure if it is malformed. */
-function targetOf(name: string, tls: boolean): Target | CallFailure {
-  try {
-    return parseEndpoint(name, tls);
-  } catch (error) {
-    const text = errorText(error);
-    return new CallFailure(StatusCode.Unavailable, text, true, text, true);
-  }
-}
-
-/**
- * A malformed endpoint is treated like a member that is down.
- * @throws Error if all endpoints are malformed
- */
-function checkReadable(names: readonly string[]): void {
-  if (names.every((name) => targetOf(name, false) instanceof CallFailure)) parseEndpoint(names[0]);
 }
