@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Builds the package if anything has changed since the last build: it compiles src into dist, and then runs
-// bundle.mjs and commonjs.mjs.
+// bundle.mjs and library.mjs.
 //
 // usage: scripts/build.mjs [--precompile] [--prepare] [--publish] [--reference]
 //
@@ -89,7 +89,7 @@ if (timeOf(built) <= newestInput() || readFileSync(built, "utf8") !== name) {
   writeName(name);
   writeShellModules(join(root, "src"), dist);
   run("scripts/bundle.mjs");
-  run("scripts/commonjs.mjs");
+  run("scripts/library.mjs");
   writeFileSync(built, name);
 }
 if (isPrecompiled && timeOf(precompiled) < timeOf(built)) {

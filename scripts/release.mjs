@@ -9,6 +9,7 @@
 //   etcd-VERSION-linux.oci.tar      one container image for all Linux architectures
 //   etcd-VERSION-SYSTEM.oci.tar     the same image for one architecture, named etcd-ts:VERSION-COMMIT
 //   etcd-ts-VERSION.tgz             the npm package
+//   etcd-ts-client-VERSION.tgz      the npm package with only the client
 //   BUILDINFO                       the versions of this machine's tools and libraries
 //   SHA256SUMS                      the checksums of all files
 //
@@ -28,6 +29,7 @@ import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { rolldown } from "rolldown";
 import { buildInfo } from "./release/build-info.mjs";
+import { packClient } from "./release/client-package.mjs";
 import { writeDebian } from "./release/debian.mjs";
 import { copyFromCheckout, copyGuide } from "./release/guide.mjs";
 import { imageName, writeImage } from "./release/image.mjs";
@@ -40,7 +42,7 @@ import { zipFolder } from "./release/zip.mjs";
 
 /** Excludes Node's own package, the files that only library users need, and binaries for other systems. */
 const LEFT_OUT =
-  /^node_modules\/(?:node-|\.)|\.d\.[cm]?ts$|\.map$|\/musl_|^node_modules\/etcd-ts\/(?:dist\/cjs|docs|contrib|examples|src|tools)\//;
+  /^node_modules\/(?:node-|\.)|\.d\.[cm]?ts$|\.map$|\/musl_|^node_modules\/etcd-ts\/(?:dist\/(?:cjs|esm)|docs|contrib|examples|src|tools)\//;
 
 const root = resolve(import.meta.dirname, "..");
 const out = join(root, "release");
@@ -213,6 +215,7 @@ fs.rmSync(out, { recursive: true, force: true });
 fs.mkdirSync(out);
 try {
   const packed = packForNpm();
+  await packClient(join(work, "client"), out, date);
   for (const system of systems) await release(packed, system);
   const imagePath = (system) => join(out, `etcd-${number}-${system}.oci.tar`);
   if (imageContents.length > 0)

@@ -9,7 +9,7 @@ export const PACKAGING = [
   "package",
   "scripts/build.mjs",
   "scripts/bundle.mjs",
-  "scripts/commonjs.mjs",
+  "scripts/library.mjs",
   "scripts/precompile.mjs",
   "scripts/release",
 ];

@@ -1,8 +1,7 @@
 // Fetches the plain HTTP pages that a member serves on its client port, such as /metrics, with the client's
 // TLS options. The result also has the member's clock and certificate expiry, which `etcdctl doctor` checks.
 
-import { get as getPlain, type IncomingMessage } from "node:http";
-import { get as getSecure } from "node:https";
+import type { IncomingMessage } from "node:http";
 import type { TLSSocket } from "node:tls";
 import { ADDRESSES, dialTls, observeLiveness } from "#rpc";
 import { parseEndpoint } from "./endpoint.js";
@@ -41,9 +40,10 @@ export function fetchPage(
   return new Promise((resolve, reject) => {
     const dial = () =>
       dialTls({ ...(isUnix ? { path: target.path } : address), ...connectionOptions(target, tls) });
+    // Importing node:http loads Node's `fetch`, which takes half as long as loading the whole client.
     const request = target.tls
-      ? getSecure({ ...options, createConnection: dial })
-      : getPlain({ ...options, agent: false });
+      ? process.getBuiltinModule("node:https").get({ ...options, createConnection: dial })
+      : process.getBuiltinModule("node:http").get({ ...options, agent: false });
     const livenessAfter = observeLiveness(request);
     const fail = (error: Error): void => reject(Object.assign(error, { liveness: livenessAfter(error) }));
     const expire = (): void => {

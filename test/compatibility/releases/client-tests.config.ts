@@ -19,9 +19,9 @@ import { clientTestsOf, RELEASES } from "./excluded-tests.js";
 import { repairTests } from "./repaired-tests.js";
 
 const PUBLIC_MODULES: Readonly<Record<string, string>> = {
-  "#client": "dist/client/index.js",
-  "#embed": "dist/embed/index.js",
-  "#proto": "dist/proto/public.js",
+  "#client": "dist/esm/client.js",
+  "#embed": "dist/esm/embed.js",
+  "#proto": "dist/esm/proto.js",
 };
 
 const unpacked = mkdtempSync(join(tmpdir(), "released-tests-"));

@@ -70,9 +70,11 @@ function checkSums() {
 }
 
 function checkNpmPackage() {
-  const read = (path) => run("tar", "-xzOf", fileOf(/^etcd-ts-.*\.tgz$/), `package/${path}`);
+  const read = (path) => run("tar", "-xzOf", fileOf(/^etcd-ts-\d.*\.tgz$/), `package/${path}`);
   check("the npm package: the API reference", read("docs/api/etcd-ts.md").includes("callTimeoutMs"));
   check("the npm package: no install script", JSON.parse(read("package.json")).scripts === undefined);
+  const client = JSON.parse(run("tar", "-xzOf", fileOf(/^etcd-ts-client-.*\.tgz$/), "package/package.json"));
+  check("the client package: the same version", client.version === JSON.parse(read("package.json")).version);
 }
 
 /** Unpacks the archive for a system. @returns the name of its folder */
