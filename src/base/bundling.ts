@@ -8,11 +8,25 @@ export const LEAVE_EXTERNAL =
 
 /**
  * Returns true if an application has bundled this package. Our own bundles do not count, because they keep the
- * URL of each module (scripts/own-url.mjs). In dist/cjs, this module is a file of its own
- * (scripts/commonjs.mjs).
+ * URL of each module (scripts/own-url.mjs). In dist/esm and dist/cjs, this module is a file of its
+ * own (scripts/library.mjs).
  */
 export function isBundled(): boolean {
   // In a CommonJS bundle, `import.meta` is an empty object.
   const url: string | undefined = import.meta.url;
-  return url?.includes("/base/bundling.") !== true;
+  // Webpack and Turbopack keep the URL of the module's source.
+  const isRewritten =
+    typeof __webpack_require__ !== "undefined" || typeof __turbopack_context__ !== "undefined";
+  return isRewritten || url?.includes("/base/bundling.") !== true;
+}
+
+declare const __webpack_require__: unknown;
+declare const __turbopack_context__: unknown;
+
+/**
+ * Returns the `require` of a module, for the packages that it loads on first use. Bundlers follow a direct call
+ * of `createRequire`, and then fail on native addons and on optional packages that are not installed.
+ */
+export function requireOf(moduleUrl: string): NodeJS.Require {
+  return process.getBuiltinModule("node:module").createRequire(moduleUrl);
 }

@@ -30,11 +30,18 @@ export function processMetrics(): MetricRows {
       ...gauges,
     ],
     counters: [
-      ["nodejs_eventloop_active_seconds_total", "Time in which the event loop was not idle.", () => performance.eventLoopUtilization().active / 1000],
+      ...eventLoopCounters(),
       ["process_cpu_seconds_total", "Total user and system CPU time spent in seconds.", cpuSeconds],
       ...counters,
     ],
   };
+}
+
+/** Bun and Deno do not measure their event loops. */
+function eventLoopCounters(): NonNullable<MetricRows["counters"]> {
+  if (typeof performance.eventLoopUtilization !== "function") return [];
+  const seconds = (): number => performance.eventLoopUtilization().active / 1000;
+  return [["nodejs_eventloop_active_seconds_total", "Time in which the event loop was not idle.", seconds]];
 }
 
 function linuxMetrics(): MetricRows {

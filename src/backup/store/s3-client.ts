@@ -8,8 +8,16 @@
 // after a failure takes the next that differs only in what may have caused it. Every change of the way is logged.
 
 import { readFile } from "node:fs/promises";
-import { createRequire } from "node:module";
-import { backoffMs, type Clock, errorCode, errorText, isBundled, LEAVE_EXTERNAL, unlessAborted } from "#base";
+import {
+  backoffMs,
+  type Clock,
+  errorCode,
+  errorText,
+  isBundled,
+  LEAVE_EXTERNAL,
+  requireOf,
+  unlessAborted,
+} from "#base";
 import { SILENCE_MS } from "./deadlines.js";
 import { S3Connections } from "./s3-connections.js";
 import {
@@ -252,8 +260,8 @@ export class ReloadingClient implements S3Client {
 /** @param from the module from which the package is resolved */
 export function loadLibrary(from: string = import.meta.url): S3Library {
   try {
-    const path = createRequire(from).resolve("@aws-sdk/client-s3");
-    const require = createRequire(path);
+    const path = requireOf(from).resolve("@aws-sdk/client-s3");
+    const require = requireOf(path);
     return { ...(require(path) as S3Library), parseKnownFiles: profileReader(require), readFile };
   } catch (error) {
     if (isBundled())

@@ -7,9 +7,8 @@
 // cluster restart. Running bcrypt for each would take longer than their leases last.
 
 import { createHmac, randomBytes } from "node:crypto";
-import { createRequire } from "node:module";
 import { availableParallelism } from "node:os";
-import { isBundled, type Secret } from "#base";
+import { isBundled, requireOf, type Secret } from "#base";
 import { type Account, Gate, QUANTUM, type Work } from "#fairness";
 import { ErrBcryptNotBundled, ErrNoBcrypt, ErrPasswordTooLong, type RpcError } from "#proto";
 
@@ -60,7 +59,7 @@ type Bcrypt = typeof import("@node-rs/bcrypt");
  */
 function loadBcrypt(): Bcrypt | undefined {
   try {
-    return createRequire(import.meta.url)("@node-rs/bcrypt") as Bcrypt;
+    return requireOf(import.meta.url)("@node-rs/bcrypt") as Bcrypt;
   } catch {
     return undefined;
   }

@@ -12,10 +12,9 @@ import {
   type Server,
   request as sendRequest,
 } from "node:http";
-import { createRequire } from "node:module";
 import type { Duplex } from "node:stream";
 import type { WebSocket, WebSocketServer } from "ws";
-import { errorCode, isBundled, LEAVE_EXTERNAL } from "#base";
+import { errorCode, isBundled, LEAVE_EXTERNAL, requireOf } from "#base";
 import { tiedPair } from "#rpc";
 
 const PATHS = /^\/v3(beta)?\//;
@@ -66,7 +65,7 @@ export function onUpgrade(server: Server, request: IncomingMessage, socket: Dupl
 
 function createSockets(): WebSocketServer {
   // An import would make bundlers include ws, which fails to load in a bundle that is an ES module.
-  const ws = createRequire(import.meta.url)("ws") as typeof import("ws");
+  const ws = requireOf(import.meta.url)("ws") as typeof import("ws");
   return new ws.WebSocketServer({ noServer: true, clientTracking: false, maxPayload: MESSAGE_BYTES_MAX });
 }
 

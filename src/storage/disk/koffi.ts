@@ -1,7 +1,7 @@
 // Loads the optional package koffi, a foreign function interface. It is used to call functions of the C
 // library that Node does not expose, such as flock, fallocate and mlock.
 
-import { createRequire } from "node:module";
+import { requireOf } from "#base";
 
 interface NativeFunction {
   (...args: number[]): number;
@@ -18,5 +18,5 @@ export interface Koffi {
 
 /** @throws Error if the package is not installed, or has no binary for this system */
 export function loadKoffi(): Koffi {
-  return createRequire(import.meta.url)("koffi") as Koffi;
+  return requireOf(import.meta.url)("koffi") as Koffi;
 }

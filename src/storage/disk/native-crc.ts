@@ -1,9 +1,8 @@
 // Computes checksums of long inputs with the CPU's CRC instructions, through the package @node-rs/crc32.
 // That is faster than our CRC-32C in JavaScript and than Node's CRC-32; see docs/development/mechanisms.md.
 
-import { createRequire } from "node:module";
 import { crc32 as zlibCrc32 } from "node:zlib";
-import { type LongSum, sumLongInputBy } from "#base";
+import { type LongSum, requireOf, sumLongInputBy } from "#base";
 
 /** For shorter inputs, the native call costs as much as it saves. */
 const LONG_BYTES = 8 * 1024;
@@ -37,7 +36,7 @@ export function crc32(bytes: Uint8Array): number {
 /** The native binary is an optional package. Without it, the slower implementations are used. */
 function load(): Package {
   try {
-    loaded ??= createRequire(import.meta.url)("@node-rs/crc32") as Package;
+    loaded ??= requireOf(import.meta.url)("@node-rs/crc32") as Package;
   } catch {
     loaded = {};
   }
