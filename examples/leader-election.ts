@@ -8,8 +8,7 @@ import { Client, type Leadership, op } from "etcd-ts";
 
 const name = process.argv[2] ?? "host-1";
 const client = new Client({ endpoints: (process.env["ETCD"] ?? "127.0.0.1:2379").split(",") });
-const stop = new AbortController();
-process.once("SIGTERM", () => stop.abort());
+process.once("SIGTERM", () => client.shutdown());
 
 async function schedule(leadership: Leadership): Promise<void> {
   console.log(`${leadership.revision} ${name} leads`);
@@ -20,5 +19,5 @@ async function schedule(leadership: Leadership): Promise<void> {
   }
 }
 
-await client.lead("scheduler", name, schedule, { ttl: 5, signal: stop.signal });
-client.close();
+await client.lead("scheduler", name, schedule, { ttl: 5 });
+await client.shutdown();

@@ -8,6 +8,7 @@ export * from "./bundling.js";
 export * from "./byte-pages.js";
 export * from "./byte-size.js";
 export * from "./bytes.js";
+export * from "./copies.js";
 export * from "./crc32c.js";
 export * from "./duration.js";
 export * from "./edit-distance.js";

@@ -29,3 +29,11 @@ export class Secret {
     return MASK;
   }
 }
+
+/**
+ * Hides properties that hold or lead to a secret from `console.log`, JSON and loggers, which all skip what is
+ * not enumerable. Unlike #private fields, the properties stay readable, also through a proxy of the object.
+ */
+export function hideProperties(object: object, ...names: readonly string[]): void {
+  for (const name of names) Object.defineProperty(object, name, { enumerable: false });
+}

@@ -2,7 +2,9 @@
 // `watch`, `lease` and so on). It is separate from `Client` so that higher-level features, such as locks and
 // work queues, can be built on it without an import cycle.
 
+import { type InspectOptions, inspect } from "node:util";
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { hideProperties } from "#base";
 import { AuthClient } from "./auth.js";
 import { type Caller, createCaller, type UnaryMethod } from "./caller.js";
 import { ClusterClient } from "./cluster.js";
@@ -11,6 +13,7 @@ import { EtcdError } from "./errors.js";
 import { KvClient } from "./kv.js";
 import { LeaseClient } from "./lease.js";
 import { MaintenanceClient } from "./maintenance.js";
+import { graceOf, Shutdown, type ShutdownOptions } from "./shutdown.js";
 import type { ConnectionStatus } from "./status.js";
 import { WatchClient } from "./watch.js";
 
@@ -28,7 +31,7 @@ export class BaseClient implements AsyncDisposable {
   /** The Auth service, which manages users, roles and permissions. */
   readonly auth: AuthClient;
   private readonly caller: Caller;
-  private readonly syncTimer: NodeJS.Timeout | undefined;
+  private readonly syncTimer: NodeJS.Timeout | undefined = undefined;
 
   /** @throws Error if there is no valid endpoint, or a certificate cannot be parsed */
   constructor(config: ClientConfigWithText);
@@ -43,6 +46,7 @@ export class BaseClient implements AsyncDisposable {
     this.auth = new AuthClient(this.caller);
     const { autoSyncMs } = this.caller.config;
     if (autoSyncMs !== undefined) this.syncTimer = syncEvery(autoSyncMs, new WeakRef(this));
+    hideProperties(this, "caller", "syncTimer");
   }
 
   /** True after `close`. */
@@ -122,8 +126,9 @@ export class BaseClient implements AsyncDisposable {
   }
 
   /**
-   * Closes all connections. Loops over watches end without an error, calls in flight fail with "context
-   * canceled", and locks and leaderships are lost.
+   * Closes all connections at once. Loops over watches end without an error, and calls in flight fail with
+   * "context canceled". Locks and leaderships are lost, but others get them only after their TTL. `shutdown`
+   * hands them over.
    */
   close(): void {
     clearInterval(this.syncTimer);
@@ -132,11 +137,37 @@ export class BaseClient implements AsyncDisposable {
     this.caller.close();
   }
 
-  /** Closes the client at the end of an `await using` block. */
-  async [Symbol.asyncDispose](): Promise<void> {
+  /**
+   * Stops what `lock`, `lead`, `register` and `work` have started, hands it over to other processes, and then
+   * closes the client. Other calls keep working until then.
+   *
+   * The signals of locks and leaderships are aborted at once. Workers start no more jobs, and the signals of
+   * their running jobs are aborted after half of `graceMs`. A lock, leadership or job is released when its
+   * function has returned. If the function is still running after `graceMs`, its keys stay until their TTL has
+   * passed. In an outage, the releases take up to three more seconds.
+   */
+  async shutdown(options: ShutdownOptions = {}): Promise<void> {
+    const graceMs = graceOf(options);
+    if (!this.isClosed) await Shutdown.of(this).drain(graceMs);
     this.close();
   }
+
+  /** Shuts the client down at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.shutdown();
+  }
+
+  /** What JSON and loggers show of a client. It has no password, token or key. */
+  toJSON(): Pick<BaseClient, "endpoints" | "isClosed"> {
+    return { endpoints: this.endpoints, isClosed: this.isClosed };
+  }
 }
+
+Object.defineProperty(BaseClient.prototype, inspect.custom, {
+  value(this: BaseClient, _depth: number, options: InspectOptions): string {
+    return `${this.constructor.name} ${inspect(this.toJSON(), options)}`;
+  },
+});
 
 /** Calls `sync` periodically until the client is closed or garbage-collected. */
 function syncEvery(ms: number, client: WeakRef<BaseClient>): NodeJS.Timeout {

@@ -6,6 +6,7 @@ import type { PickCriteria } from "./balancer.js";
 import { duration } from "./check.js";
 import type { CallOptions } from "./config.js";
 import type { CallMetadata } from "./credentials.js";
+import { withoutCredentials } from "./endpoint.js";
 import type { EtcdError } from "./errors.js";
 import type { CallFailure, CallSettings } from "./transport.js";
 import { shareSignal, timerMs } from "./within.js";
@@ -86,7 +87,7 @@ export function beginCall(
   const isRepeatable = repeatable === true || REPEATABLE.has(path);
   return {
     path,
-    endpoint,
+    endpoint: endpoint && withoutCredentials(endpoint),
     metadata,
     signal,
     deadline: isLimited ? performance.now() + ms : undefined,

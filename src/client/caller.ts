@@ -17,6 +17,7 @@ import {
   type MessageInitShape,
   type MessageShape,
 } from "@bufbuild/protobuf";
+import { hideProperties } from "#base";
 import { ErrNoLeader, ErrNotSupportedForLearner, messageBytes, StatusCode } from "#proto";
 import { Balancer } from "./balancer.js";
 import { beginCall, type Call, mayRepeat, settingsOf } from "./call.js";
@@ -100,6 +101,7 @@ export class Caller {
     this.balancer = new Balancer(config, metadataOf(new WeakRef(this)));
     this.credentials = new Credentials(config, (name, password) => this.requestToken(name, password));
     ABANDONED.register(this, this.balancer, this);
+    hideProperties(this, "config", "balancer", "credentials");
   }
 
   /**
@@ -153,7 +155,7 @@ export class Caller {
         }
       }
     } catch (error) {
-      const endpoint = link?.endpoint ?? options.endpoint;
+      const endpoint = link?.endpoint ?? call.endpoint;
       if (error instanceof EtcdError) nameCall(error, path, endpoint, request);
       observed?.end(endpoint, error);
       throw error;

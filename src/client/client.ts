@@ -56,9 +56,9 @@ export class Client extends BaseClient {
    * Callers get the lock in order of arrival, and keep waiting through outages. `options.signal` cancels only
    * the wait. With `wait: false` the call returns undefined if the lock is taken.
    *
-   * `lock.signal` is aborted when the lock is lost, so pass it to everything that `work` does. If the lock
-   * was lost before `work` finished, the call rejects, because another holder may have been running at the
-   * same time.
+   * `lock.signal` is aborted when the lock is lost or the client shuts down, so pass it to everything that
+   * `work` does. If the lock was lost before `work` finished, the call rejects, because another holder may have
+   * been running at the same time.
    *
    * Without `work`, the call returns the lock itself, for use with `await using`.
    */
@@ -86,7 +86,7 @@ export class Client extends BaseClient {
    *
    * `leadership.signal` is aborted when the leadership is lost or `options.signal` is aborted, and `work`
    * must then return. After a loss the caller campaigns again. The promise resolves when `work` returns while
-   * the caller is still the leader, or when `options.signal` is aborted.
+   * the caller is still the leader, when `options.signal` is aborted, or when the client shuts down.
    * @param value what observers of the election see, for example this machine's host name
    */
   lead(
@@ -109,7 +109,7 @@ export class Client extends BaseClient {
   }
 
   /**
-   * Runs the jobs of a queue until `options.signal` is aborted or the client is closed.
+   * Runs the jobs of a queue until `options.signal` is aborted, or the client shuts down or is closed.
    * Any number of workers can share a queue. A job that fails is retried with backoff. If its worker crashes
    * or is partitioned, the job runs on another worker after `ttl` seconds, which also counts as a retry.
    * @param queue the key prefix of the queue, such as "jobs/"

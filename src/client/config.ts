@@ -4,6 +4,7 @@
 
 import { splitAddresses } from "#base";
 import { checkFunction, milliseconds, mustBe } from "./check.js";
+import { withoutCredentials } from "./endpoint.js";
 import type { HealthOptions } from "./health.js";
 import { checkOptions, type OptionNames } from "./options.js";
 import { rpcConnector } from "./rpc-transport.js";
@@ -234,7 +235,7 @@ export function listedEndpoints(endpoints: string | readonly string[]): string[]
       ? mustBe(`endpoints[${i}]`, 'a string such as "127.0.0.1:2379"', texts[i])
       : mustBe("endpoints", 'a list such as ["127.0.0.1:2379"]', endpoints);
   }
-  const listed = texts.flatMap(splitAddresses);
+  const listed = texts.map(withoutCredentials).flatMap(splitAddresses);
   if (listed.length === 0) throw new Error("etcdclient: no available endpoints");
   return listed;
 }

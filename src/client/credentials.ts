@@ -101,6 +101,9 @@ export class Credentials {
     try {
       const given = await credentials();
       if (typeof given === "object" && given !== null) return given;
+      // A string may well be the token or the password, so the message must not quote it.
+      if (typeof given === "string")
+        throw new TypeError("their result must be { username, password } or { token }, not a string");
       throw mustBe("their result", "{ username, password } or { token }", given);
     } catch (cause) {
       const text = "etcdclient: the client's `credentials` failed";

@@ -4,7 +4,7 @@
 // caller's own deadlines and cancellations have Go's messages. The cause of an error is appended to its
 // message, because logs often show nothing else.
 
-import { errorText } from "#base";
+import { errorText, recognizeCopies } from "#base";
 import {
   ErrNoSpace,
   ErrRequestTooLarge,
@@ -34,6 +34,10 @@ const ROWS: ReadonlyMap<string, RpcError> = new Map(RPC_ERRORS.map((row) => [row
 
 /** The error of a failed call or watch. */
 export class EtcdError extends Error {
+  static {
+    recognizeCopies(EtcdError, "EtcdError");
+  }
+
   /** The name of the error's class, or `AbortError` if a signal has cancelled the call. */
   override readonly name: string = "EtcdError";
   /** The matching row of etcd's error table, if any. Compare it by identity: `error.row === ErrCompacted`. */
@@ -87,6 +91,10 @@ function withCause(message: string, cause: unknown): string {
 
 /** No endpoint was reachable, or none was able to serve the call. */
 export class UnreachableError extends EtcdError {
+  static {
+    recognizeCopies(UnreachableError, "UnreachableError");
+  }
+
   constructor(
     text: string,
     /** Whether the client's endpoints or certificates are wrong, so that waiting cannot help. */
@@ -121,6 +129,10 @@ class AbortedError extends EtcdError {
 
 /** The error of a watch that the server canceled. */
 export class WatchCanceledError extends EtcdError {
+  static {
+    recognizeCopies(WatchCanceledError, "WatchCanceledError");
+  }
+
   /** The name of the error's class. */
   override readonly name = "WatchCanceledError";
   /** The header of the server's last response. Undefined if the server rejected the creation of the watch. */

@@ -21,7 +21,7 @@ export type {
 } from "./config.js";
 export * from "./discover.js";
 export { EtcdError, WatchCanceledError } from "./errors.js";
-export { type GetChunk, KvClient, op } from "./kv.js";
+export { type GetChunk, KvClient, op, type TtlOptions } from "./kv.js";
 export type { DeleteResponse, GetResponse, OpResponse, PutResponse, TxnResponse } from "./kv-messages.js";
 export { LeaseClient, type LeaseGrantResponse, type LeaseTimeToLiveResponse } from "./lease.js";
 export type { KeepAliveResponse, LeaseKeepAlive } from "./lease-keeper.js";
@@ -52,6 +52,7 @@ export {
   type WorkOptions,
 } from "./recipes/work/rules.js";
 export type { StandardSchema } from "./schema.js";
+export type { ShutdownOptions } from "./shutdown.js";
 export type { ConnectionStatus } from "./status.js";
 export type { TlsOptions } from "./transport.js";
 export { type CompareOperator, compare, type Txn, type TxnOp } from "./txn.js";

@@ -1,10 +1,11 @@
 // `client.kv`: the calls of etcd's KV service, which get, put and delete keys, run transactions and compact
 // the history. range.ts and txn.ts build the requests, and kv-messages.ts encodes them.
 
-import { RangeRequest, rpcpb, type TxnRequest } from "#proto";
+import { type LeaseId, rpcpb, StatusCode, type TxnRequest } from "#proto";
 import { ServiceClient } from "./caller.js";
-import { type BytesLike, wholeNumber } from "./check.js";
+import { type BytesLike, secondsOf, wholeNumber } from "./check.js";
 import { CALL_OPTIONS, type CallOptions } from "./config.js";
+import { EtcdError } from "./errors.js";
 import type { DeleteResponse, GetResponse, PutResponse, TxnResponse } from "./kv-messages.js";
 import * as codec from "./kv-messages.js";
 import { headerOf, type WithHeader } from "./messages.js";
@@ -17,7 +18,7 @@ import {
   putRequest,
   rangeRequest,
 } from "./range.js";
-import { type Txn, txnRequest } from "./txn.js";
+import { isSerializableRead, type Txn, txnRequest } from "./txn.js";
 
 /**
  * Builds the operations of a transaction. The arguments are those of the `KvClient` methods of the same name.
@@ -34,6 +35,15 @@ export const op = {
 } as const;
 
 const COMPACT_OPTIONS = { physical: true, ...CALL_OPTIONS };
+
+/** The option of `put` that makes its key expire. */
+export interface TtlOptions {
+  /**
+   * Deletes the key after this many seconds, unless it is written again. The call grants a lease for the key,
+   * so it costs two writes. It has no effect together with `lease`.
+   */
+  ttl?: number | undefined;
+}
 
 /** One chunk of a range that is read with `rangeStream`. */
 export interface GetChunk {
@@ -76,9 +86,43 @@ export class KvClient extends ServiceClient {
    * Writes one key. After an Unavailable error the key may or may not have been written, so the client does
    * not retry the put unless `repeatable` is set.
    */
-  async put(key: BytesLike, value: BytesLike, options: PutOptions & CallOptions = {}): Promise<PutResponse> {
+  async put(
+    key: BytesLike,
+    value: BytesLike,
+    options: PutOptions & TtlOptions & CallOptions = {},
+  ): Promise<PutResponse> {
+    if (options?.ttl !== undefined && options.lease === undefined)
+      return this.putWithTtl(key, value, options);
     const request = codec.encodePut(putRequest(key, value, options));
     return codec.decodePutResponse(await this.caller.unary("/etcdserverpb.KV/Put", request, options));
+  }
+
+  /** If the put fails, its lease is left to expire, because the key may have been written all the same. */
+  private async putWithTtl(
+    key: BytesLike,
+    value: BytesLike,
+    { ttl, ...options }: PutOptions & TtlOptions & CallOptions,
+  ): Promise<PutResponse> {
+    const request = putRequest(key, value, options);
+    if (request.ignoreLease) throw new TypeError("put cannot have both `ttl` and `ignoreLease`");
+    const began = performance.now();
+    request.lease = await this.grant(secondsOf(ttl as number, "ttl"), options);
+    const limitMs = options.timeoutMs ?? this.caller.config.callTimeoutMs;
+    const rest = { ...options, timeoutMs: limitMs && limitMs - (performance.now() - began) };
+    const response = await this.caller.unary("/etcdserverpb.KV/Put", codec.encodePut(request), rest);
+    return codec.decodePutResponse(response);
+  }
+
+  private async grant(ttl: number, options: CallOptions): Promise<LeaseId> {
+    // The options have been checked as those of a put.
+    const granted = await this.caller.call(
+      rpcpb.Lease.method.leaseGrant,
+      { TTL: BigInt(ttl) },
+      options,
+      options,
+    );
+    if (granted.error !== "") throw new EtcdError(StatusCode.Unknown, granted.error);
+    return granted.ID;
   }
 
   /** Deletes one key or a range. A missing key is not an error; check `deleted` in the response. */
@@ -127,6 +171,6 @@ function callOptionsOf(options: GetOptions & CallOptions): CallOptions {
  * Whether the transaction consists only of serializable reads, which a member serves from its local state.
  */
 function isSerializable({ success, failure }: TxnRequest): boolean {
-  const isLocal = (each: unknown): boolean => each instanceof RangeRequest && each.serializable;
-  return success.length + failure.length > 0 && success.every(isLocal) && failure.every(isLocal);
+  const isEmpty = success.length + failure.length === 0;
+  return !isEmpty && success.every(isSerializableRead) && failure.every(isSerializableRead);
 }

@@ -1,8 +1,9 @@
 // `client.lease`: the calls of etcd's Lease service. A lease has a TTL, and the keys attached to it are
 // deleted when it expires or is revoked. Background renewal is implemented in lease-keeper.ts.
 
+import { hideProperties } from "#base";
 import { type LeaseId, NO_LEASE, type ResponseHeader, rpcpb, StatusCode } from "#proto";
-import { ServiceClient } from "./caller.js";
+import { type Caller, ServiceClient } from "./caller.js";
 import { leaseIdOf, wholeNumber } from "./check.js";
 import { CALL_OPTIONS, type CallOptions } from "./config.js";
 import { EtcdError } from "./errors.js";
@@ -40,6 +41,11 @@ const TIME_TO_LIVE_OPTIONS = { keys: true, ...CALL_OPTIONS };
 /** Grants, renews and revokes leases. It is available as `client.lease`. */
 export class LeaseClient extends ServiceClient {
   private readonly keeper = new LeaseKeeper(this.caller);
+
+  constructor(caller: Caller) {
+    super(caller);
+    hideProperties(this, "keeper");
+  }
 
   /**
    * Creates a lease with a TTL of `ttl` seconds.

@@ -6,7 +6,7 @@
 // established, so a request that fails before then cannot have reached a server. caller.ts relies on this to
 // retry writes safely.
 
-import type { Clock } from "#base";
+import { type Clock, recognizeCopies } from "#base";
 import type { StatusCode } from "#proto";
 
 /** The address of an endpoint, and whether it uses TLS. */
@@ -62,6 +62,10 @@ export interface TlsOptions {
 
 /** The failure of one call attempt or connection attempt, as a transport reports it. */
 export class CallFailure extends Error {
+  static {
+    recognizeCopies(CallFailure, "CallFailure");
+  }
+
   /** The name of the error's class. */
   override readonly name = "CallFailure";
 

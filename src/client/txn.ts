@@ -1,6 +1,7 @@
 // Builds and validates transaction requests. A transaction has a list of conditions, the operations to run if
 // all of them are true, and the operations to run otherwise.
 
+import { markInstances } from "#base";
 import {
   Compare,
   CompareResult,
@@ -91,21 +92,42 @@ function listOf<T>(value: readonly T[] | undefined, what: string): readonly T[] 
 export function txnRequest(txn: Txn): TxnRequest {
   checkOptions(txn, TXN, "a transaction");
   const request = new TxnRequest();
-  for (const condition of listOf(txn.compare, "compare")) {
-    if (!(condition instanceof Compare)) throw mustBe("a condition", "made with `compare`", condition);
-    request.compare.push(condition);
-  }
-  request.success = operations(listOf(txn.success, "success"));
-  request.failure = operations(listOf(txn.failure, "failure"));
+  request.compare = Array.from(listOf(txn.compare, "compare"), conditionOf);
+  request.success = Array.from(listOf(txn.success, "success"), operationOf);
+  request.failure = Array.from(listOf(txn.failure, "failure"), operationOf);
   return request;
 }
 
-const OPERATIONS = [RangeRequest, PutRequest, DeleteRangeRequest, TxnRequest];
+/** Whether the operation is a read that a member serves from its local state. */
+export function isSerializableRead(operation: RequestOp): boolean {
+  return isMarked(operation, RANGE) && (operation as RangeRequest).serializable;
+}
 
-function operations(list: readonly TxnOp[]): TxnOp[] {
-  for (const operation of list) {
-    if (!OPERATIONS.some((kind) => operation instanceof kind))
-      throw mustBe("an operation", "made with `op`", operation);
-  }
-  return [...list];
+// Another copy of the package may have built a condition or an operation. The encoder knows only the classes
+// of this copy, so such an object is recognized by its mark, and converted.
+
+const COMPARE = markInstances(Compare, "Compare");
+const RANGE = markInstances(RangeRequest, "RangeRequest");
+const NESTED = markInstances(TxnRequest, "TxnRequest");
+const FLAT_OPERATIONS = [
+  { Kind: RangeRequest, mark: RANGE },
+  { Kind: PutRequest, mark: markInstances(PutRequest, "PutRequest") },
+  { Kind: DeleteRangeRequest, mark: markInstances(DeleteRangeRequest, "DeleteRangeRequest") },
+];
+
+function isMarked(value: unknown, mark: symbol): boolean {
+  return typeof value === "object" && value !== null && mark in value;
+}
+
+function conditionOf(condition: Compare): Compare {
+  if (!isMarked(condition, COMPARE)) throw mustBe("a condition", "made with `compare`", condition);
+  return condition instanceof Compare ? condition : Object.assign(new Compare(), condition);
+}
+
+function operationOf(operation: TxnOp): TxnOp {
+  if (operation instanceof TxnRequest) return operation;
+  if (isMarked(operation, NESTED)) return txnRequest(operation as Txn);
+  const Kind = FLAT_OPERATIONS.find(({ mark }) => isMarked(operation, mark))?.Kind;
+  if (Kind === undefined) throw mustBe("an operation", "made with `op`", operation);
+  return operation instanceof Kind ? operation : Object.assign(new Kind(), operation);
 }

@@ -2,8 +2,9 @@
 // one. watch-stream.ts describes how they are multiplexed and how they resume after a failure.
 
 import { create } from "@bufbuild/protobuf";
+import { hideProperties } from "#base";
 import { rpcpb } from "#proto";
-import { ServiceClient } from "./caller.js";
+import { type Caller, ServiceClient } from "./caller.js";
 import { type BytesLike, choice, numberOption } from "./check.js";
 import { canceled } from "./errors.js";
 import { checkOptions, type OptionNames } from "./options.js";
@@ -36,6 +37,11 @@ export class WatchClient extends ServiceClient {
   private readonly streams = new Map<string, WatchStream>();
   private readonly seen: Seen = { revision: 0 };
   private closed = false;
+
+  constructor(caller: Caller) {
+    super(caller);
+    hideProperties(this, "streams");
+  }
 
   /**
    * Watches a key or a range. After a lost connection the watch resumes on any endpoint, without losing or

@@ -1,6 +1,7 @@
 // `Watcher` is the application's handle on one watch: an async iterator of responses that ends when the watch
 // is closed, rejected or compacted. It buffers the responses that its stream (watch-stream.ts) delivers.
 
+import { hideProperties } from "#base";
 import type { ResponseHeader, rpcpb } from "#proto";
 import type { WatchEvent } from "./messages.js";
 import { Queue } from "./queue.js";
@@ -71,7 +72,9 @@ export class Watcher implements AsyncIterable<WatchResponse>, AsyncDisposable {
     readonly request: rpcpb.WatchCreateRequest,
     /** The options with which the watch was created. */
     readonly options: Readonly<WatchOptions>,
-  ) {}
+  ) {
+    hideProperties(this, "stream", "options");
+  }
 
   /** Whether the watch has ended. */
   get isClosed(): boolean {

@@ -1,10 +1,10 @@
-// The table of all errors that a client can receive. Each is a frozen row with its gRPC code and etcd's exact
+// The table of all errors that a client can receive. Each is a read-only row with its gRPC code and etcd's exact
 // message. Modules return these rows, the API layer sends them, and the client library recognizes them by
 // their message.
 //
 // biome-ignore-all format: a table, one error a line
 
-import { LEAVE_EXTERNAL } from "#base";
+import { getOrCreate, LEAVE_EXTERNAL, sharedByCopies } from "#base";
 import { StatusCode } from "./status.js";
 
 /** One client-visible error. Compare rows by identity. */
@@ -30,15 +30,19 @@ export type Outcome<T> =
     /** The error to send to the client. */
     readonly error: RpcError };
 
+/** A row is not frozen, because pino takes any object with a message for an error, and marks it while it logs it. */
 function row(name: string, code: StatusCode, message: string): RpcError {
-  return Object.freeze({ name, code, message });
+  const fixed = { writable: false, configurable: false };
+  return Object.defineProperties({ name, code, message }, { name: fixed, code: fixed, message: fixed });
 }
 
 const recognized: RpcError[] = [];
+/** Applications compare rows by identity, also with those of errors that another copy of the package has thrown. */
+const ROWS_OF_ALL_COPIES = sharedByCopies("errorRows", () => new Map<string, RpcError>());
 
 /** Creates a row that clients, including ours, recognize by its message. */
 function known(name: string, code: StatusCode, message: string): RpcError {
-  const error = row(name, code, message);
+  const error = getOrCreate(ROWS_OF_ALL_COPIES, `${name} ${code} ${message}`, () => row(name, code, message));
   recognized.push(error);
   return error;
 }

@@ -10,8 +10,8 @@
 // member. The cleanup of a canceled call can take effect arbitrarily late, so it deletes the key only at version
 // 1, and a call that wins with a key that it has not created writes that key first.
 
-import { getOrCreate, latin1Text } from "#base";
-import { type LeaseId, RangeRequest, type ResponseHeader, StatusCode } from "#proto";
+import { getOrCreate, hideProperties, latin1Text, recognizeCopies, sharedByCopies } from "#base";
+import { type LeaseId, type ResponseHeader, StatusCode } from "#proto";
 import type { BaseClient } from "../base-client.js";
 import { type BytesLike, bytesOf } from "../check.js";
 import type { CallOptions } from "../config.js";
@@ -19,7 +19,7 @@ import { EtcdError } from "../errors.js";
 import { op } from "../kv.js";
 import type { OptionNames } from "../options.js";
 import type { GetOptions } from "../range.js";
-import { compare, type TxnOp } from "../txn.js";
+import { compare, isSerializableRead, type TxnOp } from "../txn.js";
 import type { SessionLease } from "./session.js";
 
 /** The options of calls that wait. */
@@ -58,6 +58,10 @@ export function recipeError(text: string, cause?: unknown): EtcdError {
 
 /** A session's key was deleted while it was waiting, either with its lease or manually. */
 export class ClaimGoneError extends EtcdError {
+  static {
+    recognizeCopies(ClaimGoneError, "ClaimGoneError");
+  }
+
   constructor(text: string, cause: unknown) {
     super(StatusCode.Unknown, text, undefined, undefined, cause);
   }
@@ -81,6 +85,7 @@ export class Claim {
     this.client = client;
     this.lease = lease;
     this.metadata = metadata;
+    hideProperties(this, "metadata");
   }
 
   /** Runs `operations` in one transaction if the key still exists. `isHeld` reports whether it did. */
@@ -90,7 +95,7 @@ export class Claim {
   ): Promise<{ isHeld: boolean; header: ResponseHeader }> {
     // etcd serves a transaction that is empty, or has only serializable reads, from one member's possibly
     // stale state. Adding a linearizable read prevents that.
-    const isLocal = operations.every((each) => each instanceof RangeRequest && each.serializable);
+    const isLocal = operations.every(isSerializableRead);
     const success = isLocal ? [...operations, op.get(this.key, { countOnly: true })] : operations;
     const txn = { compare: [compare.createRevision(this.key, "=", this.revision)], success };
     const { succeeded, header } = await this.client.kv.txn(txn, { ...options, metadata: this.metadata });
@@ -123,9 +128,9 @@ export class Claim {
 
 type Deletion = (signal?: AbortSignal) => Promise<unknown>;
 
-const SHARED = new WeakMap<BaseClient, Map<string, SharedKey>>();
+const SHARED = sharedByCopies("sharedKeys", () => new WeakMap<BaseClient, Map<string, SharedKey>>());
 /** For each session, the create revision of every key that it has won. */
-const HELD = new WeakMap<SessionLease, Map<string, number>>();
+const HELD = sharedByCopies("heldKeys", () => new WeakMap<SessionLease, Map<string, number>>());
 
 /**
  * Coordinates the calls in this process that use the same key. The key is named after the session, so the

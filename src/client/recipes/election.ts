@@ -2,6 +2,7 @@
 // keys and rules are those of etcd's Go client (claim.ts). The oldest key belongs to the leader, and its
 // value is what the leader has proclaimed.
 
+import { hideProperties } from "#base";
 import { type KeyValue, ResponseHeader, StatusCode } from "#proto";
 import type { BaseClient } from "../base-client.js";
 import { type BytesLike, bytesOf } from "../check.js";
@@ -115,6 +116,7 @@ export class Election {
   ) {
     this.prefix = prefixOf(name);
     this.metadata = options.metadata;
+    hideProperties(this, "metadata");
   }
 
   /**

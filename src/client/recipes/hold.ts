@@ -8,7 +8,8 @@ import type { BaseClient } from "../base-client.js";
 import { type BytesLike, checkFunction, mustBe, secondsOf } from "../check.js";
 import { canceled, EtcdError } from "../errors.js";
 import { checkOptions, type OptionNames } from "../options.js";
-import { onAbort, within } from "../within.js";
+import { Shutdown } from "../shutdown.js";
+import { linkedSignal, onAbort, within } from "../within.js";
 import { guarded } from "./callbacks.js";
 import { type Claim, ClaimGoneError, prefixOf, recipeError } from "./claim.js";
 import { tryToWin, type Won, win } from "./contest.js";
@@ -116,10 +117,13 @@ export async function endSession(
   session: BaseSession,
   deadline = performance.now() + RELEASE_MS,
 ): Promise<void> {
+  const leave = Shutdown.of(session.client).enterRelease();
   try {
     await within(session.close({ timeoutMs: REVOKE_MS }), deadline, undefined);
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
+  } finally {
+    leave();
   }
 }
 
@@ -203,19 +207,49 @@ export async function acquire(
   name: BytesLike,
   options: LockOptions,
 ): Promise<Lock | undefined> {
-  checkLockOptions(options);
-  const contest = { prefix: prefixOf(name), holders: options.holders, expired: "lock: session is expired" };
-  return inNewSession(client, options, async (session) => {
-    if (options.wait !== false) return lockOf(session, await win(session, contest, "", options));
-    const won = await tryToWin(session, contest, options);
-    if (won === undefined) await endSession(session);
-    return won && lockOf(session, won);
-  });
+  return (await acquireHeld(client, name, options))?.lock;
 }
 
-function lockOf(session: BaseSession, { claim, header }: Won): Lock {
+/** A lock, with the monitor that detects its loss. */
+interface HeldLock {
+  readonly lock: Lock;
+  readonly hold: Hold;
+}
+
+function acquireHeld(
+  client: BaseClient,
+  name: BytesLike,
+  options: LockOptions,
+): Promise<HeldLock | undefined> {
+  checkLockOptions(options);
+  const { ttl, wait, onRetry } = options;
+  const contest = { prefix: prefixOf(name), holders: options.holders, expired: "lock: session is expired" };
+  return Shutdown.of(client).cover(options.signal, (signal) =>
+    inNewSession(client, { ttl, wait, onRetry, signal }, async (session) => {
+      if (wait !== false) return lockOf(session, await win(session, contest, "", { signal }));
+      const won = await tryToWin(session, contest, { signal });
+      if (won === undefined) await endSession(session);
+      return won && lockOf(session, won);
+    }),
+  );
+}
+
+/** A shutdown aborts the lock's signal, and waits until the lock is released or lost. */
+function lockOf(session: BaseSession, { claim, header }: Won): HeldLock {
   const hold = new Hold(session, claim, "the lock");
-  return new Lock(claim, header, hold.signal, () => hold.release(), session);
+  const shutdown = Shutdown.of(session.client);
+  const { signal, stopListening } = linkedSignal(hold.signal, shutdown.begun);
+  const leave = shutdown.enter();
+  const forget = (): void => {
+    stopListening();
+    leave();
+  };
+  onAbort(hold.signal, forget);
+  const release = (): Promise<void> => {
+    stopListening();
+    return hold.release().finally(leave);
+  };
+  return { lock: new Lock(claim, header, signal, release, session), hold };
 }
 
 export async function withLock<T>(
@@ -225,14 +259,14 @@ export async function withLock<T>(
   work: (lock: Lock) => T | Promise<T>,
 ): Promise<T | undefined> {
   checkFunction(work, "work");
-  const lock = await acquire(client, name, options);
-  if (lock === undefined) return undefined;
+  const held = await acquireHeld(client, name, options);
+  if (held === undefined) return undefined;
   try {
-    const result = await work(lock);
-    lock.signal.throwIfAborted();
+    const result = await work(held.lock);
+    held.hold.signal.throwIfAborted();
     return result;
   } finally {
-    await lock.unlock();
+    await held.lock.unlock();
   }
 }
 
@@ -249,6 +283,19 @@ export async function lead(
 ): Promise<void> {
   checkHoldOptions(options, "lead");
   checkFunction(work, "work");
+  const { ttl, onRetry } = options;
+  await Shutdown.of(client).cover(options.signal, (signal) =>
+    leadInTerms(client, name, value, work, { ttl, onRetry, signal }),
+  );
+}
+
+async function leadInTerms(
+  client: BaseClient,
+  name: BytesLike,
+  value: BytesLike,
+  work: (leadership: Leadership) => unknown,
+  options: HoldOptions,
+): Promise<void> {
   const { signal } = options;
   while (!signal?.aborted) {
     const term = await campaign(client, name, value, options).catch((error: unknown) => {

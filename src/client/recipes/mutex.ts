@@ -9,7 +9,7 @@
 // (lock-queue.ts). With the option `reentrant`, the task that holds the lock gets it again. As in Go, there
 // is no count: the first `unlock` releases the lock.
 
-import { getOrCreate, latin1Text } from "#base";
+import { getOrCreate, latin1Text, sharedByCopies } from "#base";
 import type { ResponseHeader } from "#proto";
 import type { BytesLike } from "../check.js";
 import { type Holder, traceHolder } from "../legacy/mutex-holder.js";
@@ -46,7 +46,10 @@ export class Lock implements AsyncDisposable {
     private readonly claim: Claim,
     /** Header of the response that granted the lock. */
     readonly header: ResponseHeader,
-    /** Aborted, with the error as its reason, when the lock is lost. Stop the protected work then. */
+    /**
+     * Aborted, with the error as its reason, when the lock is lost or the client shuts down. Stop the
+     * protected work then.
+     */
     readonly signal: AbortSignal,
     private readonly release: () => Promise<void>,
     private readonly session: Pick<SessionLease, "remainingMs"> = {},
@@ -98,7 +101,8 @@ class LockCall {
   stopListening = (): void => {};
 }
 
-const QUEUES = new WeakMap<SessionLease, LockQueue<LockCall>>();
+/** With a queue for each copy of the package, two tasks of one session could hold a lock at once. */
+const QUEUES = sharedByCopies("lockQueues", () => new WeakMap<SessionLease, LockQueue<LockCall>>());
 
 /** A distributed lock on a session that the caller manages. `client.lock` is simpler for most uses. */
 export class Mutex {

@@ -5,6 +5,7 @@ import type { BaseClient } from "../base-client.js";
 import { type BytesLike, bytesOf } from "../check.js";
 import { type Codec, checkCodec, encodeValue, renamed } from "../codec.js";
 import { CALL_OPTIONS, type CallOptions } from "../config.js";
+import type { TtlOptions } from "../kv.js";
 import { checkOptions, type OptionNames } from "../options.js";
 import type { PutOptions } from "../range.js";
 import { type Change, changeOf, readValue } from "./change.js";
@@ -23,7 +24,7 @@ export interface ChangesOptions {
 
 const CHANGES_OPTIONS: OptionNames<ChangesOptions> = { startRevision: true, signal: true };
 const VIEW_OPTIONS: OptionNames<FollowOptions> = { signal: true, onRetry: "added" };
-const PUT_OPTIONS = { lease: true, ...CALL_OPTIONS };
+const PUT_OPTIONS = { lease: true, ttl: "added", ...CALL_OPTIONS };
 
 /** The keys under one prefix. All methods take and return key names without that prefix. */
 export class Namespace<T = string> {
@@ -59,8 +60,12 @@ export class Namespace<T = string> {
     return kvs.length === 0 ? undefined : readValue(this.codec, key, kvs[0].value);
   }
 
-  /** Encodes and writes a value, and attaches the key to `options.lease` if that is given. */
-  async put(key: string, value: T, options: Pick<PutOptions, "lease"> & CallOptions = {}): Promise<void> {
+  /** Encodes and writes a value. With `options.ttl` or `options.lease`, the key expires. */
+  async put(
+    key: string,
+    value: T,
+    options: Pick<PutOptions, "lease"> & TtlOptions & CallOptions = {},
+  ): Promise<void> {
     checkOptions(options, PUT_OPTIONS, "put");
     await this.client.kv.put(this.keyOf(key), encodeValue(this.codec, value, key), options);
   }

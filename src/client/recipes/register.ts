@@ -13,6 +13,7 @@ import { type BytesLike, bytesOf } from "../check.js";
 import { EtcdError } from "../errors.js";
 import { op } from "../kv.js";
 import type { GetResponse } from "../kv-messages.js";
+import { Shutdown } from "../shutdown.js";
 import { onAbort, whenAborted } from "../within.js";
 import { guarded } from "./callbacks.js";
 import { checkHoldOptions, endSession, Hold, type HoldOptions, inNewSession } from "./hold.js";
@@ -57,12 +58,17 @@ export class Registration implements AsyncDisposable {
     checkHoldOptions(options, "register");
     const { signal, ttl, onRetry } = options;
     const registration = new Registration(client, key, value, { ttl, onRetry });
-    const hold = await registration.enter(signal, onRetry).catch(async (error: unknown) => {
-      await tidied(registration.endFormer());
-      throw error;
+    const shutdown = Shutdown.of(client);
+    const hold = await shutdown.cover(signal, (over) =>
+      registration.enter(over, onRetry).catch(async (error: unknown) => {
+        await tidied(registration.endFormer());
+        throw error;
+      }),
+    );
+    registration.staying = shutdown.cover(signal, (over) => {
+      onAbort(over, () => registration.over.abort());
+      return registration.stay(hold);
     });
-    const stopListening = onAbort(signal, () => registration.over.abort());
-    registration.staying = registration.stay(hold).finally(stopListening);
     // A failure is reported by `close`.
     registration.staying.catch(() => {});
     return registration;

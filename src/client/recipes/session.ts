@@ -2,6 +2,7 @@
 // are attached to it, so they are released when the session is closed, or expire when the process stops
 // renewing it.
 
+import { hideProperties } from "#base";
 import { ErrLeaseNotFound, type LeaseId } from "#proto";
 import type { BaseClient } from "../base-client.js";
 import { leaseIdOf, wholeNumber } from "../check.js";
@@ -64,6 +65,7 @@ export class BaseSession implements AsyncDisposable {
     /** The gRPC metadata of all calls for this session. */
     readonly metadata: CallOptions["metadata"],
   ) {
+    hideProperties(this, "metadata");
     this.kept = client.lease.keepAlive(lease);
     const [lost, ended] = [new AbortController(), new AbortController()];
     this.lost = lost.signal;

@@ -3,6 +3,7 @@
 // errors.
 
 import type { DescMessage } from "@bufbuild/protobuf";
+import { hideProperties } from "#base";
 import { type CallOptions, Client, type ConnectionStatus, type UnaryMethod } from "#client";
 import { ClientClosedError, ClientRuntimeError, castGrpcError, GRPCDeadlineExceededError } from "./errors.js";
 import { type Plain, toMessage, toPlain } from "./messages.js";
@@ -59,6 +60,7 @@ export class Calls implements ICallable {
 
   constructor(private readonly options: IOptions) {
     this.client = new Client(clientConfig(options));
+    hideProperties(this, "options");
   }
 
   mock(callable: Partial<ICallable> | undefined): void {

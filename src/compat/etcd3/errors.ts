@@ -1,11 +1,12 @@
 // The error classes of the npm package etcd3, and the conversion of our client's errors to them. There is one
 // class per gRPC status, and one for each etcd error that applications commonly handle.
 
+import { recognizeCopies } from "#base";
 import { type EtcdError as ClientError, StatusCode, WatchCanceledError } from "#client";
 import { STATUS_NAMES } from "#proto";
 
 /** Marks errors that are transient, so that a retry may succeed. */
-export const RecoverableError: unique symbol = Symbol("RecoverableError");
+export const RecoverableError: unique symbol = Symbol.for("etcd-ts.etcd3.RecoverableError");
 /** Returns true if the error is transient, so that a retry may succeed. */
 export const isRecoverableError = (error: Error): boolean => RecoverableError in error;
 
@@ -98,6 +99,19 @@ export class STMConflictError extends Error {
     super("other writes came between in every attempt of the transaction");
   }
 }
+
+// biome-ignore format: a list of names
+const CLASSES = {
+  ClientRuntimeError, ClientClosedError, GRPCGenericError, GRPCProtocolError, GRPCInternalError,
+  GRPCCancelledError, GRPCUnknownError, GRPCInvalidArgumentError, GRPCDeadlineExceededError,
+  GRPCNotFoundError, GRPCAlreadyExistsError, GRPCResourceExhastedError, GRPCFailedPreconditionError,
+  GRPCAbortedError, GRPCNotImplementedError, GRPCOutOfRangeError, GRPCDataLossError, GRPCUnavailableError,
+  GRPCUnauthenticatedError, EtcdError, EtcdLeaseInvalidError, EtcdRoleExistsError, EtcdUserExistsError,
+  EtcdRoleNotGrantedError, EtcdRoleNotFoundError, EtcdUserNotFoundError, EtcdLockFailedError,
+  EtcdAuthenticationFailedError, EtcdInvalidAuthTokenError, EtcdPermissionDeniedError, EtcdWatchStreamEnded,
+  NotCampaigningError, STMConflictError,
+};
+for (const [name, kind] of Object.entries(CLASSES)) recognizeCopies(kind, `etcd3.${name}`);
 
 type ErrorClass = new (message: string) => Error;
 

@@ -87,6 +87,23 @@ test("the example of raft without etcd runs", async () => {
   expect(stdout).toBe([1, 2, 3].map((id) => `${id}n [ 'hello, world' ]\n`).join(""));
 });
 
+test("the cron example runs each tick on one replica, also after one of them has died", async () => {
+  await using cluster = await Etcd.cluster(1, { memory: true });
+  const replicas = [1, 2, 3].map(() => new Program("cron", cluster.endpoints, "* * * * * *"));
+  const ticks = (): string[] => replicas.flatMap(({ lines }) => lines);
+  try {
+    await until(() => ticks().length >= 3);
+    const killed = replicas.find(({ lines }) => lines.length > 0)!;
+    killed.signal("SIGKILL");
+    const before = ticks().length;
+    await until(() => ticks().length >= before + 3);
+    for (const replica of replicas) if (replica !== killed) await replica.stop();
+    expectOneEach(replicas.map(({ lines }) => lines));
+  } finally {
+    for (const replica of replicas) replica.signal("SIGKILL");
+  }
+});
+
 test("five examples keep working while members and workers are killed, frozen and partitioned", async () => {
   await using cluster = await Etcd.cluster(3, { memory: true });
   const client = cluster.client();

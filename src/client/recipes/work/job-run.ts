@@ -7,7 +7,7 @@
 
 import { isTooLarge } from "../../errors.js";
 import type { TxnOp } from "../../txn.js";
-import { onAbort, timerMs } from "../../within.js";
+import { timerMs } from "../../within.js";
 import { describeThrown } from "../callbacks.js";
 import { readValue } from "../change.js";
 import type { ClaimedJob } from "./claimed-job.js";
@@ -20,6 +20,8 @@ type Outcome =
 
 export class JobRun<T> {
   private readonly controller = new AbortController();
+  /** Ends the wait for the handler. */
+  private onInterrupt: () => void = () => {};
   private timer: NodeJS.Timeout | undefined;
   private isFinished = false;
   private freeSlot: () => void = () => {};
@@ -39,6 +41,12 @@ export class JobRun<T> {
 
   /** Aborts the job's signal. Unless the start has an outcome already, the job is given back. */
   interrupt(reason: unknown): void {
+    this.onInterrupt();
+    this.controller.abort(reason);
+  }
+
+  /** Aborts the job's signal, but gives the job back only when its handler has returned. */
+  askToStop(reason: unknown): void {
     this.controller.abort(reason);
   }
 
@@ -113,11 +121,10 @@ export class JobRun<T> {
       return isFinished;
     };
     return new Promise((resolve) => {
-      const stopListening = onAbort(signal, () => resolve({ type: "interrupted" }));
+      this.onInterrupt = () => resolve({ type: "interrupted" });
       const settle = (outcome: Outcome): void => {
         clearTimeout(this.timer);
-        stopListening();
-        resolve(outcome);
+        resolve(signal.aborted ? { type: "interrupted" } : outcome);
         this.freeSlot();
       };
       // A handler that ignores its signal keeps running, but after the timeout it no longer blocks a slot.

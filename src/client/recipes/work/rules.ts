@@ -2,7 +2,7 @@
 // gets. This file validates the options, fills in the defaults, and wraps the application's callbacks so that
 // an exception in one cannot stop a worker.
 
-import { backoffMs } from "#base";
+import { backoffMs, recognizeCopies } from "#base";
 import { checkFunction, milliseconds, mustBe, secondsOf } from "../../check.js";
 import { type Codec, checkCodec, json } from "../../codec.js";
 import { checkOptions, type OptionNames } from "../../options.js";
@@ -96,19 +96,17 @@ export type JobHandler<T> = (job: T, context: JobContext) => unknown;
 
 /** A handler throws this error when a retry cannot help. The job then fails permanently. */
 export class PermanentJobError extends Error {
+  static {
+    recognizeCopies(PermanentJobError, "PermanentJobError");
+  }
+
   /** The name of the error's class. */
   override readonly name: string = "PermanentJobError";
 }
 
-/**
- * A registered symbol also matches the errors of a second copy of this package, such as its CommonJS build.
- */
-const PERMANENT = Symbol.for("etcd-ts.PermanentJobError");
-Object.defineProperty(PermanentJobError.prototype, PERMANENT, { value: true });
-
 export function isPermanent(thrown: unknown): boolean {
   try {
-    return PERMANENT in Object(thrown);
+    return thrown instanceof PermanentJobError;
   } catch {
     // A revoked proxy throws on every access.
     return false;

@@ -11,6 +11,7 @@ import { StatusCode } from "#proto";
 import type { BaseClient } from "../../base-client.js";
 import { checkFunction } from "../../check.js";
 import { EtcdError, isTooLarge } from "../../errors.js";
+import { Shutdown } from "../../shutdown.js";
 import { warnOnce } from "../../warn-once.js";
 import { GLOBAL_TIMERS, linkedSignal, onAbort, within } from "../../within.js";
 import { endSession, inNewSession, isGone, RELEASE_MS } from "../hold.js";
@@ -34,7 +35,7 @@ const ISOLATION_POLL_MS = 50;
 /** Bytes of a key that a warning shows. */
 const SHOWN_KEY_BYTES = 200;
 
-/** Runs the jobs of `queue` until `options.signal` is aborted or the client is closed. */
+/** Runs the jobs of `queue` until `options.signal` is aborted or the client shuts down or is closed. */
 export async function work<T>(
   client: BaseClient,
   queue: string,
@@ -44,12 +45,10 @@ export async function work<T>(
   const rules = rulesOf(options);
   checkFunction(handler, "the job handler");
   const worker = new Worker(client, new QueueKeys(queue), rules, handler);
-  const stopListening = onAbort(options.signal, () => worker.stop());
-  try {
-    await worker.run();
-  } finally {
-    stopListening();
-  }
+  await Shutdown.of(client).cover(options.signal, (signal) => {
+    onAbort(signal, () => worker.stop());
+    return worker.run();
+  });
 }
 
 class Worker<T> {
@@ -210,6 +209,10 @@ class Worker<T> {
     const stopListening = onAbort(session.ended, () =>
       run.interrupt(session.lost.reason ?? session.ended.reason),
     );
+    // A job that is given back starts again, which an endless grace period rules out.
+    const late =
+      this.rules.graceMs === Number.POSITIVE_INFINITY ? undefined : Shutdown.of(this.client).halfOver;
+    const stopAsking = onAbort(late, () => run.askToStop(late?.reason));
     try {
       await run.perform(this.isolation);
     } catch (error) {
@@ -217,6 +220,7 @@ class Worker<T> {
       throw error;
     } finally {
       stopListening();
+      stopAsking();
     }
   }
 

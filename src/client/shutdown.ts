@@ -1,0 +1,116 @@
+// The orderly end of a client. Locks, elections, registrations and workers announce themselves here while they
+// run. A shutdown asks them all to stop, and each releases its own keys once the application's function has
+// returned. The shutdown itself releases nothing, so it cannot hand over a lock that is still in use: whatever
+// has not stopped in time keeps its keys until their lease expires.
+
+import { getOrCreate, sharedByCopies, withDeadline } from "#base";
+import { mustBe } from "./check.js";
+import { checkOptions, type OptionNames } from "./options.js";
+import { warnOnce } from "./warn-once.js";
+import { GLOBAL_TIMERS, linkedSignal } from "./within.js";
+
+/** The options of `client.shutdown`. */
+export interface ShutdownOptions {
+  /** How long to wait for the functions of locks, elections and workers to return. Default: 5 s. */
+  graceMs?: number | undefined;
+}
+
+const SHUTDOWN_OPTIONS: OptionNames<ShutdownOptions> = { graceMs: true };
+
+/** With the time for the releases, this fits into the ten seconds that Docker waits before it kills. */
+const GRACE_MS = 5000;
+
+const SHUTDOWNS = sharedByCopies("shutdowns", () => new WeakMap<object, Shutdown>());
+
+/** @throws TypeError for a misspelt option or an invalid value */
+export function graceOf(options: ShutdownOptions): number {
+  checkOptions(options, SHUTDOWN_OPTIONS, "shutdown");
+  const { graceMs = GRACE_MS } = options;
+  if (typeof graceMs === "number" && graceMs >= 0) return graceMs;
+  throw mustBe("graceMs", "a number of milliseconds, 0 or more", graceMs);
+}
+
+export class Shutdown {
+  private readonly beginning = new AbortController();
+  private readonly halfTime = new AbortController();
+  /** One promise for each recipe that is running, which resolves when it has stopped. */
+  private readonly recipes = new Set<Promise<void>>();
+  private readonly releases = new Set<Promise<void>>();
+  private draining: Promise<void> | undefined;
+
+  static of(client: object): Shutdown {
+    return getOrCreate(SHUTDOWNS, client, () => new Shutdown());
+  }
+
+  /** Aborted when the shutdown begins. */
+  get begun(): AbortSignal {
+    return this.beginning.signal;
+  }
+
+  /** Aborted after half of the grace period, until which running jobs may finish undisturbed. */
+  get halfOver(): AbortSignal {
+    return this.halfTime.signal;
+  }
+
+  /** Makes a shutdown wait, within its grace period, until the returned function is called. */
+  enter(): () => void {
+    return pendingIn(this.recipes);
+  }
+
+  /** Makes a shutdown wait for a release even after its grace period. The release must have its own deadline. */
+  enterRelease(): () => void {
+    return pendingIn(this.releases);
+  }
+
+  /** Runs a recipe that a shutdown waits for. Its signal is aborted by `signal`, and by the shutdown. */
+  async cover<T>(signal: AbortSignal | undefined, recipe: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const linked = linkedSignal(signal, this.begun);
+    const leave = this.enter();
+    try {
+      return await recipe(linked.signal);
+    } finally {
+      linked.stopListening();
+      leave();
+    }
+  }
+
+  /** Asks all recipes to stop, and waits for them. A second call joins the first, and cannot cut it short. */
+  drain(graceMs: number): Promise<void> {
+    this.draining ??= this.stopRecipes(graceMs);
+    return this.draining;
+  }
+
+  private async stopRecipes(graceMs: number): Promise<void> {
+    const reason = new DOMException("the client is shutting down", "AbortError");
+    this.beginning.abort(reason);
+    const timer = GLOBAL_TIMERS.setTimer(graceMs / 2, () => this.halfTime.abort(reason));
+    await withDeadline(emptied(this.recipes), GLOBAL_TIMERS, graceMs);
+    GLOBAL_TIMERS.clearTimer(timer);
+    this.halfTime.abort(reason);
+    await Promise.all(this.releases);
+    // A recipe ends in the same turn of the event loop as its release.
+    await withDeadline(emptied(this.recipes), GLOBAL_TIMERS, 0, () =>
+      warnOnce(
+        "ETCD_SHUTDOWN_TIMEOUT",
+        `etcd-ts has shut down while a lock, a leadership or a job was still in use after ${graceMs} ms. Others get it when its TTL has passed. Stop its work when its signal is aborted, or raise graceMs.`,
+      ),
+    );
+  }
+}
+
+/** Adds a promise to the set. Returns the function that removes and resolves it. */
+function pendingIn(set: Set<Promise<void>>): () => void {
+  let resolve = (): void => {};
+  const pending = new Promise<void>((settle) => {
+    resolve = settle;
+  });
+  set.add(pending);
+  return () => {
+    set.delete(pending);
+    resolve();
+  };
+}
+
+async function emptied(set: Set<Promise<void>>): Promise<void> {
+  while (set.size > 0) await Promise.all(set);
+}
