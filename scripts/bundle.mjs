@@ -2,7 +2,7 @@
 // Bundles the web console into dist/console, and etcd, etcdctl, etcdutl and the worker threads into
 // dist/bundle, from where bin/launch.js starts them with V8's code cache. The bundles are scripts rather than
 // ES modules, because every version of Node supports a code cache for scripts. Applications that import the
-// package, and the simulation, use the unbundled modules in dist.
+// package get the files of library.mjs, and the simulation uses the unbundled modules in dist.
 
 import { createHash } from "node:crypto";
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";

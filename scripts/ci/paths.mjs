@@ -9,7 +9,8 @@ export const PACKAGING = [
   "package",
   "scripts/build.mjs",
   "scripts/bundle.mjs",
-  "scripts/library.mjs",
+  "scripts/descriptors.mjs",
+  "scripts/library",
   "scripts/precompile.mjs",
   "scripts/release",
 ];

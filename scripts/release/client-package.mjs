@@ -4,7 +4,7 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import { copyTypes, PROTOBUF, writeModules } from "../library.mjs";
+import { copyTypes, PROTOBUF, writeModules } from "../library-files.mjs";
 import { copyFromCheckout } from "./guide.mjs";
 import { packFolder } from "./tar.mjs";
 

@@ -20,6 +20,7 @@ import { calmDisk } from "./disk.mjs";
 import { Endpoint, Pair, Ports } from "./endpoints.mjs";
 import { measureEveryday } from "./everyday.mjs";
 import { FLOODS } from "./floods.mjs";
+import { measureImports } from "./imports.mjs";
 import { measureKubernetes, measureKubernetesRate } from "./kubernetes.mjs";
 import { measureLarge } from "./large.mjs";
 import { measureLists } from "./lists.mjs";
@@ -41,7 +42,7 @@ const USAGE = `usage: npm run bench -- [options]
 
   --only LIST           sections to run, of everyday,load,lists,scale,restarts,watch,streams,clients,queue,cluster,
                         catch-up,long-requests,cold,archive,quotas,standby,values,kubernetes,kubernetes-rate,
-                        restore,undo,large,bad-day;
+                        imports,restore,undo,large,bad-day;
                         clients includes queue
                         (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
   --round-trips LIST    between the members of the everyday section, in ms (default 2,30)
@@ -108,6 +109,7 @@ const SECTIONS = {
   streams: measureStreams,
   clients: measureClients,
   queue: measureQueue,
+  imports: measureImports,
   cluster: measureCluster,
   "catch-up": measureCatchUp,
   "long-requests": measureLongRequests,

@@ -60,7 +60,8 @@ test("one timeout covers the grant and the put", async () => {
     timeouts.push(timeoutMs!);
     if (path.endsWith("/Put")) return new Uint8Array(0);
     const granted = messageBytes(rpcpb.LeaseGrantResponseSchema, { ID: 1n, TTL: 5n });
-    return new Promise((resolve) => setTimeout(resolve, 110, granted));
+    const late = performance.now() + 100;
+    return until(() => performance.now() > late).then(() => granted);
   };
   await cluster.client().kv.put("a", "b", { ttl: 5, timeoutMs: 60_000 });
   expect(timeouts[1]).toBeLessThan(60_000 - 100);

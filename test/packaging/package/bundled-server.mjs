@@ -1,5 +1,5 @@
-// An application that consumers.mjs bundles with esbuild. It prints "hello" if a cluster in memory works, and
-// if everything that a bundle cannot do fails with the option that leaves the package external.
+// An application that consumers.mjs bundles with esbuild and webpack. It prints "hello" if a cluster in memory
+// works, and if everything that a bundle cannot do fails with the option that leaves the package external.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

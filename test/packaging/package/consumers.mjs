@@ -7,10 +7,10 @@
 import { execFile } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join } from "node:path";
 import { promisify } from "node:util";
+import { npm, packBoth, ROOT } from "./pack.mjs";
 
-const ROOT = resolve(import.meta.dirname, "../../..");
 /** A row takes seconds; on a machine that is busy with other things it may take minutes. */
 const TIMEOUT_MS = 600_000;
 const PLATFORM = `${process.platform}-${process.arch}`;
@@ -19,6 +19,7 @@ const TOOLS = {
   "@types/node": "20",
   esbuild: "0.28",
   jest: "30",
+  pino: "10",
   "ts-jest": "29",
   typescript: "5.9",
   // Ten times as fast, but it no longer has `node10`.
@@ -27,6 +28,8 @@ const TOOLS = {
   "typescript-5.7": "npm:typescript@5.7",
   "typescript-4.9": "npm:typescript@4.9",
   vitest: "4",
+  webpack: "5",
+  winston: "3",
 };
 /** Runtimes whose binaries are npm packages: name -> [package, version, program in it]. */
 const RUNTIMES = {
@@ -51,6 +54,8 @@ async function greeting() {
   const client = new Client({ endpoints: ["127.0.0.1:" + etcd.clientPort()] });
   await client.kv.put("greeting", "hello");
   const { kvs } = await client.kv.get("greeting");
+  const metrics = await (await fetch("http://127.0.0.1:" + etcd.clientPort() + "/metrics")).text();
+  if (!metrics.includes("etcd_server_has_leader 1")) throw new Error(metrics);
   client.close();
   await etcd.stop();
   return utf8Text(kvs[0].value);
@@ -89,6 +94,65 @@ export async function use(client: Client): Promise<void> {
 // @ts-expect-error a number is no key
 export const wrong = (client: Client) => client.kv.get(1);
 `;
+/** The same program for the client package, whose operations also fit the other package's client. */
+const TYPED_CLIENT = `${TYPED.replace(/^.*etcd-ts\/(?:embed|raft).*\n|^.*EtcdSettings.*\n|Etcd, |RawNode, /gm, "").replaceAll('"etcd-ts', '"etcd-ts-client')}
+import { rpcpb } from "etcd-ts-client/proto";
+export const ttl = async (client: Client): Promise<bigint> => (await client.call(rpcpb.Lease.method.leaseGrant, { TTL: 5n })).TTL;
+export const mixed = (client: import("etcd-ts").Client) => client.kv.txn({ success: [op.put("a", "b")] });
+`;
+/** The client of one package, with the operations and error classes of the other, in both directions. */
+const MIXED = `
+import assert from "node:assert/strict";
+import { Etcd } from "etcd-ts/embed";
+const cluster = await Etcd.cluster(1, { memory: true });
+for (const [one, other] of [["etcd-ts", "etcd-ts-client"], ["etcd-ts-client", "etcd-ts"]]) {
+  const client = new (await import(one)).Client({ endpoints: cluster.endpoints });
+  const { compare, EtcdError, op } = await import(other);
+  const txn = { compare: [compare.version(one, "=", 0)], success: [op.put(one, "hello")] };
+  assert.ok((await client.kv.txn(txn)).succeeded);
+  const error = await client.kv.put("a", "b", { lease: 7n }).catch((error) => error);
+  assert.ok(error instanceof EtcdError);
+  assert.equal(error.row, (await import(other + "/proto")).ErrLeaseNotFound);
+  await client.shutdown();
+}
+const etcd3 = new (await import("etcd-ts-client/compat/etcd3")).Etcd3({ hosts: cluster.endpoints });
+console.log(await etcd3.get("etcd-ts-client").string());
+etcd3.close();
+await cluster.stop();
+`;
+/** Every entry point has the exports of its module, and they share their classes. */
+const SAME_EXPORTS = `
+import assert from "node:assert/strict";
+import { createRequire } from "node:module";
+const require = createRequire(import.meta.url);
+const MODULES = { "": "client/index", "/parts": "client/parts", "/proto": "proto/public", "/compat/etcd3": "compat/etcd3/index" };
+const namesIn = (module) => Object.keys(module).sort();
+for (const name of ["etcd-ts", "etcd-ts-client"]) {
+  for (const [entry, path] of Object.entries(name === "etcd-ts" ? { ...MODULES, "/embed": "embed/index", "/raft": "raft/index" } : MODULES)) {
+    assert.deepEqual(namesIn(await import(name + entry)), namesIn(await import("../node_modules/etcd-ts/dist/" + path + ".js")));
+  }
+  const [client, parts, proto] = await Promise.all(["", "/parts", "/proto"].map((entry) => import(name + entry)));
+  assert.equal(client.CallFailure, parts.CallFailure);
+  assert.equal(client.KeyValue, proto.KeyValue);
+  assert.equal(client.Client, require(name + "/client").Client);
+}
+const cluster = await require("etcd-ts/embed").Etcd.cluster(1, { memory: true });
+assert.equal(cluster.client().constructor, require("etcd-ts").Client);
+await cluster.stop();
+`;
+const CLIENT_SIZE = `
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync, statSync } from "node:fs";
+const home = "../node_modules/etcd-ts-client/";
+const manifest = JSON.parse(readFileSync(home + "package.json", "utf8"));
+assert.deepEqual(Object.keys(manifest).filter((key) => /dependencies|scripts|bin/i.test(key)), []);
+const files = readdirSync(home, { recursive: true });
+assert.deepEqual(files.filter((name) => /\\.(node|wasm)$/.test(name)), []);
+const bytes = files.reduce((sum, name) => sum + Math.ceil(statSync(home + name).size / 4096) * 4096, 0);
+assert.ok(bytes <= 5e6, bytes + " bytes");
+for (const name of files.filter((name) => /\\.[jt]s$/.test(name)))
+  assert.doesNotMatch(readFileSync(home + name, "utf8"), /^(?:import|export|const|let|var) .*(?:from |require\\()"(?!node:|\\.)/m, name);
+`;
 
 const json = (value) => `${JSON.stringify(value, null, 2)}\n`;
 const jest = (config) => ["node_modules/jest/bin/jest.js", "--rootDir", ".", ...config];
@@ -112,13 +176,17 @@ const typescript = (module, moduleResolution, type, compiler = "typescript-7", s
   ],
 });
 
+/** The same row for the client package. */
+const ofClient = (row) => ({ ...row, files: { ...row.files, "main.ts": TYPED_CLIENT } });
+const beside = (name) => readFileSync(join(import.meta.dirname, name), "utf8");
+
 /**
  * Bundles bundled-server.mjs, and runs it where no package can be found.
  * @param alias the files that esbuild takes in place of the package's entry points
  */
 const bundled = (format, alias = {}) => ({
   files: {
-    "app.mjs": readFileSync(join(import.meta.dirname, "bundled-server.mjs"), "utf8"),
+    "app.mjs": beside("bundled-server.mjs"),
     "main.mjs": `import { execFileSync } from "node:child_process"; import { resolve } from "node:path"; import { buildSync } from "esbuild";
 // The directory has the same name as that of our own bundles, which the logger must not take it for.
 const outfile = resolve("../../bundle/app.${format === "esm" ? "mjs" : "cjs"}");
@@ -165,6 +233,18 @@ const ROWS = {
   "TypeScript bundler": typescript("esnext", "bundler", "module"),
   "TypeScript 5.7": typescript("nodenext", "nodenext", "module", "typescript-5.7"),
   "TypeScript 4.9, skipLibCheck": typescript("nodenext", "nodenext", "module", "typescript-4.9", true),
+  "client package, TypeScript nodenext": ofClient(typescript("nodenext", "nodenext", "module")),
+  "client package, TypeScript node16": ofClient(typescript("node16", "node16", "commonjs")),
+  "client package, TypeScript node10": ofClient(typescript("commonjs", "node10", "commonjs", "typescript")),
+  "client package, size": { files: { "main.mjs": CLIENT_SIZE }, run: ["main.mjs"] },
+  "client package, beside etcd-ts": { files: { "main.mjs": MIXED }, run: ["main.mjs"], prints: "hello" },
+  "client package, in Bun": { files: { "main.mjs": MIXED }, with: "Bun", run: ["main.mjs"], prints: "hello" },
+  "exports and classes": { files: { "main.mjs": SAME_EXPORTS }, run: ["main.mjs"] },
+  "pino and winston": {
+    files: { "main.mjs": beside("logged-errors.mjs") },
+    run: ["main.mjs"],
+    prints: "hello",
+  },
   "jest, require": {
     files: { "a.test.js": REQUIRES + GREETING + TEST },
     run: jest([]),
@@ -206,6 +286,23 @@ const ROWS = {
   "esbuild, a server from dist/cjs": bundled("cjs", {
     "etcd-ts/embed": "../node_modules/etcd-ts/dist/cjs/embed.js",
   }),
+  "webpack, a server": {
+    files: {
+      "app.mjs": beside("bundled-server.mjs"),
+      "main.mjs": `import { execFileSync } from "node:child_process"; import { resolve } from "node:path";
+import { cpSync, rmSync } from "node:fs"; import { promisify } from "node:util"; import webpack from "webpack";
+// Webpack keeps the path of each module, so the package is removed from there, as in a deployment.
+const [output, alias] = [{ path: resolve("../../webpack"), filename: "app.cjs" }, { "etcd-ts/embed": resolve("../../webpack/etcd-ts/dist/esm/embed.js") }];
+cpSync("../node_modules/etcd-ts/dist/esm", "../../webpack/etcd-ts/dist/esm", { recursive: true });
+const modules = ["node_modules", resolve("../node_modules")];
+const stats = await promisify(webpack)({ mode: "production", target: "node", entry: "./app.mjs", output, resolve: { alias, modules }, optimization: { minimize: false } });
+rmSync("../../webpack/etcd-ts", { recursive: true });
+if (stats.hasErrors() || stats.hasWarnings()) throw new Error(stats.toString("errors-warnings"));
+execFileSync(process.execPath, [resolve(output.path, "app.cjs")], { stdio: "inherit" });\n`,
+    },
+    run: ["main.mjs"],
+    prints: "hello",
+  },
   "dist/cjs is not taken for a bundle": {
     files: {
       "main.cjs": `const { Etcd } = require("../node_modules/etcd-ts/dist/cjs/embed.js");
@@ -253,8 +350,6 @@ execFile(process.execPath, ["out/client.mjs", "127.0.0.1:" + etcd.clientPort()],
 const run = promisify(execFile);
 const folder = mkdtempSync(join(tmpdir(), "etcd-consumers-"));
 const project = join(folder, "project");
-const npm = (cwd, ...args) =>
-  run("npm", [...args, "--prefer-offline", "--no-audit", "--no-fund"], { cwd, maxBuffer: 2 ** 26 });
 
 /** Runs the README's command, with the default of npm 12 in any version of npm. */
 function installFromGit(home) {
@@ -267,9 +362,7 @@ function installFromGit(home) {
  * packages that it lacks.
  */
 async function install() {
-  const packed = await npm(ROOT, "pack", "--ignore-scripts", "--json", "--pack-destination", folder);
-  const [{ filename }] = JSON.parse(packed.stdout);
-  const dependencies = { "etcd-ts": `file:${join(folder, filename)}`, ...TOOLS };
+  const dependencies = { ...(await packBoth(folder)), ...TOOLS };
   const optionalDependencies = Object.fromEntries(Object.values(RUNTIMES));
   mkdirSync(project);
   writeFileSync(join(project, "package.json"), json({ dependencies, optionalDependencies }));
