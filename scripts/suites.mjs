@@ -233,6 +233,13 @@ export const SUITES = {
     takes: "2 minutes",
     command: "node test/packaging/package/consumers.mjs",
   },
+  frameworks: {
+    shows:
+      "Applications in Fastify, NestJS and Next.js survive silent members behind one address, and hand over within a second.",
+    needs: "a package registry",
+    takes: "3 minutes",
+    command: "node test/packaging/frameworks/run.mjs",
+  },
   takeover: {
     shows:
       "The Debian package replaces Debian's etcd-server, and can be replaced by it again, without losing data.",

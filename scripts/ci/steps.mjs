@@ -135,6 +135,11 @@ export const STEPS = [
   short("helm", 1.5, ifChanged(2.5, [...ON_NODES, "contrib/helm/", "docs/helm", "test/ecosystem/helm/"])),
   short("kubernetes", 1, ifChanged(1.5, [...ON_NODES, "docs/kubernetes.md"])),
   whole("package", 1.2, ifChanged(1, [...PACKAGING, ...CLIENT, "src/embed/", PACKAGE_TESTS], ON_SYSTEM_NODE)),
+  whole(
+    "frameworks",
+    1.5,
+    ifChanged(2, [...PACKAGING, ...CLIENT, "test/packaging/frameworks/"], ON_SYSTEM_NODE),
+  ),
   whole("takeover", 1, ifChanged(1, [...PACKAGING, "src/cli/etcd/", PACKAGE_TESTS])),
   short("reproducible", 1, ifChanged(1, [...PACKAGING, PACKAGE_TESTS], ON_SYSTEM_NODE)),
   check(

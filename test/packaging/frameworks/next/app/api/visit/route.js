@@ -1,0 +1,5 @@
+import { countVisit } from "../../../etcd.js";
+
+export async function POST() {
+  return Response.json({ visits: await countVisit() });
+}
