@@ -75,6 +75,11 @@ export function mustBe(what: string, wanted: string, value: unknown): TypeError 
   return new TypeError(`${what} must be ${wanted}, not ${describe(value)}`);
 }
 
+/** Rejects a string in a place where it is probably a password, a token or a key, without quoting it. */
+export function rejectSecretText(value: unknown, what: string, wanted: string): void {
+  if (typeof value === "string") throw new TypeError(`${what} must be ${wanted}, not a string`);
+}
+
 function describe(value: unknown): string {
   if (value === null || value === undefined) return String(value);
   if (typeof value === "string") return JSON.stringify(value);

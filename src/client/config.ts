@@ -3,7 +3,7 @@
 // to 2 MiB and responses of up to 2 GiB.
 
 import { splitAddresses } from "#base";
-import { checkFunction, milliseconds, mustBe } from "./check.js";
+import { checkFunction, milliseconds, mustBe, rejectSecretText } from "./check.js";
 import { withoutCredentials } from "./endpoint.js";
 import type { HealthOptions } from "./health.js";
 import { checkOptions, type OptionNames } from "./options.js";
@@ -203,6 +203,8 @@ export type ResolvedConfig = {
 export function resolveConfig(config: ClientConfig | ClientConfigWithText): ResolvedConfig {
   if (typeof config === "object") checkOptions(config, DEFAULTS, "a client");
   const endpoints = listedEndpoints(config?.endpoints);
+  rejectSecretText(config.tls, "tls", "an object such as { ca, cert, key }");
+  rejectSecretText(config.credentials, "credentials", "a function");
   if (config.tls !== undefined) checkOptions(config.tls, TLS_OPTIONS, "tls");
   if (config.credentials !== undefined) checkFunction(config.credentials, "credentials");
   const options = Object.entries(DEFAULTS).map(([name, fallback]) => [

@@ -11,7 +11,7 @@ import {
   ErrUserEmpty,
   StatusCode,
 } from "#proto";
-import { mustBe } from "./check.js";
+import { mustBe, rejectSecretText } from "./check.js";
 import type { GivenCredentials, ResolvedConfig } from "./config.js";
 import { EtcdError } from "./errors.js";
 
@@ -101,10 +101,9 @@ export class Credentials {
     try {
       const given = await credentials();
       if (typeof given === "object" && given !== null) return given;
-      // A string may well be the token or the password, so the message must not quote it.
-      if (typeof given === "string")
-        throw new TypeError("their result must be { username, password } or { token }, not a string");
-      throw mustBe("their result", "{ username, password } or { token }", given);
+      const wanted = "{ username, password } or { token }";
+      rejectSecretText(given, "their result", wanted);
+      throw mustBe("their result", wanted, given);
     } catch (cause) {
       const text = "etcdclient: the client's `credentials` failed";
       throw new EtcdError(StatusCode.Unavailable, text, undefined, undefined, cause);

@@ -90,6 +90,12 @@ test("a row of the error table takes the mark of a logger, but cannot be changed
   expect(Reflect.set(ErrLeaseNotFound, "message", "changed")).toBe(false);
 });
 
+test.each(["credentials", "tls"])("a string as the option %s is rejected without quoting it", (option) => {
+  const create = () => new Client({ endpoints: ["127.0.0.1:1"], [option]: PASSWORD });
+  expect(create).toThrow(TypeError);
+  expect(create).not.toThrow(PASSWORD);
+});
+
 test("credentials that return a bare token are rejected without quoting it", async () => {
   await using client = new Client({ endpoints: ["127.0.0.1:1"], credentials: () => PASSWORD as never });
   const error = (await client.logIn().catch((error: unknown) => error)) as EtcdError;
