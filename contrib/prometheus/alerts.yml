@@ -461,7 +461,7 @@ groups:
         annotations:
           summary: '{{ with $labels.instance }}{{ . }}: {{ end }}keys take {{ $value | printf "%.0f" }} % of the memory that its limit leaves for them'
           risk: if the keys keep growing, the member is killed, and may be unable to start under the same limit
-          remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}raise the memory limit of all members. Or compact, delete keys in small ranges, compact again, and restart the members one at a time. A member returns the memory of deleted keys only at a restart. To raise the limit, run helm upgrade RELEASE CHART --reuse-values --set resources.limits.memory=SIZE{{ else }}raise the memory limit of all members. Or compact, delete keys in small ranges, compact again, and restart the members one at a time. A member returns the memory of deleted keys only at a restart{{ end }}'
+          remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}raise the memory limit of all members. Or compact, delete keys in small ranges with compactions in between, and restart the members one at a time. A member returns the memory of deleted keys only at a restart. To raise the limit, run helm upgrade RELEASE CHART --reuse-values --set resources.limits.memory=SIZE{{ else }}raise the memory limit of all members. Or compact, delete keys in small ranges with compactions in between, and restart the members one at a time. A member returns the memory of deleted keys only at a restart{{ end }}'
           command: etcdctl du --depth 2
           guide: docs/tuning.md#as-memory-fills
       - alert: EtcdKeysFillMemory
@@ -472,7 +472,7 @@ groups:
         annotations:
           summary: '{{ with $labels.instance }}{{ . }}: {{ end }}keys take {{ $value | printf "%.0f" }} % of the memory that its limit leaves for them'
           risk: if the keys keep growing, the member is killed, and may be unable to start under the same limit
-          remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}raise the memory limit of all members. Or compact, delete keys in small ranges, compact again, and restart the members one at a time. A member returns the memory of deleted keys only at a restart. To raise the limit, run helm upgrade RELEASE CHART --reuse-values --set resources.limits.memory=SIZE{{ else }}raise the memory limit of all members. Or compact, delete keys in small ranges, compact again, and restart the members one at a time. A member returns the memory of deleted keys only at a restart{{ end }}'
+          remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}raise the memory limit of all members. Or compact, delete keys in small ranges with compactions in between, and restart the members one at a time. A member returns the memory of deleted keys only at a restart. To raise the limit, run helm upgrade RELEASE CHART --reuse-values --set resources.limits.memory=SIZE{{ else }}raise the memory limit of all members. Or compact, delete keys in small ranges with compactions in between, and restart the members one at a time. A member returns the memory of deleted keys only at a restart{{ end }}'
           command: etcdctl du --depth 2
           guide: docs/tuning.md#as-memory-fills
       - alert: EtcdMemoryPressure

@@ -377,7 +377,7 @@ export const CAUSES = {
     cause: `keys take ${share} of the memory that its limit leaves for them`,
     risk: "if the keys keep growing, the member is killed, and may be unable to start under the same limit",
     remedy:
-      "raise the memory limit of all members. Or compact, delete keys in small ranges, compact again, and restart the members one at a time. A member returns the memory of deleted keys only at a restart",
+      "raise the memory limit of all members. Or compact, delete keys in small ranges with compactions in between, and restart the members one at a time. A member returns the memory of deleted keys only at a restart",
     command: "etcdctl du --depth 2",
   })),
   EtcdMemoryPressure: cause<"level">("memory", "warning", SECTION.memory, ({ level }) => ({

@@ -24,7 +24,7 @@ function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, reques
     pauseMs: 0,
     closed: 0,
   };
-  const store = { keyCount: 0, indexBytes: 0, untouchedIndexBytes: 0 };
+  const store = { keyCount: 0, indexBytes: 0, freedIndexBytes: 0, untouchedIndexBytes: 0 };
   const leases = { keyBytes: 0 };
   const warnings: string[] = [];
   const clock = new ManualClock();
@@ -400,6 +400,19 @@ test("the warning counts the keys of leases, and is repeated after growth or a c
   ];
   expect(steps.map(countAfter)).toEqual([0, 1, 1, 2, 2, 3]);
 });
+
+test.each([
+  { after: "updates", indexMib: 35, freedMib: 35, isReported: true },
+  { after: "a compaction", indexMib: 2, freedMib: 68, isReported: false },
+])(
+  "after $after, the memory that the index has freed is reported: $isReported",
+  ({ indexMib, freedMib, isReported }) => {
+    const { store, gauge, clock } = guarded();
+    Object.assign(store, { indexBytes: indexMib * MIB, freedIndexBytes: freedMib * MIB });
+    clock.advance(10_000);
+    expect(gauge.keysRatio >= KEYS_WARNING_RATIO).toBe(isReported);
+  },
+);
 
 test("warns once about a limit that is too low for the keys, and names a sufficient one", () => {
   const { store, warnings, clock } = guarded();

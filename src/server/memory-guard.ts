@@ -56,6 +56,7 @@ export interface GuardedMember {
   readonly store: {
     readonly keyCount: number;
     readonly indexBytes: number;
+    readonly freedIndexBytes: number;
     readonly untouchedIndexBytes: number;
   };
   readonly leases: { readonly keyBytes: number };
@@ -140,8 +141,14 @@ export class MemoryGuard {
   private reportKeys(): void {
     const { gauge, leases, store } = this.member;
     const keyBytes = store.indexBytes + leases.keyBytes;
-    gauge.keysRatio = keysRatio(keyBytes, this.limitBytes);
-    this.warnings.onKeys(store.keyCount, keyBytes, this.limitBytes, this.plan);
+    // Growing histories leave behind at most their own size. More was freed by deletes, and awaits new keys.
+    const outgrownBytes = Math.min(store.freedIndexBytes, store.indexBytes);
+    gauge.keysRatio = keysRatio(keyBytes + outgrownBytes, this.limitBytes);
+    this.warnings.onKeys(
+      { keys: store.keyCount, keyBytes, ratio: gauge.keysRatio },
+      this.limitBytes,
+      this.plan,
+    );
   }
 
   private measure(): Pressure {

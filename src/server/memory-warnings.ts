@@ -21,6 +21,13 @@ export function keysRatio(keyBytes: number, limitBytes: number): number {
   return keyBytes / Math.max(LEVELS.tight.fill * limitBytes - RUNTIME_BYTES, limitBytes / 8);
 }
 
+interface KeyMemory {
+  readonly keys: number;
+  /** The memory of the keys and their old revisions, and its `keysRatio`. */
+  readonly keyBytes: number;
+  readonly ratio: number;
+}
+
 export class MemoryWarnings {
   /** The figures of the last warnings. */
   private neededBytes = 0;
@@ -35,8 +42,7 @@ export class MemoryWarnings {
     this.log = new LimitedLog(logger, clock);
   }
 
-  /** @param keyBytes the memory of the keys and their old revisions */
-  onKeys(keys: number, keyBytes: number, limitBytes: number, plan: MemoryPlan): void {
+  onKeys({ keys, keyBytes, ratio }: KeyMemory, limitBytes: number, plan: MemoryPlan): void {
     const neededForKeys = memoryNeeded(keyBytes);
     const needed = Math.max(neededForKeys, plan.limitBytesMin);
     const raise = `raise the memory limit to at least ${Math.ceil(needed / MIB)} MiB`;
@@ -48,7 +54,6 @@ export class MemoryWarnings {
         remedy: neededForKeys <= limitBytes ? `${raise}, or lower --max-request-bytes` : raise,
       });
     }
-    const ratio = keysRatio(keyBytes, limitBytes);
     // After a cleanup, the next growth gets its own warning.
     if (ratio * GROWTH_FACTOR < KEYS_WARNING_RATIO) this.keysRatio = 0;
     if (ratio < Math.max(KEYS_WARNING_RATIO, this.keysRatio * GROWTH_FACTOR)) return;
@@ -57,7 +62,7 @@ export class MemoryWarnings {
       "limit-bytes": limitBytes,
       keys,
       "key-bytes": keyBytes,
-      remedy: `${raise}, or compact, and then delete keys in small ranges and compact again`,
+      remedy: `${raise}, or compact and delete keys in small ranges, with compactions in between`,
     });
   }
 

@@ -20,15 +20,30 @@ test("a long history grows in blocks of at most 256 KiB, and frees all of them",
     list = history.push(list, revision);
     largestGrowth = Math.max(largestGrowth, memory.bytesUsed - before);
   }
-  // A block that doubles grows by half of its new size.
-  expect(largestGrowth).toBe(BLOCK_BYTES_MAX / 2);
-  expect(memory.bytesUsed).toBeLessThan(count * CELL_BYTES + BLOCK_BYTES_MAX / 2);
+  expect(largestGrowth).toBe(BLOCK_BYTES_MAX);
+  expect(memory.bytesUsed).toBeLessThan(count * CELL_BYTES + BLOCK_BYTES_MAX);
   history.drop(list);
   expect(memory.bytesUsed).toBe(0);
 });
 
-/** The number of revisions in a block of the largest size. */
-const BLOCK_CELLS = 16_382;
+test.each([130, 520, 2100])(
+  "keys that grow in step to %i revisions take at most twice their size, and free little",
+  (count) => {
+    const memory = new Slabs();
+    const history = new KeyHistory(memory);
+    const lists = new Array<number>(100).fill(0);
+    const revision = Object.assign(new KeyRevision(), { created: 1 });
+    for (let main = 1; main <= count; main++) {
+      revision.main = revision.version = main;
+      for (const [i, list] of lists.entries()) lists[i] = history.push(list, revision);
+    }
+    expect(memory.bytesUsed / lists.length).toBeLessThan(2 * count * CELL_BYTES + 2048);
+    expect((memory.bytesReserved - memory.bytesUsed) / lists.length).toBeLessThan(2100);
+  },
+);
+
+/** The number of revisions in the largest block that replaces a smaller one. */
+const BLOCK_CELLS = 126;
 
 /** The history of a key that changes at each revision from 11 on. It was created at 5, and has version 3. */
 class Life {
@@ -129,12 +144,26 @@ test.each([
 );
 
 test.each([
-  ["inside the older block keeps both", "p", -3, BLOCK_BYTES_MAX + 512],
-  ["at a tombstone that ends the older block frees that", "d", 0, 512],
-  ["at the start of the newer block frees the older one", "p", 1, 512],
+  ["inside the older block keeps both", "p", -3, 2048 + 4096],
+  ["at a tombstone that ends the older block frees that", "d", 0, 4096],
+  ["at the start of the newer block frees the older one", "p", 1, 256],
 ])("with two blocks, a compaction %s", (_title, lastOfOlder, offset, bytes) => {
   const life = new Life(`${"p".repeat(BLOCK_CELLS - 1)}${lastOfOlder}pppdpppppp`);
   life.compact(10 + BLOCK_CELLS + offset);
   life.check(BLOCK_CELLS);
   expect(life.memory.bytesUsed).toBe(bytes);
 });
+
+test.each([100, 126, 127, 380, 381, 1000])(
+  "a chain of blocks keeps each revision through compactions every %i",
+  (every) => {
+    const changes = "ppppppdppp".repeat(every).slice(0, every);
+    const life = new Life(changes);
+    for (let round = 0; round < 8; round++) {
+      life.add(changes);
+      life.compact(life.last - every);
+      life.check(10);
+    }
+    expect(life.memory.bytesUsed).toBeLessThan(8 * every * CELL_BYTES);
+  },
+);

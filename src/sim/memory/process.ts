@@ -43,7 +43,7 @@ export class LimitedProcess implements Clock {
       gauge: this.gauge,
       ledger: this.ledger,
       connections: this.group,
-      store: { keyCount: 0, indexBytes: 0, untouchedIndexBytes: 0 },
+      store: { keyCount: 0, indexBytes: 0, freedIndexBytes: 0, untouchedIndexBytes: 0 },
       leases: { keyBytes: 0 },
       watch: { releaseUnread: () => {} },
       listeners: { limitConnections: () => {} },
