@@ -64,6 +64,8 @@ const MEMBER = {
   maxSnapshots: ["max-snapshots", "uint", 5, "How many Raft snapshot files are retained. 0 retains all."],
   /** How many WAL segments are retained. 0 retains all. */
   maxWals: ["max-wals", "uint", 5, "How many WAL segments are retained. 0 retains all."],
+  /** The `etcd` command takes it for its memory limit if it finds no lower one. An application passes the option `memoryLimit`. */
+  memoryLimitBytes: ["memory-limit-bytes", "uint", 0, "Memory limit of the process, if the member cannot detect it, as in an ECS task. A lower limit of its cgroup still applies. 0 states none.", { isNew: true }],
   /** Locks the pages of the database in memory. */
   memoryMlock: ["memory-mlock", "bool", false, "Locks the database in memory. Needs Linux and the package koffi."],
   /** The database size at which writes are rejected. A negative value disables the quota. */

@@ -27,6 +27,8 @@ import { AUDIT_STREAMS, checkRotated, logFiles, parseCollector, parseRotation } 
 import { suiteOptions } from "#rpc";
 
 const ELECTION_MS_MAX = 50_000;
+/** A lower number was meant in another unit. */
+const STATED_LIMIT_BYTES_MIN = 64 * 1024 * 1024;
 
 /**
  * Checks a configuration as `Etcd.start` does, without starting a member.
@@ -59,6 +61,10 @@ export function checkConfig(given: Partial<EtcdConfig>): void {
   demand(
     compactHashCheckTimeMs > 0,
     `--compact-hash-check-time must be >0 (set to ${compactHashCheckTimeMs}ms)`,
+  );
+  demand(
+    config.memoryLimitBytes === 0 || config.memoryLimitBytes >= STATED_LIMIT_BYTES_MIN,
+    `--memory-limit-bytes is ${config.memoryLimitBytes}, in which no member fits; give the limit in bytes, such as 268435456 for 256 MiB`,
   );
   checkBackups(config);
   encodingOf(config);

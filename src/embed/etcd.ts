@@ -11,6 +11,7 @@ import { BACKGROUND_CLOCK, NODE_CLOCK, unlessAborted } from "#base";
 import { closeCertificates, loadCertificates, type ServerCertificates } from "#certificates";
 import type { Client, ClientConfig } from "#client";
 import {
+  ConfigError,
   dataDirOf,
   type EtcdConfig,
   type EtcdSettings,
@@ -96,6 +97,14 @@ export class Etcd {
   private static async launch(settings: EtcdSettings, options: StartOptions): Promise<Etcd> {
     const config = completeConfig(settings);
     checkConfig(config);
+    // Only the owner of the process can measure and free its memory.
+    if (
+      config.memoryLimitBytes &&
+      config.memoryLimitBytes < (options.memoryLimit?.bytes ?? Number.POSITIVE_INFINITY)
+    )
+      throw new ConfigError(
+        "memoryLimitBytes is for the etcd command; pass the limit in the option memoryLimit instead",
+      );
     // An embedded server logs only errors unless the application configures logging.
     const isLoggingConfigured = settings.logLevel !== undefined || settings.logOutputs !== undefined;
     const logger =

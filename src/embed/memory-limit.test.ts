@@ -70,3 +70,16 @@ test("samples in between the responses of one batch of entries", async () => {
   const gaps = samples.slice(1).map((bytes, i) => bytes - samples[i]);
   expect(Math.max(...gaps)).toBeLessThan(12 * MIB);
 });
+
+test.each([
+  { memoryLimitBytes: 256, fault: "in bytes" },
+  { memoryLimitBytes: 256 * MIB, fault: "the option memoryLimit" },
+])(
+  "a stated limit of $memoryLimitBytes bytes that would have no use is rejected",
+  async ({ memoryLimitBytes, fault }) => {
+    await expect(Etcd.start({ memoryLimitBytes }, { memory: true })).rejects.toMatchObject({
+      name: "ConfigError",
+      message: expect.stringContaining(fault),
+    });
+  },
+);

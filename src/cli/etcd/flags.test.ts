@@ -10,6 +10,7 @@ import { ETCD_FLAGS } from "./flags.js";
 /** Flags that etcd does not have. */
 const OWN = [
   "client-limits",
+  "memory-limit-bytes",
   ...[
     "audit-log",
     "audit-log-read-prefixes",
