@@ -213,28 +213,3 @@ func withinDescriptorLimit(count int) int {
 	report.Note = note
 	return possible
 }
-
-func smallKeys() {
-	const batch = 100
-	c := newClient()
-	isStored := make([]bool, (*size+batch-1)/batch)
-	countOf := func(n int) int { return min(batch, *size-n*batch) }
-	each(len(isStored), 8, func(n int) {
-		puts := make([]clientv3.Op, countOf(n))
-		for i := range puts {
-			puts[i] = clientv3.OpPut(key(n*batch+i), value(n*batch+i, smallValueBytes))
-		}
-		_, err := c.do(transaction(puts...))
-		if isStored[n] = served("transaction", err); isStored[n] {
-			reached.Add(int64(len(puts)))
-		}
-	})
-	hold()
-	each(len(isStored), 4, func(n int) {
-		if isStored[n] {
-			response, err := c.do(clientv3.OpGet(key(n*batch), clientv3.WithRange(key((n+1)*batch))))
-			check("reading the keys", err)
-			verify("a range", response.Get().Kvs, n*batch, countOf(n), smallValueBytes)
-		}
-	})
-}

@@ -51,9 +51,6 @@ func light() {
 
 func (c *client) lightRound(round int, responses clientv3.WatchChan) {
 	key, value := fmt.Sprintf("%s%07d", lightPrefix, round), strconv.Itoa(round)
-	if *addsNoKeys {
-		key = lightPrefix
-	}
 	_, err := c.doWithin(lightTimeout, clientv3.OpPut(key, value))
 	check("put", err)
 	response, err := c.doWithin(lightTimeout, clientv3.OpGet(key))

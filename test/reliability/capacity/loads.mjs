@@ -1,11 +1,11 @@
-// The loads of the capacity suite. values.go and growth.go send them.
+// The loads of the capacity suite. values.go, growth.go and keys.go send them.
 
 /**
  * @typedef {object} Load
- * @property {string} title what the size counts, for the table in docs/tuning.md
+ * @property {string} title what the size counts, for the table in docs/development/measurements.md
  * @property {string} [role] the role of the Go program, if it is not the name of the load
  * @property {number} [descriptors] the member's limit on open files
- * @property {boolean} [fillsWithKeys] whether a write that adds a key may fail in an overload
+ * @property {boolean} [fillsWithKeys] whether an overload ends at the alert about the keys, and is then cleaned up
  */
 
 /** @type {Record<string, Load>} */
@@ -21,4 +21,7 @@ export const LOADS = {
   watchers: { title: "watchers on 100 connections" },
   leases: { title: "leases" },
   smallKeys: { title: "keys of 40 bytes with values of 16 bytes", fillsWithKeys: true },
+  longKeys: { title: "keys of 1,000 bytes", fillsWithKeys: true },
+  leasedKeys: { title: "keys of 100 bytes on 50 leases", fillsWithKeys: true },
+  revisions: { title: "revisions of 14,000 keys", fillsWithKeys: true },
 };

@@ -1,5 +1,5 @@
-// Plays one role against one member, and prints one report as JSON. The roles are the loads, the light client
-// and the reader of the member's state. It stops when its standard input closes. trial.mjs runs it.
+// Plays one role against one member, and prints one report as JSON. The roles are the loads, the light client,
+// the reader of the member's state, and the cleanup. It stops when its standard input closes. trial.mjs runs it.
 package main
 
 import (
@@ -17,7 +17,6 @@ var (
 	endpoint   = flag.String("endpoint", "", "host:port of the member")
 	size       = flag.Int("size", 0, "the size of the load")
 	isOverload = flag.Bool("overload", false, "the member may reject the load, which then goes on")
-	addsNoKeys = flag.Bool("adds-no-keys", false, "the light client overwrites one key")
 )
 
 var roles = map[string]func(){
@@ -31,6 +30,10 @@ var roles = map[string]func(){
 	"watchers":       watchers,
 	"connections":    connections,
 	"smallKeys":      smallKeys,
+	"longKeys":       longKeys,
+	"leasedKeys":     leasedKeys,
+	"revisions":      revisions,
+	"cleanUp":        cleanUp,
 	"light":          light,
 	"state":          state,
 }
@@ -46,7 +49,7 @@ var report struct {
 	State      string
 }
 
-// How many leases, watchers, connections or keys the member has accepted.
+// How many leases, watchers, connections or puts the member has accepted.
 var reached atomic.Int64
 
 var (

@@ -3,7 +3,8 @@
 //
 //   served     At that size, no call fails, and all responses are complete and correct.
 //   overload   At four times that size, the member may reject the load. It is not killed, returns nothing
-//              wrong, and restarts under the same limit with the same data.
+//              wrong, and restarts under the same limit with the same data. Keys are never rejected, so
+//              their overload ends when their alert is critical. Its advice must then work (keys.go).
 //
 // A light client (light.go) runs beside each trial, and must see no failure. The suite needs Go, root for the
 // memory cgroups, and a $TMPDIR on a disk, because the files of a tmpfs count as memory.

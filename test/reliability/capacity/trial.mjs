@@ -20,8 +20,8 @@ import { LOADS } from "./loads.mjs";
  * @property {string} Fault why the trial has failed, or ""
  * @property {number} Errors how many calls of an overload have failed
  * @property {string} FirstError
- * @property {number} Reached how many leases, watchers, connections or keys the member has accepted
- * @property {string} Note a limit of the machine that has reduced the load
+ * @property {number} Reached how many leases, watchers, connections or puts the member has accepted
+ * @property {string} Note what has reduced the load: a limit of the machine, or the alert about the keys
  * @property {string} State a summary of the member's data
  *
  * @typedef {{ faults: string[], hasDied: boolean, load: Report, peakBytes: number, log: string }} Outcome
@@ -33,7 +33,7 @@ const SAMPLE_INTERVAL_MS = 20;
 
 /** @param {Trial} trial @returns {Promise<Outcome>} */
 export async function runTrial(trial) {
-  const { descriptors } = LOADS[trial.name];
+  const { descriptors, fillsWithKeys = false } = LOADS[trial.name];
   const cgroup = new MemoryCgroup(trial.limitMib * 2 ** 20, "capacity");
   const ulimit = descriptors === undefined ? [] : ["prlimit", `--nofile=${descriptors}`];
   const member = newMember({ command: [...cgroup.enter, ...ulimit, trial.server] });
@@ -46,6 +46,11 @@ export async function runTrial(trial) {
     const { load, faults } = await applyLoad(trial, member);
     if (trial.isOverload && !member.hasEnded && cgroup.oomKills === 0)
       faults.push(...(await restart(trial, member)));
+    if (trial.isOverload && fillsWithKeys && faults.length === 0) {
+      if (load.Note !== "" && !member.log.includes("keys are filling the memory"))
+        faults.push("the log has no warning");
+      faults.push(...faultsOf("cleanup", await play(trial, member, ["cleanUp"]).report));
+    }
     trial.signal.throwIfAborted();
     // What the clients saw of a member that died is only a consequence.
     const death = cgroup.oomKills > 0 ? "was killed for lack of memory" : member.hasEnded && "has exited";
@@ -67,8 +72,8 @@ export async function runTrial(trial) {
 
 /** @param {Trial} trial @param {Member} member @returns {Promise<{ load: Report, faults: string[] }>} */
 async function applyLoad(trial, member) {
-  const { role = trial.name, fillsWithKeys = false } = LOADS[trial.name];
-  const light = play(trial, member, [`-adds-no-keys=${fillsWithKeys}`, "light"]);
+  const { role = trial.name } = LOADS[trial.name];
+  const light = play(trial, member, ["light"]);
   await light.begun;
   const load = await play(trial, member, [`-size=${trial.size}`, `-overload=${trial.isOverload}`, role])
     .report;

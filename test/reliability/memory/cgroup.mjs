@@ -1,6 +1,6 @@
 // Creates a memory cgroup for one process, with cgroup v1 or v2, and reads its counters. It needs root.
 
-import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -40,16 +40,24 @@ export class MemoryCgroup {
     return this.counter("memory.stat", this.files.anonymous);
   }
 
+  /** The kernel's socket buffers that count against the limit. In v1 they do not. */
+  get socketBytes() {
+    return this.files === V2 ? this.counter("memory.stat", "sock") : 0;
+  }
+
   get oomKills() {
     return this.counter(this.files.events, "oom_kill");
   }
 
-  /** Waits for its processes to exit, because a member's helper processes outlive it for a moment. */
+  /** Removes it with its children. It waits for their processes to exit, because a member's helper processes outlive it for a moment. */
   async remove() {
     const endMs = performance.now() + EXIT_MS_MAX;
-    while (readFileSync(join(this.path, "cgroup.procs"), "utf8") !== "" && performance.now() < endMs)
-      await sleep(20);
-    rmdirSync(this.path);
+    const children = readdirSync(this.path, { withFileTypes: true }).filter((entry) => entry.isDirectory());
+    for (const path of [...children.map(({ name }) => join(this.path, name)), this.path]) {
+      while (readFileSync(join(path, "cgroup.procs"), "utf8") !== "" && performance.now() < endMs)
+        await sleep(20);
+      rmdirSync(path);
+    }
   }
 
   counter(file, name) {

@@ -1,10 +1,12 @@
 // The loads of the memory test. Each runs until `isOver` returns true, and counts the outcome of every call.
 
+import { connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import { fromBinary } from "@bufbuild/protobuf";
 import { Client, EtcdError, op, StatusCode } from "../../../dist/client/index.js";
 import { rpcConnector } from "../../../dist/client/rpc-transport.js";
-import { electionpb, lockpb } from "../../../dist/proto/index.js";
+import { electionpb, lockpb, messageBytes, rpcpb } from "../../../dist/proto/index.js";
 
 const KIB = 1024;
 const LARGE = Buffer.alloc(1000 * KIB, "v");
@@ -16,6 +18,11 @@ const CALL_MS = 20_000;
 const WAIT_MS = 4000;
 /** With the default, resending rejected megabytes would use up the CPU of this process. */
 const BACKOFF_MS = 500;
+/** Long keys fill the memory sooner. */
+const LEAKED_KEY_BYTES = 500;
+/** About as many of the shortest requests as a stream's flow-control window takes, and how long none is read. */
+const UNREAD_REJECTIONS = 90_000;
+const UNREAD_MS = 3000;
 
 const times = (count, work) => Promise.all(Array.from({ length: count }, (_, i) => work(i)));
 
@@ -24,11 +31,14 @@ export class Floods {
   failedAttempts = 0;
   /** The messages of the errors that a client would not retry. */
   unexpected = new Set();
+  /** What the flood has yet to get before it may end, if anything. */
+  awaited = undefined;
   clients = [];
   sockets = [];
 
-  /** @param {() => boolean} isOver */
-  constructor(port, isOver) {
+  /** @param {() => boolean} isOver @param {number} scale below 1 for a slow machine: fewer clients, and longer pauses */
+  constructor(port, isOver, scale = 1) {
+    this.scale = scale;
     this.port = port;
     this.isOver = isOver;
   }
@@ -85,7 +95,7 @@ export class Floods {
 
   /** 3000 connections, each of which writes values of 100 KB. */
   manyConnections() {
-    return times(3000, async (i) => {
+    return times(3000 * this.scale, async (i) => {
       await sleep(i);
       const client = this.client();
       await this.repeat(() => client.kv.put(`many/${i}`, LARGE.subarray(0, 100 * KIB)));
@@ -100,7 +110,7 @@ export class Floods {
 
   /** 20 000 such callers of the Lock service. */
   manyLocks() {
-    return this.contend(20, 1000, lockpb.Lock.method.lock, { name: Buffer.from("lock") });
+    return this.contend(20, 1000 * this.scale, lockpb.Lock.method.lock, { name: Buffer.from("lock") });
   }
 
   /** Only the first caller ever wins. It goes ahead, because within the crowd it might give up before it has won. */
@@ -145,6 +155,54 @@ export class Floods {
         success.pop();
       }
     });
+  }
+
+  /**
+   * One stream opens watchers until the member is short of memory. It then ignores the rejections, and sends
+   * requests without reading their responses.
+   */
+  async leakedWatchers() {
+    this.awaited = "its rejections";
+    const session = connectHttp2(`http://127.0.0.1:${this.port}`, { maxSessionMemory: 1000 });
+    this.sockets.push(session);
+    const headers = {
+      ":method": "POST",
+      ":path": "/etcdserverpb.Watch/Watch",
+      "content-type": "application/grpc",
+    };
+    const stream = session.request(headers);
+    session.on("error", (error) => stream.destroy(error));
+    const responses = this.watchResponses(stream);
+    let sent = 0;
+    const send = (keys) => stream.write(Buffer.concat(keys.map(createRequest)));
+    const readAll = async () => {
+      while (this.served + this.failedAttempts < sent)
+        if ((await responses.next()).done) throw new Error("the member has ended the stream");
+    };
+    while (this.failedAttempts === 0) {
+      send(Array.from({ length: 200 }, () => String(sent++).padEnd(LEAKED_KEY_BYTES, "k")));
+      await readAll();
+    }
+    send(Array.from({ length: UNREAD_REJECTIONS }, () => String(sent++ % 10)));
+    await sleep(UNREAD_MS / this.scale);
+    await readAll();
+    this.awaited = undefined;
+  }
+
+  /** Counts the created and the rejected watchers of a stream, and yields after each chunk. */
+  async *watchResponses(stream) {
+    let rest = Buffer.alloc(0);
+    for await (const chunk of stream) {
+      rest = Buffer.concat([rest, chunk]);
+      while (rest.length >= 5 && rest.length >= 5 + rest.readUInt32BE(1)) {
+        const end = 5 + rest.readUInt32BE(1);
+        const { created, canceled } = fromBinary(rpcpb.WatchResponseSchema, rest.subarray(5, end));
+        if (created && canceled) this.failedAttempts++;
+        else if (created) this.served++;
+        rest = rest.subarray(end);
+      }
+      yield;
+    }
   }
 
   close() {
@@ -194,4 +252,12 @@ export class Floods {
       }
     }
   }
+}
+
+/** Returns the gRPC message that creates a watcher. @param {string} key */
+function createRequest(key) {
+  const requestUnion = { case: "createRequest", value: { key: Buffer.from(key) } };
+  const message = Buffer.concat([Buffer.alloc(5), messageBytes(rpcpb.WatchRequestSchema, { requestUnion })]);
+  message.writeUInt32BE(message.length - 5, 1);
+  return message;
 }

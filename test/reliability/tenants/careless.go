@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -20,6 +21,9 @@ const (
 	leasesPerSecond  = 200
 	clientsPerSecond = 10
 	watchersPerBatch = 20
+	// They fill the flow-control windows in both directions.
+	unreadRejections = 90_000
+	unreadTime       = 3 * time.Second
 )
 
 func startCareless() func() any {
@@ -66,26 +70,42 @@ func repeat(name string, perSecond time.Duration, call func(context.Context) (an
 }
 
 // leakWatchers uses a bare stream, because the client would need a goroutine and a round trip for each watcher.
+// At the first rejection on a stream, it sends a burst of short requests, and reads no response for a while.
 func leakWatchers(client *clientv3.Client) {
 	var stream pb.Watch_WatchClient
+	firstRejection := make(chan struct{}, 1)
 	err := errors.New("no stream is open")
+	send := func(key []byte) {
+		err = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: key}}})
+	}
 	for now := range time.Tick(time.Second * watchersPerBatch / time.Duration(*watcherRate)) {
 		if err != nil {
 			if stream, err = pb.NewWatchClient(client.ActiveConnection()).Watch(background); err == nil {
-				go recordWatchers(stream)
+				go recordWatchers(stream, firstRejection)
 			}
 		}
 		for i := 0; i < watchersPerBatch && err == nil; i++ {
-			request := &pb.WatchCreateRequest{Key: fmt.Append(nil, "/watchers/", now.UnixMicro(), "/", i)}
-			err = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: request}})
+			send(fmt.Append(nil, "/watchers/", now.UnixMicro(), "/", i))
+		}
+		select {
+		case <-firstRejection:
+			for i := 0; i < unreadRejections && err == nil; i++ {
+				send([]byte("/watchers/"))
+			}
+		default:
 		}
 	}
 }
 
-func recordWatchers(stream pb.Watch_WatchClient) {
+func recordWatchers(stream pb.Watch_WatchClient, firstRejection chan<- struct{}) {
+	var once sync.Once
 	for response, err := stream.Recv(); err == nil; response, err = stream.Recv() {
 		if response.Canceled {
 			err = errors.New(response.CancelReason)
+			once.Do(func() {
+				firstRejection <- struct{}{}
+				time.Sleep(unreadTime)
+			})
 		}
 		record("watchers", err)
 	}

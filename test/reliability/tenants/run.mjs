@@ -3,7 +3,8 @@
 // Outside the restarts, none of their calls may fail, and their p99 may be five times that of the calm phase.
 // The Go etcd is only reported. It needs Go, OpenSSL, root for the memory cgroups, and an idle machine.
 //
-//   npm run suite tenants -- [--targets etcd-ts,etcd] [--leak-seconds 130] [--watcher-rate 4000] [--caps] [--logs DIRECTORY]
+//   npm run suite tenants -- [--targets etcd-ts,etcd] [--leak-seconds 130] [--watcher-rate 4000] [--caps]
+//                            [--etcd FILE] [--logs DIRECTORY]
 
 import { execFileSync, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -25,6 +26,11 @@ const ROOT = join(import.meta.dirname, "../../..");
 const MIB = 1024 * 1024;
 const FLAGS = { "etcd-ts": ["--prefix-quotas=/*/=10MB"], etcd: [] };
 const P99_RATIO_MAX = 5;
+const LIMIT_BYTES = 512 * MIB;
+/** A leak is stopped at 78 % of the limit, and garbage adds to that for a moment. Its rejections must add nothing. */
+const FILL_MAX = 0.94;
+/** A member logs each leak once a minute. */
+const LEAK_LINES_PER_MINUTE_MAX = 10;
 
 const { values: options } = parseArgs({
   options: {
@@ -33,6 +39,7 @@ const { values: options } = parseArgs({
     // This is about twice the rate of a loop with etcd's Go client, and fills the memory before the restarts.
     "watcher-rate": { type: "string", default: "4000" },
     caps: { type: "boolean", default: false },
+    etcd: { type: "string", default: join(ROOT, "bin/etcd") },
     logs: { type: "string" },
   },
 });
@@ -67,9 +74,9 @@ try {
 async function run(target) {
   const reference = () =>
     execFileSync(join(ROOT, "scripts/reference-etcd-3.7"), { encoding: "utf8", stdio: "pipe" }).trim();
-  const server = join(target === "etcd" ? reference() : join(ROOT, "bin"), "etcd");
+  const server = target === "etcd" ? join(reference(), "etcd") : options.etcd;
   const places = await newPlaces(["m1", "m2", "m3"], { ca: cert, cert, key });
-  const cgroups = places.map(({ name }) => new MemoryCgroup(512 * MIB, name));
+  const cgroups = places.map(({ name }) => new MemoryCgroup(LIMIT_BYTES, name));
   const flags = ["--bcrypt-cost=4", ...FLAGS[target]];
   const members = places.map((place, i) =>
     newMember({ command: [...cgroups[i].enter, server] }, flags, undefined, place),
@@ -89,6 +96,10 @@ async function run(target) {
     const kills = cgroups.reduce((sum, cgroup) => sum + cgroup.oomKills, 0);
     console.log(`  members: ${exits} exits, ${kills} OOM kills, at most ${Math.round(peakBytes / MIB)} MiB`);
     if (exits + kills > 0) faults.push("a member was killed");
+    if (peakBytes > FILL_MAX * LIMIT_BYTES) faults.push("a member came close to being killed");
+    const lines = Math.max(...members.map(({ log }) => log.split("limited a client").length - 1));
+    if (lines > LEAK_LINES_PER_MINUTE_MAX * (1 + leakSeconds / 60))
+      faults.push(`${lines} log lines name the leaks`);
     const wasShort = members.some(({ runs }) => /user=watchers.*short of memory/.test(runs[0].stderr));
     if (target === "etcd-ts" && !wasShort && !options.caps)
       faults.push("no member has logged a shortage and its cause");
