@@ -139,7 +139,7 @@ export const SUITES = {
     shows:
       "The queue, lock, semaphore, election, registry, view, update, stm and plain calls match their models, and recover in time, under seeded faults.",
     needs: "nothing",
-    takes: "30 seconds for 150 seeds",
+    takes: "1 minute for 150 seeds",
     prepare: "",
     command: "node test/reliability/recipes/run.mjs",
     short: "--seeds 1-150",
