@@ -10,7 +10,6 @@ export { openDatabaseFile } from "./backend/inspect.js";
 export { databasePaths, openMemberDatabase } from "./backend/member-database.js";
 export { readBundleFile } from "./backend/package-files.js";
 export { type DatabaseChanges, rewriteDatabase } from "./backend/rewrite.js";
-export { type Sha256, sha256InPlace } from "./backend/sha256.js";
 export { lowerThreadPriority, serveRequests, WorkerHost } from "./backend/worker-host.js";
 export { entriesInHead } from "./bbolt/file-head.js";
 export { CorruptImageError, hasTrailer, TRAILER_BYTES } from "./bbolt/format.js";

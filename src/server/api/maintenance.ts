@@ -256,7 +256,8 @@ export class MaintenanceService {
         const snapshot = await view.exportSnapshot();
         const fields = { "total-bytes": snapshot.size, clients: sessions.length };
         logger.info("sending database snapshot to client", fields);
-        await streamSnapshot(snapshot, view, sessions, clock, this.state.members.storageVersion);
+        const open = () => view.exportSnapshot();
+        await streamSnapshot(snapshot, open, sessions, clock, this.state.members.storageVersion);
         const took = clock.now() - began;
         this.tasks.statistics.snapshot.observe(took / 1000);
         const served = sessions.filter(({ cancelled }) => !cancelled).length;

@@ -8,7 +8,7 @@ import { type Clock, EMPTY_BYTES, NODE_CLOCK } from "#base";
 import { Lane } from "#fairness";
 import { rpcpb } from "#proto";
 import type { CallObserver } from "#rpc";
-import { MemoryDisk, sha256InPlace } from "#storage";
+import { MemoryDisk } from "#storage";
 import { SNAPSHOTS_AT_ONCE } from "../limits.js";
 import { Life } from "../testkit.js";
 import type { StreamCall } from "./call.js";
@@ -67,7 +67,7 @@ test("readers that take one snapshot after the other get all of them", async () 
   };
   const sent = streamSnapshot(
     await open(),
-    { exportSnapshot: open, openSha256: sha256InPlace },
+    open,
     readers.map(({ session }) => session),
     NODE_CLOCK,
     "3.7.0",

@@ -3,11 +3,11 @@
 // reading for a while is left behind, and continues in a later pass over the same snapshot. This matters
 // because some applications open several streams and then read one after the other.
 
+import { createHash } from "node:crypto";
 import { type Clock, concatBytes, copyBytes, EMPTY_BYTES, sleep, WireWriter, withDeadline } from "#base";
 import type { Lane, Task } from "#fairness";
 import type { DatabaseSnapshot, StatusCode } from "#proto";
 import type { CallObserver } from "#rpc";
-import type { BackendView, Sha256 } from "#storage";
 import { SNAPSHOT_BLOB_BYTES, SNAPSHOT_PAUSE_MS, SNAPSHOT_STALL_TIMEOUT_MS } from "../limits.js";
 import type { StreamCall } from "./call.js";
 
@@ -103,20 +103,19 @@ const SUM_BYTES = 32;
 
 /**
  * Sends one snapshot to all sessions.
- * @param view reads the snapshot again from its start, with the same bytes each time
+ * @param open reads the snapshot again from its start, with the same bytes each time
  */
 export async function streamSnapshot(
   snapshot: DatabaseSnapshot,
-  view: Pick<BackendView, "exportSnapshot" | "openSha256">,
+  open: () => Promise<DatabaseSnapshot>,
   sessions: readonly SnapshotSession[],
   clock: Clock,
   version: string,
 ): Promise<void> {
   const total = snapshot.size + SUM_BYTES;
   let left = sessions;
-  for (let next = snapshot; ; next = await view.exportSnapshot()) {
-    const sum = view.openSha256();
-    await sendOnce(next, sum, left, clock, version).finally(() => sum.close());
+  for (let next = snapshot; ; next = await open()) {
+    await sendOnce(next, left, clock, version);
     left = left.filter(({ cancelled, position }) => !cancelled && position < total);
     if (left.length === 0) return;
     // Another pass is pointless until one of the remaining clients reads again.
@@ -127,11 +126,11 @@ export async function streamSnapshot(
 /** Reads the snapshot once, and sends each session what it lacks while it keeps up with the fastest one. */
 async function sendOnce(
   snapshot: DatabaseSnapshot,
-  sum: Sha256,
   sessions: readonly SnapshotSession[],
   clock: Clock,
   version: string,
 ): Promise<void> {
+  const sum = createHash("sha256");
   let at = 0;
   // Reused for each chunk. With new memory, page faults and garbage collection were a third of the work.
   let out = new WireWriter();
@@ -160,7 +159,7 @@ async function sendOnce(
   };
   const cutter = new BlobCutter();
   for await (const chunk of snapshot.chunks) {
-    await sum.update(chunk);
+    sum.update(chunk);
     if (sessions.every(({ cancelled, position }) => cancelled || position < at)) return;
     const blobs = cutter.cut(chunk);
     if (blobs.length === 0) continue;
@@ -168,7 +167,7 @@ async function sendOnce(
     await sleep(clock, SNAPSHOT_PAUSE_MS);
   }
   if (cutter.rest.length > 0) await send([cutter.rest], false);
-  await send([await sum.digest()], true);
+  await send([sum.digest()], true);
 }
 
 /**

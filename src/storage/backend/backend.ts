@@ -10,7 +10,6 @@
 
 import { type Disk, type DiskFile, Panic } from "#base";
 import type { Backend, BucketName, DatabaseSnapshot, RevisionLog } from "#proto";
-import type { Sha256 } from "./sha256.js";
 
 /** The name of the bucket that holds the revision log in etcd's file. */
 export const REVISION_BUCKET = "key";
@@ -114,8 +113,6 @@ export interface StorageBackend extends Backend {
 export interface BackendView {
   /** Streams the view as a bbolt file. This costs no more than reading the file. */
   exportSnapshot(): Promise<DatabaseSnapshot>;
-  /** Begins a hash for the bytes of `exportSnapshot`. */
-  openSha256(): Sha256;
   /** Computes etcd's Hash, a CRC-32C of all bucket names, keys and values (tree-hash.ts). */
   hash(): Promise<number>;
   /**

@@ -9,12 +9,8 @@ import { snapshotOf } from "../bbolt/snapshot.js";
 import { type TreePin, TreeReader } from "../bbolt/tree-reader.js";
 import { openForPass } from "../disk/uncached-file.js";
 import type { BackendView } from "./backend.js";
-import { type Sha256, sha256InPlace, ThreadSha256 } from "./sha256.js";
 import { type HashRequest, type HeadsRequest, hashOf } from "./tree-hash.js";
-import { canStartThread, readInThread } from "./worker-host.js";
-
-/** A smaller snapshot is hashed in about the time that a thread needs to start. */
-const THREAD_SHA256_BYTES = 16 * 1024 * 1024;
+import { readInThread } from "./worker-host.js";
 
 export class TreeView implements BackendView {
   private isClosed = false;
@@ -33,13 +29,6 @@ export class TreeView implements BackendView {
   async exportSnapshot(): Promise<DatabaseSnapshot> {
     const { pages, pageSize } = this.pin.state;
     return { size: pages * pageSize, chunks: this.chunks() };
-  }
-
-  openSha256(): Sha256 {
-    const { path, descriptor } = this.source;
-    const { pages, pageSize } = this.pin.state;
-    const wantsThread = pages * pageSize >= THREAD_SHA256_BYTES && descriptor !== undefined;
-    return wantsThread && canStartThread("hash-worker") ? new ThreadSha256(path) : sha256InPlace();
   }
 
   private async *chunks(): AsyncGenerator<Uint8Array> {

@@ -6,7 +6,7 @@ import { DiskError, Panic } from "#base";
 import { CorruptImageError } from "../bbolt/format.js";
 import { pretendPlatform, replaceBuiltin } from "../testkit.js";
 import { useFakeThreads } from "./testkit.js";
-import { canStartThread, lowerThreadPriority, readInThread, WorkerHost } from "./worker-host.js";
+import { lowerThreadPriority, readInThread, WorkerHost } from "./worker-host.js";
 
 const never = (): Promise<never> => new Promise(() => {});
 const start = (): WorkerHost => new WorkerHost("commit-worker", "/db", 64, "data");
@@ -73,10 +73,7 @@ test.each([
 test("a thread runs its bundle through the launcher, with a limited heap and without warnings", () => {
   const threads = useFakeThreads(never);
   start();
-  expect([canStartThread("hash-worker"), String(threads[0].script)]).toEqual([
-    true,
-    expect.stringMatching(/\/bin\/worker\.js$/),
-  ]);
+  expect(String(threads[0].script)).toMatch(/\/bin\/worker\.js$/);
   expect(threads[0].options).toEqual({
     eval: false,
     argv: ["commit-worker", ...process.execArgv],
@@ -89,12 +86,10 @@ test("a thread runs its bundle through the launcher, with a limited heap and wit
 test("once the package is gone, a thread starts only from the copies that a member has kept", () => {
   const threads = useFakeThreads(never);
   replaceBuiltin("node:fs", { existsSync: () => false });
-  expect(canStartThread("hash-worker")).toBe(false);
   expect(start).toThrow(/\/dist\/bundle\/commit-worker\.js is missing: run "npm run build" first$/);
   setEnvironmentData("etcd-ts/thread", "launch()");
   onTestFinished(() => setEnvironmentData("etcd-ts/thread", undefined));
   start();
-  expect(canStartThread("hash-worker")).toBe(true);
   expect(threads).toMatchObject([{ script: "launch()", options: { eval: true } }]);
 });
 

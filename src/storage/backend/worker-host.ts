@@ -14,21 +14,12 @@ import { keptThreadLauncher } from "./package-files.js";
 /** The names of the threads' bundles, which scripts/bundle.mjs creates. */
 export type ThreadName = "commit-worker" | "encrypt-worker" | "hash-worker" | "load-worker";
 
-/** Tests need the build too, because a thread cannot load TypeScript. The path is the same from `src` and from `dist`. */
-function bundleOf(name: ThreadName): URL {
-  return new URL(`../../../dist/bundle/${name}.js`, import.meta.url);
-}
-
-/** False in an application's bundle, and in an application whose copy of the package has been removed. */
-export function canStartThread(name: ThreadName): boolean {
-  return keptThreadLauncher() !== undefined || (!isBundled() && existsSync(bundleOf(name)));
-}
-
-/** Returns the script that starts a thread. */
+/** Returns the script that starts a thread. The relative paths are the same from `src` and from `dist`. */
 function launcherOf(name: ThreadName): URL {
   if (isBundled())
     throw new Error(`etcd-ts cannot start its worker threads from a bundle. ${LEAVE_EXTERNAL}`);
-  const file = bundleOf(name);
+  // Tests need the build too, because a thread cannot load TypeScript.
+  const file = new URL(`../../../dist/bundle/${name}.js`, import.meta.url);
   if (!existsSync(file)) throw new Error(`${fileURLToPath(file)} is missing: run "npm run build" first`);
   return new URL("../../../bin/worker.js", import.meta.url);
 }
@@ -167,7 +158,7 @@ export class WorkerHost {
   }
 }
 
-export const READER_HEAP_MB = 256;
+const READER_HEAP_MB = 256;
 
 /**
  * Reads a whole database in a new worker thread (hash-worker.ts).
