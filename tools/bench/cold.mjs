@@ -1,29 +1,30 @@
 // The benchmark's cold section measures the CPU time of a start, of `etcdctl get` and of a new member's first
-// requests. These figures have no targets, because a program on Node always starts more slowly than a
-// compiled one.
+// requests.
 
 import { execFileSync } from "node:child_process";
 import { dirname, join } from "node:path";
 import { Client, compare, op } from "../../dist/client/index.js";
-import { childrenSeconds, cpuSeconds, Ports, threadsMs } from "./endpoints.mjs";
+import { childrenSeconds, Ports, threadsMs } from "./endpoints.mjs";
 import { Members } from "./members.mjs";
 import { median } from "./report.mjs";
-import { atLeast } from "./targets.mjs";
+import { atLeast, atMost, atMostPart, NO_WORSE } from "./targets.mjs";
 
 const STARTS = 5;
-const RUNS = 5;
+/** The kernel counts the CPU time of child processes in steps of 10 ms. */
+const RUNS = 20;
 const CALLS = 10;
-const CLUSTERS = 3;
+const CLUSTERS = 5;
 const LOGIN = "login in JSON";
 const PASSWORD = "p";
 const VALUE = "v".repeat(256);
+const CPU_ROW = { unit: "ms of CPU time", better: "lower" };
 const PUTS = 1500;
 /** The puts that warm up the cluster between the two measurements. */
 const PUTS_BETWEEN = 6000;
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
 export async function measureCold(pair, report) {
-  if (!pair.other.owned) throw new Error("the cold section starts both members itself: leave out --other");
+  if (!pair.other.owned) throw new Error("the cold section starts all members itself: leave out --other");
   // With this variable, every Node process spends most of its startup time on reading certificates.
   delete process.env.NODE_EXTRA_CA_CERTS;
   report.begin("Cold");
@@ -33,26 +34,30 @@ export async function measureCold(pair, report) {
 }
 
 async function measureStarts(pair, report) {
-  const add = (name, rounds, bare) => {
-    const [ours, other] = [0, 1].map((side) => median(rounds.map((round) => round[side])) * 1000);
-    const note = `${(ours / (median(bare) * 1000)).toFixed(2)} times a bare node`;
-    const row = { name, unit: "ms of CPU time", better: "lower", ours, other, note };
-    report.add({ ...row, isShown: true, raw: { rounds, bare } });
-  };
   const [starts, gets, bare] = [[], [], []];
   for (let round = 0; round < STARTS; round++) {
     bare.push(ofRuns(process.execPath, ["-e", "0"]));
-    gets.push([ofGet(pair.ours), ofGet(pair.other)]);
+    gets.push(pair.both.map(ofGet));
     starts.push(await pair.each(restart));
   }
-  add("a start, to the first get", starts, bare);
-  add("etcdctl get", gets, bare);
+  const bareMs = median(bare);
+  const note = `a bare node: ${bareMs.toFixed(1)}`;
+  addRow(report, { ...CPU_ROW, name: "a start, to the first get", note, isShown: true }, starts);
+  const target = atMost(1.3 * bareMs, "ms");
+  addRow(report, { ...CPU_ROW, name: "etcdctl get", note, target, isShown: true }, gets);
+}
+
+/** @param {number[][]} rounds each has our figure, the other's, and perhaps that of an earlier release */
+function addRow(report, row, rounds) {
+  const [ours, other, earlier] = rounds[0].map((_, side) => median(rounds.map((round) => round[side])));
+  const notes = [row.note, earlier === undefined ? undefined : `the earlier release: ${earlier.toFixed(1)}`];
+  report.add({ ...row, ours, other, note: notes.filter(Boolean).join("; "), raw: rounds });
 }
 
 async function restart(endpoint) {
   await endpoint.stop();
   await endpoint.start();
-  return cpuSeconds(endpoint.pid);
+  return threadsMs(endpoint.pid);
 }
 
 /** Measures a get with the `etcdctl` that is in the same directory as the member's executable. */
@@ -61,11 +66,11 @@ function ofGet({ command, host, port }) {
   return ofRuns(program, [...args, `--endpoints=${host}:${port}`, "get", "k"]);
 }
 
-/** Returns the mean CPU time of a command over several runs, in seconds. */
+/** Returns the mean CPU time of a command over several runs, in ms. */
 function ofRuns(program, args) {
   const before = childrenSeconds();
   for (let i = 0; i < RUNS; i++) execFileSync(program, args, { stdio: ["ignore", "ignore", "inherit"] });
-  return (childrenSeconds() - before) / RUNS;
+  return (1000 * (childrenSeconds() - before)) / RUNS;
 }
 
 /**
@@ -77,18 +82,18 @@ async function measureCalls(pair, report) {
   for (let round = 0; round < STARTS; round++) rounds.push(await pair.each(firstCalls));
   for (const kind of rounds[0][0].keys()) {
     const costs = rounds.map((round) => round.map((side) => side.get(kind)));
-    const row = (name, of) => {
-      const [ours, other] = [0, 1].map((side) => median(costs.map((round) => of(round[side]))));
-      report.add({
-        name: `${kind}: ${name}`,
-        unit: "ms of CPU time",
-        better: "lower",
-        ours,
-        other,
-      });
-    };
+    const row = (name, of, target) =>
+      addRow(
+        report,
+        { ...CPU_ROW, name: `${kind}: ${name}`, target, isShown: target !== undefined },
+        costs.map((round) => round.map(of)),
+      );
     row("costliest of the first ten", (calls) => Math.max(...calls));
-    row("the first ten", (calls) => calls.reduce((sum, ms) => sum + ms, 0));
+    row(
+      "the first ten",
+      (calls) => calls.reduce((sum, ms) => sum + ms, 0),
+      kind === "lease" ? atMostPart(3) : undefined,
+    );
   }
 }
 
@@ -183,8 +188,12 @@ async function measureFirstPuts(pair, report) {
     }
   }
   const row = (name, unit, field, target) =>
-    report.addMedian({ name, unit, better: "higher", target }, rounds, field);
-  row(`puts of a new cluster of three, the first ${PUTS}`, "puts/s", "first");
+    addRow(
+      report,
+      { name, unit, target },
+      rounds.map((round) => round.map((side) => side[field])),
+    );
+  row(`puts of a new cluster of three, the first ${PUTS}`, "puts/s", "first", NO_WORSE);
   row("puts of one client to a warm cluster of three", "puts/s", "warm", atLeast(1.3));
   row("the first by the warm ones", "share", "share");
 }

@@ -18,6 +18,17 @@ const START_TIMEOUT_MS = 1_200_000;
 const LOG_LINES_SHOWN = 15;
 const PROBE = rangeRequest(Buffer.from("bench-probe"));
 
+/**
+ * Returns the command that runs a program of etcd-ts, which is either a script or a release's executable.
+ * @param {string[]} nodeFlags only a script can take them
+ */
+export function commandOf(program, nodeFlags = []) {
+  if (readFileSync(program).toString("latin1", 1, 4) !== "ELF")
+    return [process.execPath, ...nodeFlags, program];
+  if (nodeFlags.length > 0) throw new Error(`${program} is an executable, which takes no ${nodeFlags[0]}`);
+  return [program];
+}
+
 /** User and system time of the process, all threads, in seconds; NaN without a pid. */
 export function cpuSeconds(pid) {
   return pid === undefined ? Number.NaN : seconds(pid, 11);
@@ -271,16 +282,16 @@ export class Endpoint {
   }
 }
 
-/** Two endpoints: `ours` and `other`, measured in turn. */
+/** Two endpoints: `ours` and `other`, measured in turn. An earlier release may be a third. */
 export class Pair {
-  constructor(ours, other) {
+  constructor(ours, other, ...earlier) {
     this.ours = ours;
     this.other = other;
-    this.both = [ours, other];
+    this.both = [ours, other, ...earlier];
   }
 
   /**
-   * Runs `measure` on each endpoint in turn, while the other one is frozen.
+   * Runs `measure` on each endpoint in turn, while the others are frozen.
    * @template T
    * @param {(endpoint: Endpoint) => Promise<T>} measure
    * @returns {Promise<[T, T]>} our result, and the other's
@@ -288,12 +299,12 @@ export class Pair {
   async each(measure) {
     const results = [];
     for (const endpoint of this.both) {
-      const idle = endpoint === this.ours ? this.other : this.ours;
-      idle.freeze();
+      const idle = this.both.filter((one) => one !== endpoint);
+      for (const one of idle) one.freeze();
       try {
         results.push(await measure(endpoint));
       } finally {
-        idle.thaw();
+        for (const one of idle) one.thaw();
       }
     }
     return /** @type {[T, T]} */ (results);

@@ -1,17 +1,19 @@
 // The benchmark's everyday section runs ordinary workloads on clusters as they are deployed: members with
 // mTLS and a distance between them, and more than one client. The Go program in everyday/ starts the clusters
-// and measures, and this file reports its results.
+// and measures, and this file reports its results. The rolling-restart section uses the same clusters.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { commandOf } from "./endpoints.mjs";
 import { buildGoProgram } from "./go-program.mjs";
 import { median, percentile } from "./report.mjs";
-import { CORES_TARGETS, EVERYDAY_TARGETS, NO_WORSE, NONE } from "./targets.mjs";
+import { CORES_TARGETS, EVERYDAY_TARGETS, NO_WORSE, NONE, RESTART_UNDER_LOAD_TARGETS } from "./targets.mjs";
 
 /** Each member has a client port, a peer port, and a relay in front of that. */
 const PORTS_PER_MEMBER = 3;
+const RESTART_CALLS_PER_SECOND = 500;
 const BARE_SERVER = [process.execPath, join(import.meta.dirname, "bare-https.mjs")];
 
 /**
@@ -21,12 +23,8 @@ const BARE_SERVER = [process.execPath, join(import.meta.dirname, "bare-https.mjs
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
 export async function measureEveryday(pair, report, sizes, directory, ports) {
-  if (!pair.other.owned) throw new Error("the everyday section starts all members itself: leave out --other");
-  for (const endpoint of pair.both) await endpoint.stop("SIGKILL");
-  const program = buildGoProgram(join(import.meta.dirname, "everyday"), join(directory, "everyday"));
-  const { earlier, members, rbac, rounds, roundTripsMs, spanMs, steadyRates, warmUpMs, workloads } = sizes;
-  const commands = pair.both.map(({ command }) => command);
-  if (earlier !== undefined) commands.push([process.execPath, earlier]);
+  const { program, commands } = await prepare(pair, sizes, directory);
+  const { members, rbac, rounds, roundTripsMs, spanMs, steadyRates, warmUpMs, workloads } = sizes;
   const isSteady = steadyRates.length > 0;
   const isWhole = workloads === "";
   const showsCores = members === 1 && !isSteady;
@@ -63,6 +61,46 @@ export async function measureEveryday(pair, report, sizes, directory, ports) {
     addFailures(report, results);
     if (showsCores) addCores(report, setting, results, bare, isWhole);
   }
+}
+
+/** Restarts each member of a cluster in turn, while an application keeps calling. */
+export async function measureRollingRestart(pair, report, sizes, directory, ports) {
+  const { program, commands } = await prepare(pair, sizes, directory);
+  const { members, rounds, spanMs } = sizes;
+  report.begin(`Restart under load, ${members} members at 2 ms: ${rounds} × ${members} restarts`);
+  const args = [
+    `-dir=${directory}`,
+    `-rounds=${rounds}`,
+    `-span=${spanMs}ms`,
+    `-restarts=${RESTART_CALLS_PER_SECOND}`,
+  ];
+  for (const command of commands) args.push(await planOf(command, members, ports));
+  const names = {
+    stopMs: "graceful stop",
+    readyMs: "start until /readyz",
+    cpuMs: `CPU time of the first ${spanMs / 1000} s`,
+    slowestMs: "the application's slowest call",
+  };
+  for await (const result of resultsOf(program, args)) {
+    for (const [field, name] of Object.entries(names)) {
+      const [ours, other, earlier] = mediansOf(result, field);
+      const note = earlier === undefined ? "" : `the earlier release: ${earlier.toFixed(0)}`;
+      const raw = result.rounds.map((round) => round.map((side) => side[field]));
+      const target = RESTART_UNDER_LOAD_TARGETS[field];
+      report.add({ name, unit: "ms", better: "lower", ours, other, target, note, raw, isShown: true });
+    }
+    addFailures(report, [result]);
+  }
+}
+
+/** Builds the Go program, and returns it with the command of each cluster's members. */
+async function prepare(pair, { earlier }, directory) {
+  if (!pair.other.owned) throw new Error("this section starts all members itself: leave out --other");
+  for (const endpoint of pair.both) await endpoint.stop("SIGKILL");
+  const program = buildGoProgram(join(import.meta.dirname, "everyday"), join(directory, "everyday"));
+  const commands = pair.both.map(({ command }) => command);
+  if (earlier !== undefined) commands.push(commandOf(earlier));
+  return { program, commands };
 }
 
 /** @param {string[]} command @param {number} members @returns {Promise<string>} a `plan` of everyday/cluster.go */

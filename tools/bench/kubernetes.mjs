@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { ApiServer, POD_BYTES } from "./api-server.mjs";
 import { makeCertificate } from "./certificate.mjs";
 import { calmDisk } from "./disk.mjs";
+import { commandOf } from "./endpoints.mjs";
 import { buildGoProgram } from "./go-program.mjs";
 import { Members } from "./members.mjs";
 import { median } from "./report.mjs";
@@ -41,7 +42,7 @@ export async function measureKubernetes(pair, report, sizes, directory, ports) {
   const bench = new Bench(report, sizes, directory, ports);
   const [ours, other] = pair.both.map(({ command }) => command);
   const { pods, earlier } = sizes;
-  const commands = earlier === undefined ? [ours, other] : [ours, other, [process.execPath, earlier]];
+  const commands = earlier === undefined ? [ours, other] : [ours, other, commandOf(earlier)];
   const single = commands.map((command) => ({ command, members: 1, pods }));
   await bench.on(single, (servers, loads) => oneMember(bench, servers, loads));
   const scaled = [LARGE, SMALL].map((share) => ({

@@ -17,8 +17,8 @@ import { measureClients } from "./clients.mjs";
 import { measureCluster } from "./cluster.mjs";
 import { measureCold } from "./cold.mjs";
 import { calmDisk } from "./disk.mjs";
-import { Endpoint, Pair, Ports } from "./endpoints.mjs";
-import { measureEveryday } from "./everyday.mjs";
+import { commandOf, Endpoint, Pair, Ports } from "./endpoints.mjs";
+import { measureEveryday, measureRollingRestart } from "./everyday.mjs";
 import { FLOODS } from "./floods.mjs";
 import { measureImports } from "./imports.mjs";
 import { measureKubernetes, measureKubernetesRate } from "./kubernetes.mjs";
@@ -40,9 +40,9 @@ import { measureWatch } from "./watch.mjs";
 
 const USAGE = `usage: npm run bench -- [options]
 
-  --only LIST           sections to run, of everyday,load,lists,scale,restarts,watch,streams,clients,queue,cluster,
-                        catch-up,long-requests,cold,archive,quotas,standby,values,kubernetes,kubernetes-rate,
-                        imports,restore,undo,large,bad-day;
+  --only LIST           sections to run, of everyday,rolling-restart,load,lists,scale,restarts,watch,streams,clients,
+                        queue,cluster,catch-up,long-requests,cold,archive,quotas,standby,values,kubernetes,
+                        kubernetes-rate,imports,restore,undo,large,bad-day;
                         clients includes queue
                         (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
   --round-trips LIST    between the members of the everyday section, in ms (default 2,30)
@@ -60,13 +60,14 @@ const USAGE = `usage: npm run bench -- [options]
   --revisions N         revisions added before the compaction (default half of the keys)
   --objects N           objects of 15 KB in the large section (default 1000000)
   --pods N              pods of 15 KB in the kubernetes section (default 50000)
-  --earlier FILE        bin/etcd of an earlier release, which the everyday and kubernetes sections also measure
+  --earlier FILE        the program of an earlier release, which the everyday, rolling-restart, cold and kubernetes
+                        sections also measure
   --name NAME           name of the result (default: bench and the time)
   --json FILE           where the result goes (default bench-results/NAME.json)
   --markdown FILE       also write the main figures, and those that fail a target, into the table at the end of FILE
   --other HOST:PORT     compare with this running endpoint instead of starting the reference
   --other-pid N         its process, for memory and CPU time
-  --ours FILE           the program to measure (default bin/etcd of this checkout)
+  --ours FILE           the program to measure: bin/etcd of a checkout (default: this one), or a release's executable
   --feature-gates LIST  for that program, as in EarlyCommit=false
   --dir FOLDER          where the members' data goes (default .cache in the current folder)
   --ports N             take ports from N on (default: any free ones)
@@ -101,6 +102,7 @@ const QUICK = {
 };
 const SECTIONS = {
   everyday: measureEveryday,
+  "rolling-restart": measureRollingRestart,
   load: measureLoad,
   lists: measureLists,
   scale: measureScale,
@@ -221,7 +223,7 @@ function endpoints(given) {
   );
   const node = profile === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${resolve(profile)}`];
   const gates = given["feature-gates"] === undefined ? [] : [`--feature-gates=${given["feature-gates"]}`];
-  const ours = new Endpoint("ours", [process.execPath, ...node, program, ...gates]);
+  const ours = new Endpoint("ours", [...commandOf(program, node), ...gates]);
   if (given.other !== undefined) {
     const pid = given["other-pid"];
     return new Pair(ours, Endpoint.given("other", given.other, pid === undefined ? undefined : count(pid)));
@@ -262,6 +264,9 @@ async function main() {
   const report = new Report({ command, sizes: given.sizes, versions: { ours: "", other: "" } });
   for (const section of given.sections) {
     pair = OF_CLUSTERS.includes(section) ? clustersOf(single) : single;
+    const { earlier } = given.sizes;
+    if (section === "cold" && earlier !== undefined)
+      pair = new Pair(single.ours, single.other, new Endpoint("earlier", commandOf(earlier)));
     // Each section starts on fresh members, so that none measures what another has left behind.
     for (const endpoint of pair.both) await endpoint.create(join(directory, section), ports);
     report.about.versions = {

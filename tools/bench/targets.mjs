@@ -93,6 +93,14 @@ export const EVERYDAY_TARGETS = {
   },
 };
 
+/** A restart of one member under load. */
+export const RESTART_UNDER_LOAD_TARGETS = {
+  stopMs: NO_WORSE,
+  readyMs: atMostPart(2),
+  cpuMs: atMostPart(2),
+  slowestMs: NO_WORSE,
+};
+
 /** CPU time per request. */
 export const CPU_TARGETS = {
   "put 1000": { text: "<= half", relative: true, met: ({ ratio }) => ratio >= 2 },

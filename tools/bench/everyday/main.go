@@ -27,6 +27,7 @@ var (
 	only      = flag.String("only", "", "run the workloads that match")
 	rbac      = flag.Bool("rbac", false, "enable authentication, and leave out the workloads that a certificate's user may not run")
 	rates     = flag.String("steady", "", "instead of the workloads, measure latencies at these calls per second, such as 50,500")
+	restarts  = flag.Float64("restarts", 0, "instead of the workloads, restart each member in turn under this many calls per second")
 	bare      = flag.String("bare", "", "the plan of a bare HTTPS server, with which the first cluster's new connections are compared")
 	warmUp    = flag.Duration("warm-up", time.Minute, "how long each steady rate runs before it is measured")
 
@@ -47,6 +48,10 @@ func main() {
 	log.SetFlags(0)
 	chosen := matching(must(regexp.Compile(*only)))
 	issueCertificates()
+	if *restarts > 0 {
+		compareRestarts()
+		return
+	}
 	clusters := make([]*cluster, flag.NArg())
 	inParallel(len(clusters), func(number int) { clusters[number] = startCluster(number, planIn(flag.Arg(number))) })
 	if *rates == "" {

@@ -28,9 +28,7 @@ type steadySample struct {
 // compareSteadily warms all clusters up at the same time, and then measures them in turn.
 func compareSteadily(clusters []*cluster) {
 	for _, c := range clusters {
-		for number := range objects / 100 {
-			must(c.Txn(background).Then(batch(number, 100, putObject)...).Commit())
-		}
+		putObjects(c)
 		inParallel(leases, func(int) {
 			time.Sleep(rand.N(leaseSeconds * time.Second / 3))
 			go keepAlive(c, must(c.Grant(background, leaseSeconds)).ID)
@@ -39,7 +37,17 @@ func compareSteadily(clusters []*cluster) {
 	for text := range strings.SplitSeq(*rates, ",") {
 		rate := must(strconv.ParseFloat(text, 64))
 		inParallel(len(clusters), func(number int) { callAt(clusters[number], rate, *warmUp) })
-		printRounds(text, clusters, func(c *cluster) any { return callAt(c, rate, *span) })
+		printRounds(text, clusters, func(c *cluster) any {
+			result := callAt(c, rate, *span)
+			result.ResidentMiB = c.residentMiB()
+			return result
+		})
+	}
+}
+
+func putObjects(c *cluster) {
+	for number := range objects / 100 {
+		must(c.Txn(background).Then(batch(number, 100, putObject)...).Commit())
 	}
 }
 
@@ -88,11 +96,15 @@ func callAt(c *cluster, rate float64, length time.Duration) steadySample {
 	calls.Wait()
 	cancel()
 	watcher.Wait()
+	return result
+}
+
+func (c *cluster) residentMiB() (mean float64) {
 	for _, pid := range c.pids {
 		kiB := regexp.MustCompile(`VmRSS:\s+(\d+)`).FindSubmatch(must(os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))))[1]
-		result.ResidentMiB += must(strconv.ParseFloat(string(kiB), 64)) / 1024 / float64(len(c.pids))
+		mean += must(strconv.ParseFloat(string(kiB), 64)) / 1024 / float64(len(c.pids))
 	}
-	return result
+	return mean
 }
 
 func objectKey(n int) string { return fmt.Sprintf("/objects/%05d", n) }
