@@ -43,6 +43,8 @@ export const STREAM_BUFFER_BYTES_KEPT = 2 * MIB;
  */
 export const POST_QUEUE_MAX = 64;
 export const POSTS_IN_FLIGHT_MAX = 4;
+/** While no stream is open, messages are posted one at a time until this many in a row have succeeded. */
+export const SERIAL_POSTS = 16;
 /**
  * A forwarded proposal of at least this size is sent through the pipeline. On the message stream it would
  * delay acknowledgements and votes, and on a slow link that could make the leader step down.

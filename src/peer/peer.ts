@@ -13,7 +13,7 @@ import {
 import { Activity } from "./activity.js";
 import type { PeerResponse } from "./http-client.js";
 import { EXTENSIONS_HEADER } from "./identity.js";
-import { POSTED_PROPOSAL_BYTES, PROPOSAL_QUEUE_MAX } from "./limits.js";
+import { POST_QUEUE_MAX, POSTED_PROPOSAL_BYTES, PROPOSAL_QUEUE_MAX, SERIAL_POSTS } from "./limits.js";
 import { isLinkHeartbeat } from "./message-stream.js";
 import type { PeerParts } from "./peer-parts.js";
 import { PeerUrls } from "./peer-urls.js";
@@ -68,8 +68,11 @@ export class Peer {
     const { urls, statistics } = this;
     this.activity = new Activity(this.idText, parts, statistics);
     const onPosted = (response: PeerResponse, bytes: number): void => this.onPosted(response, bytes);
-    this.pipeline = new Pipeline(urls, parts, onPosted);
-    this.proposals = new Pipeline(urls, parts, onPosted, PROPOSAL_QUEUE_MAX);
+    this.pipeline = new Pipeline(urls, parts, onPosted, {
+      queueMax: POST_QUEUE_MAX,
+      serialPosts: SERIAL_POSTS,
+    });
+    this.proposals = new Pipeline(urls, parts, onPosted, { queueMax: PROPOSAL_QUEUE_MAX, serialPosts: 0 });
     this.snapshots = new SnapshotSender(urls, statistics, parts);
     this.prober = new Prober(urls, parts, statistics, (ms) => parts.host.onDistance?.(this.id, ms));
     this.renewals = new RenewalChannel((frame) => this.sendRenewals(frame), parts);
@@ -177,6 +180,9 @@ export class Peer {
     socket.once("close", () => this.onWriterClosed(writer));
     this.statistics.openStreams++;
     for (const reader of this.readers) reader.resetBackoff();
+    if (isAppends) return;
+    for (const message of this.pipeline.takeQueued()) this.send(message);
+    this.flush();
   }
 
   private setMessages(writer: StreamWriter | undefined, takesExtensions = false): void {

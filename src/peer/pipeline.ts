@@ -1,30 +1,42 @@
 // Sends Raft messages as individual POST requests, for when no stream is open or the message would block one.
 // This is how the first messages reach a member that has just started, how responses reach a sender that is
 // not known as a member yet, and how large proposals reach the leader.
+//
+// Each concurrent POST needs a connection of its own. A member that starts usually has its streams a few round
+// trips later, and the TLS handshakes of those connections would only delay it. So a pipeline can begin with one
+// POST at a time, and hands its queue over when a stream opens.
 
 import { Ring, WireWriter } from "#base";
 import { encodeMessage, type RaftMessage } from "#proto";
 import { noResponse, type PeerResponse } from "./http-client.js";
-import { POST_MS_MAX, POST_QUEUE_MAX, POSTS_IN_FLIGHT_MAX } from "./limits.js";
+import { POST_MS_MAX, POSTS_IN_FLIGHT_MAX } from "./limits.js";
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerUrls } from "./peer-urls.js";
+
+export interface PipelineLimits {
+  readonly queueMax: number;
+  /** How many POSTs in a row must succeed before several are in flight. */
+  readonly serialPosts: number;
+}
 
 export class Pipeline {
   private readonly queue = new Ring<RaftMessage>();
   private inFlight = 0;
+  /** How many POSTs have succeeded since the last failure or the last `takeQueued`. */
+  private successes = 0;
 
   constructor(
     private readonly urls: PeerUrls,
     private readonly parts: Pick<PeerParts, "identity" | "client">,
     /** Called with the response to each message, and the message's encoded size. */
     private readonly onResponse: (response: PeerResponse, bytes: number) => void,
-    private readonly queueMax = POST_QUEUE_MAX,
+    private readonly limits: PipelineLimits,
   ) {}
 
   /** Sends or queues a message. Returns false if it was dropped because the queue is full. */
   send(message: RaftMessage): boolean {
-    if (this.inFlight < POSTS_IN_FLIGHT_MAX) this.post(message);
-    else if (this.queue.length < this.queueMax) this.queue.push(message);
+    if (this.mayPost) this.post(message);
+    else if (this.queue.length < this.limits.queueMax) this.queue.push(message);
     else return false;
     return true;
   }
@@ -34,14 +46,24 @@ export class Pipeline {
     this.queue.clear();
   }
 
+  /** Removes the queued messages, and returns them in their order. */
+  takeQueued(): RaftMessage[] {
+    this.successes = 0;
+    return Array.from({ length: this.queue.length }, () => this.queue.shift()!);
+  }
+
+  private get mayPost(): boolean {
+    return this.inFlight < (this.successes < this.limits.serialPosts ? 1 : POSTS_IN_FLIGHT_MAX);
+  }
+
   private post(message: RaftMessage): void {
     this.inFlight++;
     const w = new WireWriter(256);
     encodeMessage(w, message);
     this.exchange(w.view()).then((response) => {
       this.inFlight--;
-      const next = this.queue.shift();
-      if (next !== undefined) this.post(next);
+      this.successes = response.status === 204 ? this.successes + 1 : 0;
+      while (this.queue.length > 0 && this.mayPost) this.post(this.queue.shift()!);
       this.onResponse(response, w.length);
     });
   }
