@@ -9,6 +9,8 @@
 //
 // A member loads some files long after its start, when an upgrade may have replaced the package. It therefore
 // keeps copies of them, which its threads share (src/storage/backend/package-files.ts).
+//
+// The single executable contains this file, and supplies the package's files itself (scripts/release/main.cjs).
 
 const fs = require("node:fs");
 const { basename, dirname, join, resolve } = require("node:path");
@@ -51,6 +53,16 @@ const MEMBER_FLAGS = {
   // MB. `node --heap-growing-percent=0 bin/etcd` restores that pace, which uses less memory and more CPU.
   "heap-growing-percent": "=300",
 };
+/**
+ * Node's modules come with a code cache that is valid only for the flags that Node started with. A member
+ * therefore loads those that every start needs before it sets its own.
+ */
+const MEMBER_MODULES =
+  "child_process cluster crypto dns fs/promises http os perf_hooks timers/promises tty worker_threads zlib".split(
+    " ",
+  );
+/** The same for a member with TLS. Any other is spared their memory. */
+const TLS_MODULES = ["tls", "https"];
 /** The bundle files of `etcd` and of its threads. */
 const MEMBER_FILES = /^(?:etcd[-.]|worker-|\w+-worker\.js$)/;
 let isThread = false;
@@ -60,23 +72,44 @@ let isMember = false;
 let flags = process.execArgv;
 
 /**
+ * How the files of the package are reached.
+ * @typedef {object} Package
+ * @property {boolean} isPacked the files are read-only, and stay readable when the package is replaced
+ * @property {string} [ownFlag] a Node flag that is always given, and that does not affect the code cache
+ * @property {(name: string) => string} readSource reads a file of the bundle, which is ASCII
+ * @property {(name: string) => Buffer} readCache reads a file in dist/bundle/compiled, and throws if it is missing
+ * @property {(name: string) => {toString(): string}} urlOf returns the URL of a file of the bundle
+ * @property {(id: string) => unknown} require loads one of Node's modules or a dependency
+ * @type {Package}
+ */
+let files = {
+  isPacked: false,
+  readSource,
+  readCache: (name) => fs.readFileSync(join(BUNDLE, "compiled", name)),
+  urlOf: (name) => pathToFileURL(join(BUNDLE, name)).href,
+  require,
+};
+
+/**
  * @param flagsOfProcess the process's Node flags, which a worker thread must be given because it cannot see
  *   them
+ * @param {Package} [packed] the files of the single executable
  */
-module.exports = function launch(program, flagsOfProcess) {
-  flags = flagsOfProcess ?? flags;
+module.exports = function launch(program, flagsOfProcess, packed) {
+  files = packed ?? files;
+  flags = (flagsOfProcess ?? flags).filter((flag) => flag !== packed?.ownFlag);
   isThread = flagsOfProcess !== undefined;
   if (!isThread) becomeProgram(program);
   isMember = program === "etcd";
-  if (isMember) setMemberFlags();
   // A run that only prints its version or help compiles too little to be worth caching. `etcdctl trial` must
   // not write to the member's data directory, which may be its user's home directory.
   const isBrief = process.argv.some((arg) => /^--?(?:version|help|h)$/.test(arg));
+  if (isMember && !isBrief) loadMemberModules();
+  if (isMember) setMemberFlags();
   if (isThread) setTimeout(saveCodeCache, THREAD_SAVES_AFTER_MS).unref();
   else if (!isBrief && !process.argv.includes("trial")) process.once("exit", saveCodeCache);
   load(`./${program}.js`);
-  // The single executable's files stay readable when it is replaced.
-  if (isMember && !isBrief && !require("node:sea").isSea()) keepFiles();
+  if (isMember && !isBrief && !files.isPacked) keepFiles();
 };
 
 // For scripts/precompile.mjs.
@@ -122,32 +155,32 @@ function keepFiles() {
   );
 }
 
-/**
- * @param {string} path a file of the bundle, which is ASCII
- * @returns {string}
- */
-function readSource(path) {
+function readSource(name) {
   // The tools would start more slowly if they loaded this module.
   const threads = isMember || isThread ? require("node:worker_threads") : undefined;
-  const kept = threads?.getEnvironmentData(`etcd-ts/${basename(path)}`);
-  return kept === undefined ? fs.readFileSync(path, "latin1") : Buffer.from(kept).toString("latin1");
+  const kept = threads?.getEnvironmentData(`etcd-ts/${name}`);
+  return kept === undefined
+    ? fs.readFileSync(join(BUNDLE, name), "latin1")
+    : Buffer.from(kept).toString("latin1");
 }
 
-function load(name) {
-  const known = modules.get(name);
+function load(id) {
+  const known = modules.get(id);
   if (known !== undefined) return known.exports;
-  const path = join(BUNDLE, name);
-  const source = readSource(path);
-  const { href } = pathToFileURL(path);
-  const script = compile(source, href, cacheNameOf(source));
+  const name = basename(id);
+  const source = files.readSource(name);
+  const url = files.urlOf(name);
+  // The single executable has no URLs until one is needed.
+  const filename = files.isPacked ? `file:///etcd-ts/dist/bundle/${name}` : url;
+  const script = compile(source, filename, cacheNameOf(source));
   const module = { exports: {} };
-  modules.set(name, module);
-  script.runInThisContext()(module.exports, requireFrom, module, path, BUNDLE, href);
+  modules.set(id, module);
+  script.runInThisContext()(module.exports, requireFrom, module, join(BUNDLE, name), BUNDLE, url);
   return module.exports;
 }
 
 function requireFrom(id) {
-  const requireNow = id.startsWith("./") ? load : require;
+  const requireNow = id.startsWith("./") ? load : files.require;
   if (!LAZY.test(id)) return requireNow(id);
   let module;
   const get = (_, name) => {
@@ -160,13 +193,19 @@ function requireFrom(id) {
   return new Proxy({}, { get });
 }
 
+function loadMemberModules() {
+  const variables = Object.keys(process.env).filter((name) => /^ETCD_.*_URLS$/.test(name));
+  const hasTls = /\b(?:https|unixs):/.test(
+    [...process.argv, ...variables.map((name) => process.env[name])].join(" "),
+  );
+  for (const name of [...MEMBER_MODULES, ...(hasTls ? TLS_MODULES : [])]) require(`node:${name}`);
+}
+
 /** Sets MEMBER_FLAGS, except those that the operator has set in any spelling that V8 accepts. */
 function setMemberFlags() {
   const given = [...flags, ...(process.env.NODE_OPTIONS ?? "").split(/[\s"]+/)].map((flag) =>
     flag.replaceAll("_", "-").replace(/^--?(?:no-?)?|=.*$/g, ""),
   );
-  // Node's own modules come with a code cache that is valid only for the flags that Node started with.
-  for (const name of ["http", "os", "timers/promises", "tty", "worker_threads"]) require(`node:${name}`);
   for (const [name, value] of Object.entries(MEMBER_FLAGS))
     if (!given.includes(name)) setFlag(`--${name}${value}`);
 }
@@ -195,26 +234,32 @@ function compile(source, filename, content) {
   return script;
 }
 
-/** Returns the possible cache directories, in order of preference. */
-function cacheDirectories() {
+/** Returns the name of the cache directory for this Node and its flags. */
+function cacheDirectoryName() {
   // V8 flags change the compiled code. Most Node flags do not, but a second cache is cheaper than telling
   // them apart.
   const suffix = [...flags, process.env.NODE_OPTIONS ?? ""].join("").replace(/[^\w]+/g, "_");
-  const name = `${process.version}-${process.arch}${suffix.slice(0, 100)}`;
+  return `${process.version}-${process.arch}${suffix.slice(0, 100)}`;
+}
+
+/** Returns the cache directory outside the package, or undefined if the user has none. */
+function userCacheDirectory() {
   const { HOME, XDG_CACHE_HOME = HOME && join(HOME, ".cache") } = process.env;
-  const own = join(BUNDLE, "compiled", name);
-  return XDG_CACHE_HOME ? [own, resolve(XDG_CACHE_HOME, "etcd-ts", name)] : [own];
+  return XDG_CACHE_HOME ? resolve(XDG_CACHE_HOME, "etcd-ts", cacheDirectoryName()) : undefined;
 }
 
 function readCodeCache(name) {
-  for (const [i, directory] of cacheDirectories().entries()) {
-    try {
-      return i === 0 ? fs.readFileSync(join(directory, name)) : readOwn(join(directory, name));
-    } catch {
-      // The file is missing, or another user could have written it.
-    }
+  try {
+    return files.readCache(`${cacheDirectoryName()}/${name}`);
+  } catch {
+    // The package has no cache for this Node.
   }
-  return undefined;
+  try {
+    const directory = userCacheDirectory();
+    return directory && readOwn(join(directory, name));
+  } catch {
+    return undefined; // The file is missing, or another user could have written it.
+  }
 }
 
 /** Reads a cache file outside the package, but only if no other user can have written it. */
@@ -250,8 +295,9 @@ function makeProtected(directory) {
 
 function saveCodeCache() {
   if (uncompiled.size === 0) return;
-  // In the single executable, writes to the package succeed but are not persisted.
-  const directories = require("node:sea").isSea() ? cacheDirectories().slice(1) : cacheDirectories();
+  const own = files.isPacked ? undefined : join(BUNDLE, "compiled", cacheDirectoryName());
+  const directories = [own, userCacheDirectory()].filter((directory) => directory !== undefined);
+  if (directories.length === 0) return;
   for (const [name, script] of uncompiled) {
     const data = script.createCachedData();
     directories.some((directory) => write(directory, name, data));

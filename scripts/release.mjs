@@ -14,8 +14,8 @@
 //   SHA256SUMS                      the checksums of all files
 //
 // On Linux, the three programs are one executable and two symlinks to it. The executable is a Node single
-// executable application: Node's binary from npm, with the installed package appended as an archive. The
-// archive is read in place, so nothing is unpacked at startup. release/macos.mjs explains why macOS differs,
+// executable application: Node's binary from npm, with the files of the installed package as assets. They
+// are read in place, so nothing is unpacked at startup. release/macos.mjs explains why macOS differs,
 // and release/needs.mjs lists the tools that a release needs.
 //
 // Two builds of one commit with the same BUILDINFO are byte-identical
@@ -26,11 +26,11 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join, resolve } from "node:path";
-import { rolldown } from "rolldown";
+import { join, resolve } from "node:path";
 import { buildInfo } from "./release/build-info.mjs";
 import { packClient } from "./release/client-package.mjs";
 import { writeDebian } from "./release/debian.mjs";
+import { writeExecutable } from "./release/executable.mjs";
 import { copyFromCheckout, copyGuide } from "./release/guide.mjs";
 import { imageName, writeImage } from "./release/image.mjs";
 import { install, sbomOf } from "./release/install.mjs";
@@ -38,7 +38,6 @@ import { copyLibatomic, LIBATOMIC_LICENSE, lookBeside } from "./release/libatomi
 import { writeMacPrograms } from "./release/macos.mjs";
 import { missingFor } from "./release/needs.mjs";
 import { packFolder } from "./release/tar.mjs";
-import { zipFolder } from "./release/zip.mjs";
 
 /** Excludes Node's own package, the files that only library users need, and binaries for other systems. */
 const LEFT_OUT =
@@ -49,7 +48,7 @@ const out = join(root, "release");
 const run = (program, args, cwd = root) => execFileSync(program, args, { cwd, encoding: "utf8" });
 const {
   version: number,
-  // Single executables of this version can contain an archive, unlike those of Node 24.
+  // Single executables of this version can mount a virtual file system, unlike those of Node 24.
   config: { node: NODE_VERSION },
 } = JSON.parse(fs.readFileSync(join(root, "package.json"), "utf8"));
 /**
@@ -90,29 +89,6 @@ function installNode(system) {
   return join(installed(system), "node_modules", NODES[system].split("@")[0], "bin/node");
 }
 
-/**
- * Rebundles each worker thread into one self-contained file. A thread cannot see the executable's archive, so
- * main.cjs passes it the source code of that file.
- */
-async function completeWorkers(dist) {
-  const names = fs
-    .readdirSync(dist, { recursive: true })
-    .filter((name) => /^(?!bundle).*-worker\.js$/.test(name));
-  for (const name of names) {
-    const input = join(dist, name);
-    const made = await rolldown({
-      cwd: dist,
-      input,
-      platform: "node",
-      treeshake: { moduleSideEffects: false },
-    });
-    const { output } = await made.generate({ format: "cjs" });
-    await made.close();
-    if (output.length > 1) throw new Error(`${name} is more than one file`);
-    fs.writeFileSync(join(dist, "bundle", basename(name)), output[0].code);
-  }
-}
-
 /** Adds our package to a system's installation. Returns the paths of the files that the programs need. */
 function installPackage(packed, system) {
   const directory = installed(system);
@@ -133,21 +109,6 @@ function installPackage(packed, system) {
   return names.filter((name) => isWanted(name) && fs.statSync(join(directory, name)).isFile());
 }
 
-function writeExecutable(node, archive, output) {
-  const config = join(work, "sea.json");
-  // The executable keeps the path of its main script, which must therefore be relative.
-  const settings = {
-    main: "scripts/release/main.cjs",
-    output,
-    executable: node,
-    useVfs: true,
-    vfsArchive: archive,
-  };
-  fs.writeFileSync(config, JSON.stringify({ ...settings, disableExperimentalSEAWarning: true }));
-  run(builder, [`--build-sea=${config}`]);
-  fs.chmodSync(output, 0o755);
-}
-
 /** Writes the three programs into a directory. */
 function writePrograms(directory, executable) {
   fs.mkdirSync(directory, { recursive: true });
@@ -159,11 +120,8 @@ function writePrograms(directory, executable) {
 async function writeLinuxPrograms(system, files, programs, license) {
   const arch = system.split("-")[1];
   const directory = installed(system);
-  await completeWorkers(join(directory, "node_modules/etcd-ts/dist"));
-  const archive = join(work, `${system}.zip`);
-  zipFolder(directory, files, archive);
   const executable = join(work, system, "executable");
-  writeExecutable(lookBeside(nodes.get(system)), archive, executable);
+  await writeExecutable({ builder, node: lookBeside(nodes.get(system)), directory, files }, executable);
   writePrograms(programs, executable);
   copyLibatomic(arch, programs);
   const addons = files.filter((name) => name.endsWith(".node")).map((name) => join(directory, name));

@@ -271,7 +271,8 @@ export const SUITES = {
     needs: "root, debootstrap, qemu-user-static, the files of npm run release",
     takes: "minutes; 10 seconds with --short, which needs only the files for linux-x64",
     prepare: "",
-    command: "node test/packaging/package/minimal-root.mjs && node test/packaging/package/release.mjs",
+    command:
+      "node test/packaging/package/minimal-root.mjs && node test/packaging/package/executable.mjs && node test/packaging/package/release.mjs",
     short: "--short",
   },
   reproducible: {

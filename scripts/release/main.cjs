@@ -1,26 +1,97 @@
-// The entry point of the single executable for Linux. It starts etcd, etcdctl or etcdutl from the embedded
-// archive, depending on the name under which it was called.
+// The entry point of the single executable for Linux, and of its worker threads. It starts etcd, etcdctl or etcdutl,
+// depending on the name under which it was called.
+//
+// Each file of the installed package is an asset, whose key is its path. A directory is an empty asset whose key ends
+// with a slash. The bundle and its code cache are read in place. Everything else, such as the dependencies with native
+// code, is reached through a virtual file system. That is mounted on first use, because most runs of the tools never
+// need it. Node's own mount of the assets (`useVfs`) would index thousands of files at every start.
 
-const { readFileSync } = require("node:fs");
-const { syncBuiltinESMExports } = require("node:module");
-const { basename, join } = require("node:path");
-const { pathToFileURL } = require("node:url");
+const { basename, dirname } = require("node:path");
+const { getRawAsset } = require("node:sea");
 const threads = require("node:worker_threads");
+const launch = require("../../bin/launch.js");
 
-const root = join(__dirname, "node_modules/etcd-ts");
+const PACKAGE = "/node_modules/etcd-ts";
+const VFS_FLAG = "--experimental-vfs";
 
-/**
- * Threads cannot see the archive, so those that would run bin/worker.js are given their source code instead.
- */
+/** The result is a view of read-only memory. */
+const read = (path) => Buffer.from(getRawAsset(path));
+
+function isAsset(key) {
+  try {
+    getRawAsset(key);
+    return true;
+  } catch (error) {
+    if (error.code === "ERR_SINGLE_EXECUTABLE_APPLICATION_ASSET_NOT_FOUND") return false;
+    throw error;
+  }
+}
+
+/** Mounts the assets, and returns the URL of the mount point. They can be opened and examined, but not listed. */
+function mount() {
+  const { create, MemoryProvider, VirtualProvider } = require("node:vfs");
+  // Each call is served by a file system that holds only the path in question. So file handles, stats and errors are
+  // Node's own, and no copy of a file stays in memory.
+  const holding = (path) => {
+    const memory = new MemoryProvider();
+    if (isAsset(path)) {
+      memory.mkdirSync(dirname(path), { recursive: true });
+      memory.writeFileSync(path, read(path));
+    } else if (isAsset(`${path}/`)) memory.mkdirSync(path, { recursive: true });
+    return memory;
+  };
+  class Assets extends VirtualProvider {
+    get readonly() {
+      return true;
+    }
+  }
+  for (const method of ["open", "openSync", "stat", "statSync"])
+    Assets.prototype[method] = (path, ...rest) => holding(path)[method](path, ...rest);
+  const vfs = create(new Assets(), { emitExperimentalWarning: false });
+  vfs.mount();
+  return vfs.mountPointURL;
+}
+
+let mounted;
+
+function urlOf(path) {
+  mounted ??= mount();
+  return `${mounted}${PACKAGE}/${path}`;
+}
+
+/** @type {import("../../bin/launch.js").Package} */
+const packed = {
+  isPacked: true,
+  ownFlag: VFS_FLAG,
+  readSource: (name) => read(`${PACKAGE}/dist/bundle/${name}`).toString("latin1"),
+  readCache: (name) => read(`${PACKAGE}/dist/bundle/compiled/${name}`),
+  urlOf: (name) => ({ toString: () => urlOf(`dist/bundle/${name}`) }),
+  require(id) {
+    if (id.startsWith("node:")) return require(id);
+    const { createRequire, isBuiltin } = require("node:module");
+    return isBuiltin(id) ? require(id) : createRequire(urlOf("bin/launch.js"))(id);
+  },
+};
+
+/** A new thread cannot see the mount, so one that would run bin/worker.js runs this script instead. */
 threads.Worker = class extends threads.Worker {
   constructor(file, options) {
-    const isOurs = String(file) === pathToFileURL(join(root, "bin/worker.js")).href;
-    const code = () => readFileSync(join(root, "dist/bundle", `${options.argv[0]}.js`), "utf8");
-    super(isOurs ? code() : file, isOurs ? { ...options, eval: true } : options);
+    if (String(file) !== urlOf("bin/worker.js")) super(file, options);
+    else
+      super(read("/main.cjs").toString(), {
+        ...options,
+        eval: true,
+        execArgv: [...options.execArgv, VFS_FLAG],
+      });
   }
 };
-syncBuiltinESMExports();
 
-const called = basename(process.argv[1]);
-const program = ["etcdctl", "etcdutl"].includes(called) ? called : "etcd";
-import(pathToFileURL(join(root, "bin", program)).href);
+if (threads.isMainThread) {
+  const called = basename(process.argv[1]);
+  const program = ["etcdctl", "etcdutl"].includes(called) ? called : "etcd";
+  // Every member needs the mount, whose modules have a code cache only until the member sets its V8 flags.
+  if (program === "etcd") urlOf("");
+  launch(program, undefined, packed);
+} else {
+  launch(process.argv[2], process.argv.slice(3), packed);
+}

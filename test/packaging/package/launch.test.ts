@@ -106,6 +106,29 @@ describe("a launched program", () => {
     expect(flagsSet([], "--expose-gc")).toBe("--heap-growing-percent\n");
   });
 
+  test.each([
+    { args: [], env: {}, hasTls: false },
+    { args: ["--listen-client-urls=http://a:1"], env: { HTTPS_PROXY: "https://b" }, hasTls: false },
+    { args: ["--listen-client-urls=http://a:1,https://a:2"], env: {}, hasTls: true },
+    { args: [], env: { ETCD_LISTEN_PEER_URLS: "unixs://a:1" }, hasTls: true },
+  ])(
+    "as a member with $args and $env, has loaded TLS before its V8 flags: $hasTls",
+    ({ args, env, hasTls }) => {
+      becomeMember("");
+      const spy = join(root, "spy.js");
+      writeFileSync(
+        spy,
+        'require("node:v8").setFlagsFromString = () => console.log(process.moduleLoadList.join("\\n"));',
+      );
+      const loaded = execFileSync(process.execPath, ["-r", spy, join(root, "bin/greet"), ...args], {
+        encoding: "utf8",
+        env: { ...env, XDG_CACHE_HOME: cache, NODE_NO_WARNINGS: "1" },
+      }).split("\n");
+      const has = (name: string): boolean => loaded.includes(`NativeModule ${name}`);
+      expect({ zlib: has("zlib"), tls: has("tls") }).toEqual({ zlib: true, tls: hasTls });
+    },
+  );
+
   test("as a member, warns of each V8 flag that has no effect, and runs without it", () => {
     becomeMember('console.log("running");');
     const outputOf = (...flags: string[]): string[] => {
