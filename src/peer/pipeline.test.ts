@@ -13,8 +13,8 @@ import { PeerUrls } from "./peer-urls.js";
 import { Pipeline } from "./pipeline.js";
 import { TestMember } from "./testkit.js";
 
-function heartbeat(index: number): RaftMessage {
-  return Object.assign(new RaftMessage(MessageType.Heartbeat), { from: 1n, to: 2n, term: 2, index });
+function message(index: number, type: MessageType = MessageType.ReadIndex): RaftMessage {
+  return Object.assign(new RaftMessage(type), { from: 1n, to: 2n, term: 2, index });
 }
 
 /** Returns a pipeline with a full queue, whose POSTs stay in flight until the test responds. */
@@ -25,7 +25,7 @@ function busyPipeline(serialPosts: number) {
   let onResponse = (): void => {};
   const limits = { queueMax: POST_QUEUE_MAX, serialPosts };
   const pipeline = new Pipeline(new PeerUrls(["http://peer"]), parts, () => onResponse(), limits);
-  for (let i = 0; pipeline.send(heartbeat(i)); i++);
+  for (let i = 0; pipeline.send(message(i)); i++);
   const respond = async (count: number, status: number): Promise<void> => {
     for (let i = 0; i < count; i++)
       await new Promise<void>((resolve) => {
@@ -33,7 +33,7 @@ function busyPipeline(serialPosts: number) {
         inFlight.shift()!({ ...noResponse(""), status });
       });
   };
-  return { inFlight, respond };
+  return { pipeline, inFlight, respond };
 }
 
 test.each([
@@ -53,6 +53,19 @@ test.each([
   },
 );
 
+test.each([MessageType.Heartbeat, MessageType.HeartbeatResp])(
+  "a message of type %i takes the place of its like in the queue",
+  (type) => {
+    const { pipeline } = busyPipeline(SERIAL_POSTS);
+    pipeline.clear();
+    const forRead = (read: number) => Object.assign(message(0, type), { context: Uint8Array.of(read) });
+    const others = [message(1), message(2), message(0, type), message(7, type)];
+    const later = Array.from({ length: 2 * POST_QUEUE_MAX }, (_, i) => forRead(1 + i));
+    expect([forRead(0), ...others, ...later].filter((one) => !pipeline.send(one))).toEqual([]);
+    expect(pipeline.takeQueued()).toEqual([later.at(-1), ...others]);
+  },
+);
+
 test("the messages behind a POST that hangs take the stream that their receiver opens", async () => {
   const [one, two] = [new TestMember(1n), new TestMember(2n)];
   const silent = createServer().listen(0, "127.0.0.1");
@@ -65,7 +78,7 @@ test("the messages behind a POST that hangs take the stream that their receiver 
   one.host.addresses = [one.address, { id: two.id, peerUrls: [silentUrl] }];
   two.host.addresses = [one.address, two.address];
   await one.start();
-  one.peers.send([0, 1, 2, 3, 4, 5].map(heartbeat));
+  one.peers.send([0, 1, 2, 3, 4, 5].map((index) => message(index)));
   await two.start();
   await until(() => two.host.received.length >= 5);
   expect(two.host.received.map(({ index }) => index)).toEqual([1, 2, 3, 4, 5]);

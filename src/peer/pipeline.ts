@@ -6,8 +6,8 @@
 // trips later, and the TLS handshakes of those connections would only delay it. So a pipeline can begin with one
 // POST at a time, and hands its queue over when a stream opens.
 
-import { Ring, WireWriter } from "#base";
-import { encodeMessage, type RaftMessage } from "#proto";
+import { WireWriter } from "#base";
+import { encodeMessage, MessageType, type RaftMessage } from "#proto";
 import { noResponse, type PeerResponse } from "./http-client.js";
 import { POST_MS_MAX, POSTS_IN_FLIGHT_MAX } from "./limits.js";
 import type { PeerParts } from "./peer-parts.js";
@@ -20,7 +20,7 @@ export interface PipelineLimits {
 }
 
 export class Pipeline {
-  private readonly queue = new Ring<RaftMessage>();
+  private readonly queue: RaftMessage[] = [];
   private inFlight = 0;
   /** How many POSTs have succeeded since the last failure or the last `takeQueued`. */
   private successes = 0;
@@ -35,7 +35,9 @@ export class Pipeline {
 
   /** Sends or queues a message. Returns false if it was dropped because the queue is full. */
   send(message: RaftMessage): boolean {
-    if (this.mayPost) this.post(message);
+    const outdated = isHeartbeat(message) ? this.queue.findIndex((queued) => areAlike(queued, message)) : -1;
+    if (outdated !== -1) this.queue[outdated] = message;
+    else if (this.mayPost) this.post(message);
     else if (this.queue.length < this.limits.queueMax) this.queue.push(message);
     else return false;
     return true;
@@ -43,13 +45,13 @@ export class Pipeline {
 
   /** Drops all queued messages. */
   clear(): void {
-    this.queue.clear();
+    this.queue.length = 0;
   }
 
   /** Removes the queued messages, and returns them in their order. */
   takeQueued(): RaftMessage[] {
     this.successes = 0;
-    return Array.from({ length: this.queue.length }, () => this.queue.shift()!);
+    return this.queue.splice(0);
   }
 
   private get mayPost(): boolean {
@@ -78,4 +80,21 @@ export class Pipeline {
     if (response.status !== 204) this.urls.failed(url);
     return response;
   }
+}
+
+/**
+ * A heartbeat, or a response to one, takes the place of a queued one, because it confirms the earlier reads too.
+ * Under a load of reads they would fill the queue, and a starting member's own ReadIndex request would be dropped.
+ */
+function isHeartbeat({ type }: RaftMessage): boolean {
+  return type === MessageType.Heartbeat || type === MessageType.HeartbeatResp;
+}
+
+/** A heartbeat with an index is an announcement, which gets no response. Only one with a context confirms reads. */
+function areAlike(a: RaftMessage, b: RaftMessage): boolean {
+  return (
+    a.type === b.type &&
+    (a.index === 0) === (b.index === 0) &&
+    (a.context.length === 0) === (b.context.length === 0)
+  );
 }
