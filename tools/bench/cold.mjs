@@ -9,11 +9,9 @@ import { Members } from "./members.mjs";
 import { median } from "./report.mjs";
 import { atLeast, atMost, atMostPart, NO_WORSE } from "./targets.mjs";
 
-const STARTS = 5;
 /** The kernel counts the CPU time of child processes in steps of 10 ms. */
 const RUNS = 20;
 const CALLS = 10;
-const CLUSTERS = 5;
 const LOGIN = "login in JSON";
 const PASSWORD = "p";
 const VALUE = "v".repeat(256);
@@ -23,19 +21,19 @@ const PUTS = 1500;
 const PUTS_BETWEEN = 6000;
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
-export async function measureCold(pair, report) {
+export async function measureCold(pair, report, sizes) {
   if (!pair.other.owned) throw new Error("the cold section starts all members itself: leave out --other");
   // With this variable, every Node process spends most of its startup time on reading certificates.
   delete process.env.NODE_EXTRA_CA_CERTS;
   report.begin("Cold");
-  await measureStarts(pair, report);
-  await measureCalls(pair, report);
-  await measureFirstPuts(pair, report);
+  await measureStarts(pair, report, sizes);
+  await measureCalls(pair, report, sizes);
+  await measureFirstPuts(pair, report, sizes);
 }
 
-async function measureStarts(pair, report) {
+async function measureStarts(pair, report, sizes) {
   const [starts, gets, bare] = [[], [], []];
-  for (let round = 0; round < STARTS; round++) {
+  for (let round = 0; round < sizes.rounds; round++) {
     bare.push(ofRuns(process.execPath, ["-e", "0"]));
     gets.push(pair.both.map(ofGet));
     starts.push(await pair.each(restart));
@@ -77,9 +75,9 @@ function ofRuns(program, args) {
  * Measures the first calls of each kind on new members. The bcrypt cost is lowered, because hashing a
  * password does not depend on warm-up.
  */
-async function measureCalls(pair, report) {
+async function measureCalls(pair, report, sizes) {
   const rounds = [];
-  for (let round = 0; round < STARTS; round++) rounds.push(await pair.each(firstCalls));
+  for (let round = 0; round < sizes.rounds; round++) rounds.push(await pair.each(firstCalls));
   for (const kind of rounds[0][0].keys()) {
     const costs = rounds.map((round) => round.map((side) => side.get(kind)));
     const row = (name, of, target) =>
@@ -165,9 +163,9 @@ async function enableAuth(client) {
 }
 
 /** Measures one client's puts on a new cluster of three, and again after several thousand more. */
-async function measureFirstPuts(pair, report) {
+async function measureFirstPuts(pair, report, sizes) {
   const rounds = [];
-  for (let round = 0; round < CLUSTERS; round++) {
+  for (let round = 0; round < sizes.rounds; round++) {
     const clusters = pair.both.map(({ name, command }) => new Members(name, command));
     const killAll = () => {
       for (const cluster of clusters) cluster.kill();
@@ -178,7 +176,7 @@ async function measureFirstPuts(pair, report) {
       const rates = [];
       for (const [i, cluster] of clusters.entries()) {
         await cluster.create(directories[i], new Ports());
-        rates.push(await putRates(cluster));
+        rates.push(await putRates(cluster, sizes.loadShare));
         await cluster.stop();
       }
       rounds.push(rates);
@@ -193,15 +191,16 @@ async function measureFirstPuts(pair, report) {
       { name, unit, target },
       rounds.map((round) => round.map((side) => side[field])),
     );
-  row(`puts of a new cluster of three, the first ${PUTS}`, "puts/s", "first", NO_WORSE);
+  row(`puts of a new cluster of three, the first ${PUTS * sizes.loadShare}`, "puts/s", "first", NO_WORSE);
   row("puts of one client to a warm cluster of three", "puts/s", "warm", atLeast(1.3));
   row("the first by the warm ones", "share", "share");
 }
 
-async function putRates(cluster) {
+async function putRates(cluster, share) {
   const { host, port } = await cluster.leader();
   const client = new Client({ endpoints: [`${host}:${port}`] });
-  const rateOf = async (puts) => {
+  const rateOf = async (fullCount) => {
+    const puts = fullCount * share;
     const began = performance.now();
     for (let i = 0; i < puts; i++) await client.kv.put(`k${i}`, VALUE);
     return puts / ((performance.now() - began) / 1000);
