@@ -1,5 +1,5 @@
 // The commands of etcdutl, which work on files without a running member: defrag, hashkv, migrate, recover,
-// setup and snapshot. This file has their flags and output. The work is done in #offline and #backup, which are
+// setup and snapshot, and apply. This file has their flags and output. The work is done in #offline and #backup, which are
 // loaded on demand.
 
 import { badArgs, ExitCode, ExitError, systemErrorText } from "#base";
@@ -79,6 +79,11 @@ export const ROOT: Command<Context> = {
       name: "setup",
       short: "Writes the certificates and settings of a production cluster",
       load: async () => (await import("./setup/command.js")).SETUP,
+    },
+    {
+      name: "apply",
+      short: "Installs and changes a production cluster over ssh, as setup has described it",
+      load: async () => (await import("./apply/command.js")).APPLY,
     },
     { name: "help", args: "[command]", short: "Explains a command and its flags" },
   ],

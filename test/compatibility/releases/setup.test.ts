@@ -5,7 +5,10 @@ import { X509Certificate } from "node:crypto";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { planSteps } from "#apply";
 import { environmentFile, type Variables } from "../../../src/cli/etcdctl/takeover/unit-syntax.js";
+import { Description } from "../../../src/cli/etcdutl/apply/description.js";
+import { installScript } from "../../../src/cli/etcdutl/setup/install-script.js";
 import { runOurUtl } from "../../e2e/cli/in-process.js";
 import { unpack } from "./answers.js";
 
@@ -43,6 +46,18 @@ describe.each(["091711aa", "4c2e4226"])("the directory of release %s", (release)
     expect(NAMES.map(settingsOf)).toMatchObject(settings);
     expect(settingsOf("m2")).toHaveProperty("ETCD_LOG_LEVEL", "debug");
     expect(read("admin/etcdctl.env")).toContain(join(folder, "setup/admin/root.key"));
+  });
+
+  test("can be applied as it is, and what it has applied is not taken for an outdated state later", async () => {
+    const before = new Description(join(folder, "setup"));
+    expect(
+      planSteps(before.earlier(), before.wanted)
+        .at(-1)
+        ?.places.map(({ name }) => name),
+    ).toEqual(NAMES);
+    expect(before.wanted[0].files.get("install.sh")).toBe(installScript("m1"));
+    await setup([...VOTERS, "m4=10.0.0.4", "m5=10.0.0.5"]);
+    expect(new Description(join(folder, "setup")).history).toEqual([...before.history, expect.anything()]);
   });
 
   test("makes a member connect from its new address, because its machine may still have the old one", async () => {

@@ -1,19 +1,20 @@
-// `etcdutl setup`, which writes the certificates and settings of a cluster on plain machines, and a script
-// that takes the machines to that state. It contacts no machine.
+// `etcdutl setup`, which writes the certificates and settings of a cluster on plain machines. It contacts no
+// machine: `etcdutl apply` takes them to that state.
 
 import { randomBytes } from "node:crypto";
-import { badArgs, bracketed } from "#base";
+import { afterStart, type Earlier, type Place } from "#apply";
+import { badArgs } from "#base";
 import { shellWord } from "#text";
 import type { CommandBody } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
+import { Description } from "../apply/description.js";
 import type { Context } from "../context.js";
-import { APPLY_SCRIPT, applyScript, stepCommand, TITLES, UNFINISHED } from "./apply-script.js";
+import { APPLY_SCRIPT, APPLY_WRAPPER, applyCommand, DEFAULT_DIRECTORY } from "./apply-script.js";
 import { SetupDirectory } from "./directory.js";
-import { earlierOf, placesIn, requireFreeAddresses } from "./earlier.js";
-import { afterStart, contactsOf, type Earlier, type Place, planSteps, type Step } from "./plan.js";
+import { earlierOf, placesIn, requireFreeAddresses, UNFINISHED } from "./earlier.js";
 import { warnOfReplacedValues } from "./repeated-variables.js";
 import { backupVariables, extraVariables, machinesOf, removedNames, unsetNames } from "./request.js";
-import { type Member, planMembers } from "./settings.js";
+import { planMembers } from "./settings.js";
 
 /** For a flag that may be repeated, and whose values may contain commas. */
 const UNSPLIT = { parse: (text: string): string[] => [text] };
@@ -30,11 +31,11 @@ A member listens on the first of its IP addresses that its machine has, or on al
 Every machine also gets your files from admin/files, in /etc/etcd/files, and admin/systemd.conf as a systemd drop-in.
 
 Repeat the command for every later change. It keeps the CAs and your edits, and without arguments also the
-machines. It contacts no machine, but writes the steps to apply.sh, which takes them over ssh.
+machines. It contacts no machine. "etcdutl apply" then installs the files over ssh.
 `,
   example: `  etcdutl setup m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3 --backups /mnt/backups/etcd
   etcdutl setup m1=db1.example.com --standby s1=2001:db8::1 --backups s3://bucket/etcd --env AWS_REGION=eu-west-1
-  etcdutl setup --remove m4,m5 && sh etcd-cluster/apply.sh`,
+  etcdutl setup --remove m4,m5 && etcdutl apply`,
   // biome-ignore format: a table, one flag a line
   flags: [
     flag("backups", "", "directory that all machines mount, or s3://BUCKET/PREFIX (required for a new cluster)"),
@@ -42,7 +43,7 @@ machines. It contacts no machine, but writes the steps to apply.sh, which takes 
     flag("remove", [], "names of the machines that leave the cluster, separated by commas", UNSPLIT),
     flag("env", [], "further variable for all members, as NAME=VALUE, or NAME to copy it from this shell (may be repeated)", UNSPLIT),
     flag("unset", [], "names of variables that all members lose, or that return to their initial values, separated by commas", UNSPLIT),
-    flag("dir", "etcd-cluster", "directory to write to"),
+    flag("dir", DEFAULT_DIRECTORY, "directory to write to"),
   ],
   run: setup,
 };
@@ -75,9 +76,11 @@ async function setup({ args, flags, streams }: Context): Promise<undefined> {
     const given = Object.fromEntries(Object.keys(request.extra).map((one) => [one, variables[one]]));
     warnOfReplacedValues(new Map([...settings].filter(([member]) => member === name)), given, warn);
   }
-  const steps = planSteps(earlier, wanted);
-  const changed = await directory.write(members, ownFiles(earlier, wanted, members, steps));
+  // The state before this command may have been applied, by an earlier release or from a colleague's copy.
+  const { history } = new Description(flags.text("dir"));
+  const changed = await directory.write(members, filesForApply(earlier, wanted));
   for (const name of removed) directory.setAside(name);
+  await new Description(flags.text("dir"), history).saveHistory();
 
   const voters = members.filter(({ isStandby }) => !isStandby).length;
   if (voters % 2 === 0) warn(`${voters} members tolerate no more failures than ${voters - 1}`);
@@ -86,13 +89,11 @@ async function setup({ args, flags, streams }: Context): Promise<undefined> {
     warn(
       "the members start only once they can read the bucket: give them AWS_REGION and credentials with --env",
     );
-  const script = `sh ${shellWord(directory.path(APPLY_SCRIPT))}`;
   const summary =
     changed.length === 0
       ? "The files of all machines are up to date."
       : `Wrote ${shellWord(directory.path(""))}. Keep it secret and back it up, because it has the keys of the CAs.`;
-  const lines = steps.map((step) => `${TITLES[step.action]}:\n  ${script} ${stepCommand(step)}\n`);
-  streams.out(`${summary}\n\n${lines.join("")}\nTo take all these steps, run: ${script}\n`);
+  streams.out(`${summary}\nTo apply it, run:\n  ${applyCommand(flags.text("dir"))}\n`);
 }
 
 function requireRemovable(
@@ -111,22 +112,11 @@ function isNamedIn({ applied, begun }: Earlier, name: string): boolean {
   return [...applied, ...begun].some((one) => one.name === name);
 }
 
-/** The script, and the record that it deletes once the machines have changed. */
-function ownFiles(
-  earlier: Earlier,
-  wanted: readonly Place[],
-  members: readonly Member[],
-  steps: readonly Step[],
-): Map<string, string> {
-  const endpoints = contactsOf(earlier, wanted).map(({ host }) => {
-    const urls = members.find(({ hosts }) => hosts[0] === host)?.variables["ETCD_ADVERTISE_CLIENT_URLS"];
-    return urls?.split(",")[0].trim() ?? `https://${bracketed(host)}:2379`;
-  });
-  const voters = wanted.filter(({ isStandby }) => !isStandby);
-  const token = members[0].variables["ETCD_INITIAL_CLUSTER_TOKEN"] ?? "";
+/** The wrapper, and the record that `etcdutl apply` deletes once the machines have changed. */
+function filesForApply(earlier: Earlier, wanted: readonly Place[]): Map<string, string> {
   const record = afterStart(earlier, wanted);
   const files = new Map<string, string>();
   if (record.begun.length > 0 || record.applied.length !== wanted.length)
     files.set(UNFINISHED, `${JSON.stringify(record, undefined, 2)}\n`);
-  return files.set(APPLY_SCRIPT, applyScript({ steps, endpoints, voters, token }));
+  return files.set(APPLY_SCRIPT, APPLY_WRAPPER);
 }

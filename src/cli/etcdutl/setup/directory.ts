@@ -21,10 +21,9 @@ import {
 } from "#ca";
 import { allOrNothing } from "#storage";
 import { shellWord } from "#text";
-import { UNFINISHED } from "./apply-script.js";
+import { UNFINISHED } from "./earlier.js";
 import { certificateFiles, installScript } from "./install-script.js";
 import { isOwnFile, readOwnFiles, systemdText } from "./own-files.js";
-import { REMOTE_SCRIPT } from "./remote-script.js";
 import type { Machine } from "./request.js";
 import type { Member } from "./settings.js";
 
@@ -130,7 +129,6 @@ export class SetupDirectory {
         const deleted = this.deleteObsolete(names, derived);
         const files = new Map([
           ...[...own].map(([file, text]): [string, Buffer] => [file, Buffer.from(text)]),
-          ["admin/remote.sh", Buffer.from(REMOTE_SCRIPT)],
           ...this.withoutEdited(derived),
         ]);
         for (const { name, settings } of members) files.set(`${name}/etcd.env`, Buffer.from(settings));
@@ -141,6 +139,8 @@ export class SetupDirectory {
         );
         for (const [file] of changed) mkdirSync(dirname(this.path(file)), { recursive: true, mode: 0o700 });
         await writeFiles(changed.map(([file, bytes]) => this.newFile(file, bytes)));
+        // The apply.sh of 0.9.0 has used this file.
+        rmSync(this.path("admin/remote.sh"), { force: true });
         const touched = [...deleted, ...changed.map(([file]) => file)];
         return members.filter(({ name }) => touched.some((file) => file.startsWith(`${name}/`)));
       },

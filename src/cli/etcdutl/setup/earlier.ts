@@ -1,10 +1,12 @@
 // Reads the earlier description of a cluster from its directory. The settings files are the latest description.
-// From a change of the machines until apply.sh has finished, admin/unfinished.json has what came before it.
+// From a change of the machines until `etcdutl apply` has finished, admin/unfinished.json has what came before it.
 
+import type { Earlier, Place } from "#apply";
 import { badArgs } from "#base";
 import { environmentFile } from "../../etcdctl/takeover/unit-syntax.js";
-import type { Earlier, Place } from "./plan.js";
 import { hostOfUrl, isOfStandby, peerUrlsIn } from "./settings.js";
+
+export const UNFINISHED = "admin/unfinished.json";
 
 /** @param settings the text of the settings files, by the member's name */
 export function placesIn(settings: ReadonlyMap<string, string>): Place[] {
@@ -39,7 +41,7 @@ function parseRecord(text: string): Earlier {
     if (!(error instanceof SyntaxError || error instanceof TypeError)) throw error;
   }
   throw badArgs(
-    "admin/unfinished.json is corrupt: run apply.sh, which completes the last change and deletes that file",
+    `${UNFINISHED} is corrupt: restore it from a copy, or delete it. Without that file, no new cluster is started, and a machine that was to leave needs "etcdutl apply remove NAME=ADDRESS"`,
   );
 }
 
@@ -53,7 +55,7 @@ export function requireFreeAddresses({ applied }: Earlier, wanted: readonly Plac
     const holder = applied.find((one) => one.host === host && one.name !== name);
     if (holder !== undefined)
       throw badArgs(
-        `${host} is the address of ${holder.name}. First move or remove ${holder.name} and run apply.sh, and then give ${name} that address`,
+        `${host} is the address of ${holder.name}. First move or remove ${holder.name} and run etcdutl apply, and then give ${name} that address`,
       );
   }
 }

@@ -2,8 +2,6 @@
 
 import INSTALL from "./install.sh.js";
 
-export { default as SHARED_FUNCTIONS } from "./machine.sh.js";
-
 /** The certificates and keys that a member needs, with each key before its certificate. */
 export function certificateFiles(name: string): string[] {
   return ["ca.pem", "ca.peer.pem", `${name}.key`, `${name}.pem`, `${name}.peer.key`, `${name}.peer.pem`];

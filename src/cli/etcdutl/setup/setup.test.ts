@@ -17,8 +17,10 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { planSteps } from "#apply";
 import { CertificateDirectory } from "#ca";
 import { environmentFile, type Variables } from "../../etcdctl/takeover/unit-syntax.js";
+import { Description } from "../apply/description.js";
 import { runEtcdutl } from "../run.js";
 // Loading the command on demand would count towards the timeout of the first test.
 import "./command.js";
@@ -53,12 +55,15 @@ async function setup(line: string): Promise<{ code: number; out: string; err: st
   return { code, out: out.join(""), err: err.join("") };
 }
 
-/** The lines of the script's steps that begin with one of these actions. */
-function steps(actions: string): string[] {
-  return read("apply.sh").match(new RegExp(`(?<=^  step )(${actions}) .*`, "gm")) ?? [];
+/** The steps of `etcdutl apply` that have one of these names. */
+function steps(names: string): string[] {
+  const description = new Description(path(""));
+  return planSteps(description.earlier(), description.wanted)
+    .filter(({ name }) => names.split("|").includes(name))
+    .map(({ name, places }) => [name, ...places.map((one) => `${one.name}=${one.host}`)].join(" "));
 }
 
-/** Runs `setup`, and does to the directory what the script does at its end. */
+/** Runs `setup`, and does to the directory what `etcdutl apply` does at its end. */
 async function applied(line: string): Promise<void> {
   expect((await setup(line)).code).toBe(0);
   rmSync(path("admin/unfinished.json"), { force: true });
@@ -78,7 +83,8 @@ test("takes IP addresses, host names, a pasted list and a standby", async () => 
   expect(settings("s1")["ETCD_INITIAL_CLUSTER"]).toBe(`${list},s1=https://[fd00:1::1]:2380`);
   expect(settings("s1")).not.toHaveProperty("ETCD_AUTO_JOIN");
   expect(new X509Certificate(read("m2/m2.pem")).checkHost("lb.example.com")).toBeDefined();
-  expect(out).toContain("apply.sh' standby s1=fd00:1::1\n");
+  expect(out).toMatch(/\n {2}etcdutl apply --dir '.*s cluster'\n$/);
+  expect(steps("standby")).toEqual(["standby s1=fd00:1::1"]);
   const script = '. "$0"; echo "$ETCDCTL_ENDPOINTS"; cat "$ETCDCTL_KEY"';
   expect(execFileSync("sh", ["-ec", script, path("admin/etcdctl.env")], { encoding: "utf8" })).toBe(
     `https://10.0.0.1:2379,https://db2.example.com:2379,https://[2001:db8::3]:2379\n${read("admin/root.key")}`,
@@ -142,7 +148,7 @@ test.each([
     writeFileSync(path("m1/etcd.env"), bom + edited, encoding);
     for (const file of ["m1/install.sh", "m1/ca.pem", "admin/etcdctl.env"])
       appendFileSync(path(file), "# mine\n");
-    const { "admin/setup.sha256": _checksums, "apply.sh": _script, ...before } = contents();
+    const { "admin/setup.sha256": _checksums, "admin/history": _history, ...before } = contents();
 
     const { err } = await setup("m1=10.0.0.1 m2=10.0.0.2");
     const list = "m1=https://10.0.0.1:2390,m2=https://10.0.0.2:2390";
@@ -217,7 +223,7 @@ test.each([
   await applied(THREE);
   for (const file of deleted) rmSync(path(file), { recursive: true });
   for (const _ of ["first", "repeated"]) {
-    expect(await setup(line)).toMatchObject({ code: 0, out: expect.stringContaining("member remove") });
+    expect(await setup(line)).toMatchObject({ code: 0 });
     expect(steps("update|remove")).toEqual(["update m1=10.0.0.1", "remove m2=10.0.0.2 m3=10.0.0.3"]);
   }
   expect(settings("m1")["ETCD_INITIAL_CLUSTER"]).toBe("m1=https://10.0.0.1:2380");
@@ -250,7 +256,7 @@ test("a new address replaces the old one in the settings and the certificates", 
   }
 });
 
-test("a mistyped address can be corrected before the script has run", async () => {
+test("a mistyped address can be corrected before it has been applied", async () => {
   await setup("m1=10.0.0.2 m2=10.0.0.1 --backups /backup");
   expect((await setup("m1=10.0.0.1 m2=10.0.0.2")).code).toBe(0);
   expect(steps("bootstrap|remove")).toEqual(["bootstrap m1=10.0.0.1 m2=10.0.0.2"]);
@@ -344,20 +350,6 @@ test("a new member inherits URLs and files that were set for all, or is told tha
     ETCD_LISTEN_PEER_URLS: "https://10.0.0.3:2380",
     ETCD_CERT_FILE: "/etc/ssl/site.pem",
   });
-});
-
-test("the scripts are valid, and apply.sh rejects wrong arguments before it contacts anything", async () => {
-  await setup(THREE);
-  for (const file of ["apply.sh", "admin/remote.sh", "m1/install.sh"]) execFileSync("sh", ["-n", path(file)]);
-  for (const args of [
-    "--help",
-    "--user",
-    "--timeout soon",
-    "--package missing.deb",
-    "reboot m1=a",
-    "update m1",
-  ])
-    expect(spawnSync("sh", [path("apply.sh"), ...args.split(" ")]).status, args).toBe(2);
 });
 
 /** Runs the checks of m1's install.sh with stand-ins for root, the user etcd and systemd, and returns the errors. */

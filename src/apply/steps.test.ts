@@ -1,8 +1,8 @@
-// Runs the plans for all small clusters on a model of what the script's steps do to the membership. The script
-// itself runs in test/packaging/walkthrough.
+// Runs the plans for all small clusters on a model of the membership and of auto-join, to check the order of the
+// steps. simulation.test.ts runs the decisions of each step.
 
 import { expect, test } from "vitest";
-import { afterStart, contactsOf, type Earlier, type Place, planSteps, type Step } from "./plan.js";
+import { afterStart, contactsOf, type Earlier, type Place, planSteps, type Step } from "./steps.js";
 
 /** Every description of these machines, which has at least one voter and at most one standby. */
 function descriptions(hosts: readonly string[]): Place[][] {
@@ -41,8 +41,10 @@ class Cluster {
   /** Takes the steps for `count` machines in all, and returns false if that was the end of the plan. */
   run(earlier: Earlier, wanted: readonly Place[], count = Number.POSITIVE_INFINITY): boolean {
     const turns = planSteps(earlier, wanted)
-      .filter(({ action }) => ["repair", "drop", "join", "update", "remove", "standby"].includes(action))
-      .flatMap(({ action, places }) => places.map(({ host }) => ({ action, host })));
+      .filter(({ name: action }) =>
+        ["repair", "drop", "join", "update", "remove", "standby"].includes(action),
+      )
+      .flatMap(({ name: action, places }) => places.map(({ host }) => ({ action, host })));
     for (const { action, host } of turns.slice(0, count)) {
       this.take(action, host, votersIn(wanted).join(""));
       if (!this.hasQuorum()) throw new Error(`${action} ${host} loses the quorum`);
@@ -62,7 +64,7 @@ class Cluster {
     return this.voters.size + this.learners.size === wanted.length && wanted.every(hasRole);
   }
 
-  private take(action: Step["action"], host: string, list: string): void {
+  private take(action: Step["name"], host: string, list: string): void {
     const isVoter = this.voters.has(host);
     if (action === "repair" && this.down.delete(host) && isVoter) this.lists.set(host, list);
     if (action === "drop" && (this.down.has(host) || !isVoter)) this.remove(host);
@@ -147,7 +149,7 @@ const at = (name: string, host = name): Place => ({ name, host, isStandby: false
 test("only a cluster that has never been complete is bootstrapped", () => {
   const actions = (earlier: Earlier): string =>
     planSteps(earlier, [at("b")])
-      .map(({ action }) => action)
+      .map(({ name: action }) => action)
       .join();
   expect(actions({ applied: [at("a")], begun: [at("b")] })).not.toMatch(/bootstrap|rbac/);
   expect(actions({ applied: [], begun: [at("a")] })).toContain("vacant,bootstrap,rbac");
@@ -155,19 +157,21 @@ test("only a cluster that has never been complete is bootstrapped", () => {
 
 test("a member moves before its former address is removed", () => {
   const steps = planSteps({ applied: [at("a"), at("b")], begun: [] }, [at("a"), at("b", "c")]);
-  expect(steps.filter(({ action }) => action === "move" || action === "remove")).toEqual([
-    { action: "move", places: [at("b", "c")] },
-    { action: "remove", places: [at("b")] },
+  expect(steps.filter(({ name: action }) => action === "move" || action === "remove")).toEqual([
+    { name: "move", places: [at("b", "c")] },
+    { name: "remove", places: [at("b")] },
   ]);
 });
 
-test("the script looks for the cluster at its known members first", () => {
+test("a run looks for the cluster at its known members first", () => {
   const contacts = contactsOf({ applied: [at("a"), at("b")], begun: [at("d")] }, [at("c"), at("b")]);
   expect(describe(contacts)).toBe("bacd");
 });
 
 test("the standby is updated before any voter", () => {
   const applied = [at("a"), { ...at("s"), isStandby: true }];
-  const updates = planSteps({ applied, begun: [] }, applied).filter(({ action }) => action === "update");
+  const updates = planSteps({ applied, begun: [] }, applied).filter(
+    ({ name: action }) => action === "update",
+  );
   expect(describe(updates.flatMap(({ places }) => places))).toBe("(s)a");
 });

@@ -1,7 +1,7 @@
-// Derives the steps that take a cluster from its earlier description to the new one. apply-script.ts defines
-// what each step does.
+// Derives the steps that take a cluster from its earlier description to the new one. decide.ts defines what
+// each step does.
 //
-// The script may have been interrupted anywhere, under any of the descriptions since the last complete run. So
+// A run may have been interrupted anywhere, under any of the descriptions since the last complete run. So
 // the plan assumes nothing about a machine, and each step first looks whether it has anything to do. Only the
 // order is decided here:
 //
@@ -25,24 +25,29 @@ export interface Earlier {
   readonly begun: readonly Place[];
 }
 
-export type Action =
-  | "check"
-  | "certificates"
-  | "vacant"
-  | "bootstrap"
-  | "resume"
-  | "rbac"
-  | "repair"
-  | "drop"
-  | "join"
-  | "move"
-  | "update"
-  | "remove"
-  | "standby"
-  | "finish";
+export const STEP_NAMES = [
+  "check",
+  "trust",
+  "certificates",
+  "vacant",
+  "bootstrap",
+  "resume",
+  "rbac",
+  "repair",
+  "drop",
+  "join",
+  "move",
+  "update",
+  "remove",
+  "standby",
+  "finish",
+  "restore",
+] as const;
+
+export type StepName = (typeof STEP_NAMES)[number];
 
 export interface Step {
-  readonly action: Action;
+  readonly name: StepName;
   /** The step takes them one at a time, in this order. */
   readonly places: readonly Place[];
 }
@@ -65,31 +70,38 @@ export function planSteps({ applied, begun }: Earlier, wanted: readonly Place[])
   const joining = distinct([...arriving.filter((place) => isAmong(place, applied)), ...voters]);
   const ifNew = (places: readonly Place[]): readonly Place[] => (applied.length === 0 ? places : []);
   const steps: Step[] = [
-    { action: "check", places: wanted },
-    { action: "certificates", places: known.length === 0 ? [] : wanted },
-    { action: "vacant", places: ifNew(leaving) },
-    { action: applied.length === 0 ? "bootstrap" : "resume", places: voters },
-    { action: "rbac", places: ifNew(voters.slice(0, 1)) },
-    { action: "repair", places: wanted },
-    { action: "drop", places: leaving },
-    { action: "join", places: joining },
-    { action: "move", places: moving },
-    { action: "standby", places: keptStandbys },
-    { action: "update", places: [...keptStandbys, ...staying] },
-    { action: "remove", places: leaving },
-    { action: "standby", places: newStandbys },
-    { action: "update", places: [...arriving, ...newStandbys] },
-    { action: "finish", places: wanted },
+    { name: "check", places: wanted },
+    { name: "trust", places: known.length === 0 ? [] : wanted },
+    { name: "certificates", places: known.length === 0 ? [] : wanted },
+    { name: "vacant", places: ifNew(leaving) },
+    { name: applied.length === 0 ? "bootstrap" : "resume", places: voters },
+    { name: "rbac", places: ifNew(voters.slice(0, 1)) },
+    { name: "repair", places: wanted },
+    { name: "drop", places: leaving },
+    { name: "join", places: joining },
+    { name: "move", places: moving },
+    { name: "standby", places: keptStandbys },
+    { name: "update", places: [...keptStandbys, ...staying] },
+    { name: "remove", places: leaving },
+    { name: "standby", places: newStandbys },
+    { name: "update", places: [...arriving, ...newStandbys] },
+    { name: "finish", places: wanted },
   ];
   return steps.filter(({ places }) => places.length > 0);
 }
 
-/** The machines at which the script looks for the cluster, with the most likely ones first. */
+/** The steps for one that the operator has named. */
+export function singleStep(name: StepName, places: readonly Place[]): Step[] {
+  const before: Partial<Record<StepName, StepName>> = { certificates: "trust", restore: "check" };
+  return [before[name] ?? [], name].flat().map((one) => ({ name: one, places }));
+}
+
+/** The machines at which a run looks for the cluster, with the most likely ones first. */
 export function contactsOf({ applied, begun }: Earlier, wanted: readonly Place[]): Place[] {
   return distinct([...applied.filter((place) => isAmong(place, wanted)), ...applied, ...wanted, ...begun]);
 }
 
-/** What a later `setup` must know if the script has not finished by then. */
+/** What a later `setup` must know if no run has finished by then. */
 export function afterStart({ applied, begun }: Earlier, wanted: readonly Place[]): Earlier {
   const isApplied = ({ host, isStandby }: Place): boolean =>
     applied.some((one) => one.host === host && one.isStandby === isStandby);

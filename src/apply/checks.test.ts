@@ -1,0 +1,204 @@
+// Each safety check has a situation in which it stops the run before a harm. The same situation is then run without
+// that check, and the harm must occur. A new check does not compile until it has its situation here.
+
+import { expect, test } from "vitest";
+import { CHECKS, type Checks } from "./checks.js";
+import { singleStep } from "./steps.js";
+import { Directory } from "./testing/administrator.js";
+import { type Outcome, RELEASE, Simulation } from "./testing/simulation.js";
+import { ALARM_SETTING, type Box, type Harm } from "./testing/site.js";
+
+interface Situation {
+  readonly harm: Harm;
+  /** What the error says, or undefined if the run succeeds with the check. */
+  readonly error: RegExp | undefined;
+  readonly machines: string | undefined;
+  play(simulation: Simulation, directory: Directory, at: (host: string) => Box): Promise<Outcome>;
+}
+
+const only = (name: "update" | "restore", { wanted }: Directory, i: number) => ({
+  steps: singleStep(name, [wanted[i]]),
+});
+
+/** Records a harm if more than this many members make writes fail. */
+async function withAlarmsMax(count: number, { site }: Simulation, run: Promise<Outcome>): Promise<Outcome> {
+  const outcome = await run;
+  if (site.clusters[0].alarms.length > count) site.harms.push({ kind: "writes", cause: "alarms" });
+  return outcome;
+}
+
+/** The standby takes over, but the old site comes back with its quorum. */
+async function splitSites(simulation: Simulation, standby: Box): Promise<void> {
+  simulation.site.fork(standby);
+  simulation.site.start(standby);
+  await simulation.sleep(5000);
+}
+
+const SITUATIONS: Record<keyof Checks, Situation> = {
+  noOtherRun: {
+    harm: "quorum",
+    error: undefined,
+    machines: "a b c",
+    async play(simulation, directory) {
+      for (let delayMs = 0; delayMs < 200; delayMs += 20) {
+        directory.setup({ env: { SETTING: `${delayMs}` } });
+        const update = (i: number): Promise<Outcome> =>
+          simulation.apply(directory, only("update", directory, i));
+        await Promise.all([update(0), simulation.sleep(delayMs).then(() => update(1))]);
+      }
+      return simulation.apply(directory);
+    },
+  },
+  isCurrentCopy: {
+    harm: "undone",
+    error: /outdated copy/,
+    machines: "a",
+    async play(simulation, directory, at) {
+      const colleague = directory.copy().setup({ env: { OTHER: "1" } });
+      await simulation.apply(directory.setup({ env: { SETTING: "1" } }));
+      const outcome = await simulation.apply(colleague);
+      if (!("SETTING" in at("a").variables)) simulation.site.harms.push({ kind: "undone", cause: "SETTING" });
+      return outcome;
+    },
+  },
+  oneCluster: {
+    harm: "data",
+    error: /two clusters/,
+    machines: "a b c (s)",
+    async play(simulation, directory, at) {
+      // The old site has removed the standby, and is taken for the cluster. The new one's member then crashes.
+      simulation.site.clusters[0].members.pop();
+      await splitSites(simulation, at("s"));
+      const onRequest = (_: number, what: string): void => {
+        if (what === "check") at("s").process = undefined;
+      };
+      return simulation.apply(directory, { onRequest });
+    },
+  },
+  notForeign: {
+    harm: "foreign",
+    error: /migrating-from-etcd\.md/,
+    machines: undefined,
+    async play(simulation, directory) {
+      const box = Object.assign(simulation.site.addBox("a"), { isFromSetup: false, isEnabled: true });
+      box.files = new Map([["etcd.env", "ETCD_NAME=default\n"]]);
+      simulation.site.fork(box);
+      return simulation.apply(directory.setup({ machines: "a" }), { release: RELEASE });
+    },
+  },
+  fitsQuota: {
+    harm: "writes",
+    error: /would stop all writes/,
+    machines: "a b c",
+    play: (simulation, directory) =>
+      withAlarmsMax(
+        0,
+        simulation,
+        simulation.apply(directory.setup({ env: { ETCD_QUOTA_BACKEND_BYTES: "8192" } })),
+      ),
+  },
+  stillWrites: {
+    harm: "writes",
+    error: /writes fail since its update/,
+    machines: "a b c",
+    async play(simulation, directory) {
+      await simulation.apply(directory.setup({ env: { [ALARM_SETTING]: "1" } }));
+      // A repeated run must not take the alarm for one that its change could cure.
+      return withAlarmsMax(1, simulation, simulation.apply(directory));
+    },
+  },
+  keepsData: {
+    harm: "second cluster",
+    error: /ETCD_DATA_DIR has no data/,
+    machines: "a",
+    play: (simulation, directory) => simulation.apply(directory.setup({ env: { ETCD_DATA_DIR: "wrong" } })),
+  },
+  othersHealthy: {
+    harm: "quorum",
+    error: /another voter is not healthy/,
+    machines: "a b c",
+    play(simulation, directory, at) {
+      at("c").process = undefined;
+      return simulation.apply(directory.setup({ env: { SETTING: "1" } }), only("update", directory, 0));
+    },
+  },
+  quorumRemains: {
+    harm: "quorum",
+    error: /no quorum without this one/,
+    machines: "a b c",
+    play(simulation, directory, at) {
+      at("b").isVisible = false;
+      simulation.site.powerOff(at("c"));
+      return simulation.apply(directory.setup({ machines: "a" }));
+    },
+  },
+  isOnlyVoter: {
+    harm: "quorum",
+    error: /may be a voter too/,
+    machines: "a",
+    async play(simulation, directory, at) {
+      simulation.provide(directory.setup({ machines: "a b c" }));
+      const steps = directory.goal(true).steps.filter(({ name }) => name === "check" || name === "join");
+      await simulation.apply(directory, { release: RELEASE, steps });
+      at("c").process = undefined;
+      for (const host of "ab") at(host).isVisible = false;
+      return simulation.apply(directory);
+    },
+  },
+  isIdle: {
+    harm: "quorum",
+    error: /may belong to a second cluster/,
+    machines: "a b c (s)",
+    async play(simulation, directory, at) {
+      await splitSites(simulation, at("s"));
+      for (const host of "abc") at(host).isVisible = false;
+      return simulation.apply(directory.setup({ machines: "s" }));
+    },
+  },
+  isVacant: {
+    harm: "second cluster",
+    error: /so that there will not be two/,
+    machines: undefined,
+    async play(simulation, directory, at) {
+      simulation.provide(directory.setup({ machines: "a" }));
+      const steps = directory.goal(true).steps.filter(({ name }) => name !== "finish");
+      await simulation.apply(directory, { release: RELEASE, steps });
+      at("a").process = undefined;
+      simulation.provide(directory.setup({ machines: "b" }));
+      return simulation.apply(directory, { release: RELEASE });
+    },
+  },
+  isStopped: {
+    harm: "second cluster",
+    error: /is running, so nothing is restored/,
+    machines: "a b c",
+    play(simulation, directory, at) {
+      at("a").process = undefined;
+      for (const host of "bc") at(host).isVisible = false;
+      return simulation.apply(directory, only("restore", directory, 0));
+    },
+  },
+};
+
+async function play(situation: Situation, checks: Checks): Promise<Outcome & { harms: Harm[] }> {
+  const simulation = new Simulation(1, checks);
+  const { site } = simulation;
+  const directory = new Directory();
+  const { machines } = situation;
+  if (machines !== undefined) await simulation.drive(simulation.install(directory.setup({ machines })));
+  const outcome = await simulation.drive(situation.play(simulation, directory, (host) => site.boxAt(host)!));
+  return { ...outcome, harms: site.harms.map(({ kind }) => kind) };
+}
+
+test.each(Object.entries(SITUATIONS))("%s prevents a harm", async (_, situation) => {
+  const error = situation.error === undefined ? "" : expect.stringMatching(situation.error);
+  expect(await play(situation, CHECKS)).toMatchObject({ harms: [], error });
+});
+
+test.each(Object.entries(SITUATIONS))(
+  "without %s, the simulation finds that harm",
+  async (name, situation) => {
+    const { harms } = await play(situation, { ...CHECKS, [name]: () => undefined });
+    expect(harms).toContain(situation.harm);
+  },
+);

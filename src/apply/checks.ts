@@ -1,0 +1,200 @@
+// The safety checks. Each returns an objection, or undefined if what follows is safe. A check passes only on
+// evidence, so an unknown makes it object. They are one table, so that the simulation can take them away one at
+// a time, and show that each prevents a harm.
+
+import type { Member } from "#client";
+import { size } from "#text";
+import { clientUrlAt, hostOf, isDown, isOfCluster, nameOf, quorumsIn } from "./facts.js";
+import { includes } from "./history.js";
+import { BRIEF_MS, DOUBT_MS } from "./limits.js";
+import type { MachineState } from "./ports.js";
+import { fail, type MemberTurn, type Objection, type Turn, wait } from "./turn.js";
+
+type Verdict = Objection | undefined;
+
+/** Before anything: no other run is at work on any machine. */
+function noOtherRun({ goal, facts }: Turn): Verdict {
+  for (const { name, host } of goal.places) {
+    const machine = facts.machineAt(host);
+    if (machine?.holder === undefined || facts.isLocked(machine)) continue;
+    const problem = `another run is changing the cluster, and holds the lock on ${name}: ${machine.holder.author}`;
+    return wait(`${problem}. Run the command again when that run has finished`, { isAboutAll: true });
+  }
+  return undefined;
+}
+
+/** Before anything: the directory has every change that the machines have. */
+function isCurrentCopy({ goal, facts }: Turn): Verdict {
+  for (const { name, host } of goal.overwrites ? [] : goal.places) {
+    const machine = facts.machineAt(host);
+    if (machine?.stamp === undefined || !isOfCluster(machine, goal.token)) continue;
+    if (!includes(goal.history, machine.stamp))
+      return wait(
+        `this is an outdated copy of the directory. ${name} has a change by ${machine.stamp.author}, which the plan above would undo. Get the current directory, including admin/history, and repeat your change there. If you mean to undo that change, add --overwrite`,
+        { patienceMs: 0, isAboutAll: true },
+      );
+  }
+  return undefined;
+}
+
+/** Before anything: all voters with a quorum belong to one cluster. */
+function oneCluster({ facts }: Turn): Verdict {
+  const all = quorumsIn(facts.probes);
+  for (const one of all) {
+    const other = all.find(({ id }) => !one.members.some((member) => member.id === id));
+    if (other !== undefined)
+      return wait(
+        `${hostOf(other.url)} serves clients, but is not a member at ${one.url}. There are two clusters, so stop the wrong one: run "systemctl disable --now etcd" on its machines`,
+        { patienceMs: BRIEF_MS, isAboutAll: true },
+      );
+  }
+  return undefined;
+}
+
+/** Before anything is installed on a machine: it does not belong to another cluster. */
+function notForeign({ goal, machine }: MemberTurn): Verdict {
+  const owner = machine.variables["ETCD_NAME"];
+  const isUsed = machine.isActive || (machine.hasData && (owner !== undefined || machine.hasOtherEtcd));
+  if (!isUsed || isOfCluster(machine, goal.token)) return undefined;
+  if (machine.isFromSetup && owner !== undefined)
+    return fail(
+      `this machine is ${owner} of another cluster, whose clients these CAs would lock out. If you have lost that cluster's directory, see "A lost directory" in production.md`,
+    );
+  return fail(
+    'this machine has an etcd that "etcdutl setup" did not create, and such a cluster cannot be adopted. To keep its data, see migrating-from-etcd.md. If nothing uses it, run "systemctl disable --now etcd" there, and move its data directory away',
+  );
+}
+
+/** Before any change: the database fits a new space quota. Otherwise the first member would stop all writes. */
+function fitsQuota({ facts, machine, place }: MemberTurn): Verdict {
+  const [quota, old] = [place, machine].map(({ variables }) => Number(variables["ETCD_QUOTA_BACKEND_BYTES"]));
+  const member = facts.memberAt(place.host);
+  const probe = member && facts.probeOf(member);
+  if (
+    probe === undefined ||
+    quota === old ||
+    !(quota > 0 && quota <= probe.dbBytes && quota < probe.quotaBytes)
+  )
+    return undefined;
+  return fail(
+    `its database has ${size(probe.dbBytes)}, so a space quota of ${size(quota)} would stop all writes. ETCD_QUOTA_BACKEND_BYTES is in bytes: correct it with "etcdutl setup --env". No member was changed`,
+  );
+}
+
+/** Before a sole voter gets new settings: they lead to its data. No other member could give it a copy. */
+function keepsData({ facts, machine, place }: MemberTurn): Verdict {
+  if (facts.voters.length > 1 || !machine.hasData || machine.keepsData) return undefined;
+  if (facts.voters.length === 1 && place.isStandby) return undefined;
+  return fail(
+    `the new ETCD_DATA_DIR has no data, so the only voter would start empty. Correct that setting, or see "Moving a data directory" in cluster-operations.md`,
+  );
+}
+
+/** Before a running voter is restarted or removed, or a learner promoted: every other voter can commit writes. */
+function othersHealthy({ facts }: Turn, member: Member): Verdict {
+  for (const other of facts.voters) {
+    const outage = other.id === member.id ? undefined : facts.outageOf(other);
+    if (outage !== undefined)
+      return wait(
+        `another voter is not healthy, so this one must wait. ${nameOf(other)}: ${outage}. "etcdctl doctor" names the cause and its remedy`,
+        { logAt: hostOf(other.peerUrls[0]) },
+      );
+  }
+  return undefined;
+}
+
+/**
+ * Before a voter that seems to be down is restarted or removed: the others are a quorum without it. It may still be
+ * voting, and only be unreachable from here.
+ */
+function quorumRemains({ facts }: Turn, member: Member, isRemoved: boolean): Verdict {
+  const others = facts.voters.filter(({ id }) => id !== member.id);
+  if (member.isLearner || (others.length === 0 && !isRemoved)) return undefined;
+  const down = others.filter((other) => facts.outageOf(other) !== undefined);
+  // Two voters never tolerate a restart, so the other one only has to be healthy.
+  if (others.length === 1 && down.length === 0) return undefined;
+  if (2 * (others.length - down.length) > others.length + (isRemoved ? 0 : 1)) return undefined;
+  const outages = down.map((other) => `${nameOf(other)}: ${facts.outageOf(other)}. `).join("");
+  return wait(
+    `the other voters would be no quorum without this one. ${outages}Bring enough voters back first`,
+  );
+}
+
+/** Before a member is restarted without a quorum in sight: no other machine can have a voter that runs. */
+function isOnlyVoter({ goal, facts, place, machine, waitedMs }: MemberTurn): Verdict {
+  const other = goal.places.find(({ host, isStandby }) => {
+    const state = facts.machineAt(host);
+    if (isStandby || host === place.host) return false;
+    if (state === undefined)
+      return host !== hostOf(machine.variables["ETCD_INITIAL_ADVERTISE_PEER_URLS"] ?? "");
+    const isSame = state.holder?.session === machine.holder?.session;
+    return !isSame && isOfCluster(state, goal.token) && state.hasData && !isDown(state);
+  });
+  if (other === undefined && waitedMs >= DOUBT_MS) return undefined;
+  const rival = other === undefined ? "" : `, and ${other.name} may be a voter too`;
+  return wait(
+    `no quorum responds${rival}. If this member's settings are the cause, run "systemctl stop etcd" on its machine, and run the command again`,
+    { logAt: place.host },
+  );
+}
+
+/** Before a machine that is not a member is stopped: it serves no other cluster. */
+function isIdle({ goal, facts, place }: Turn, machine: MachineState): Verdict {
+  const probe = facts.probes.get(clientUrlAt(place.host, goal));
+  if (isDown(machine) || (probe?.state === "responding" && probe.leader === 0n)) return undefined;
+  const seen = probe?.state === "unknown" ? `it cannot be asked (${probe.reason})` : "it has a leader";
+  return wait(
+    `etcd runs on this machine, but is not a member at ${facts.quorum?.url}. It may belong to a second cluster, because ${seen}. If nothing uses it, run "systemctl disable --now etcd" there, and run the command again`,
+    { patienceMs: 2 * BRIEF_MS },
+  );
+}
+
+/** Before a new cluster is bootstrapped: a machine that leaves has not begun one. */
+function isVacant({ goal, facts, place }: Turn): Verdict {
+  const machine = facts.machineAt(place.host);
+  if (facts.quorum !== undefined || !machine?.hasData || !isOfCluster(machine, goal.token)) return undefined;
+  return wait(
+    'it has the data of a cluster that does not respond. Start that cluster with "systemctl start etcd", so that there will not be two',
+    { patienceMs: BRIEF_MS, logAt: place.host },
+  );
+}
+
+/** Before a restore: the cluster is not running, not even behind a firewall or with other certificates. */
+function isStopped({ goal, facts }: Turn): Verdict {
+  const hidden = goal.places.find(({ host }) => {
+    const machine = facts.machineAt(host);
+    if (machine === undefined || isDown(machine) || !isOfCluster(machine, goal.token)) return false;
+    return facts.probes.get(clientUrlAt(host, goal))?.state === "unknown";
+  });
+  if (facts.quorum === undefined && hidden === undefined) return undefined;
+  const what = hidden === undefined ? "the cluster" : hidden.name;
+  return fail(`${what} is running, so nothing is restored. First run "systemctl stop etcd" on every machine`);
+}
+
+/** Before the next member's turn: the last restart of this one has not stopped writes. */
+function stillWrites({ facts, machine, goal, place }: MemberTurn, member: Member): Verdict {
+  const fault = machine.isOnTrial ? facts.writeFaultOf(member) : undefined;
+  if (fault === undefined) return undefined;
+  return wait(
+    `writes fail since its update, because ${fault}. No further member was changed. Go back to the previous settings or package, and run "${goal.command}" again. If only the alarm is left then, run "etcdctl alarm disarm"`,
+    { patienceMs: BRIEF_MS, logAt: place.host },
+  );
+}
+
+export const CHECKS = {
+  noOtherRun,
+  isCurrentCopy,
+  oneCluster,
+  notForeign,
+  fitsQuota,
+  keepsData,
+  othersHealthy,
+  quorumRemains,
+  isOnlyVoter,
+  isIdle,
+  isVacant,
+  isStopped,
+  stillWrites,
+} as const;
+
+export type Checks = typeof CHECKS;

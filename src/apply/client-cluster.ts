@@ -1,0 +1,162 @@
+// The interface `Cluster` on our client. Each call has a connection of its own and is tried once, so that it reports
+// the present state of exactly one member. The run does the retrying.
+
+import { errorText } from "#base";
+import {
+  CallFailure,
+  Client,
+  type Connector,
+  compare,
+  EtcdError,
+  op,
+  rpcConnector,
+  type TlsOptions,
+} from "#client";
+import {
+  ErrRequestTooManyRequests,
+  ErrRoleAlreadyExist,
+  ErrUserAlreadyExist,
+  PROBE_KEY,
+  PROBE_MEMBER_ID,
+  type RpcError,
+  rpcpb,
+  standbyAddRequest,
+} from "#proto";
+import { CHANGE_TIMEOUT_MS, DIAL_TIMEOUT_MS, PROBE_TIMEOUT_MS } from "./limits.js";
+import type { Cluster, Probe, Serving, Status } from "./ports.js";
+
+const ROOT = "root";
+/** Advice on the client's options is of no use to an operator. */
+const CLIENT_REMEDY = /; [^;]*`tls.*/;
+
+export class ClientCluster implements Cluster {
+  /** @param rootPassword is called only if RBAC has to be enabled */
+  constructor(
+    private readonly tls: TlsOptions,
+    private readonly rootPassword: () => string,
+  ) {}
+
+  probe(url: string): Promise<Probe> {
+    return this.at(url, PROBE_TIMEOUT_MS, probe).catch((error) => ({
+      state: "unknown",
+      reason: errorText(error),
+    }));
+  }
+
+  addStandby(via: string, peerUrls: readonly string[]): Promise<void> {
+    return this.change(via, (client) =>
+      client.call(rpcpb.Cluster.method.memberAdd, standbyAddRequest([...peerUrls])),
+    );
+  }
+
+  promote(via: string, id: bigint): Promise<void> {
+    return this.change(via, (client) => client.cluster.promote(id));
+  }
+
+  remove(via: string, id: bigint): Promise<void> {
+    return this.change(via, (client) => client.cluster.remove(id));
+  }
+
+  setPeerUrls(via: string, id: bigint, peerUrls: readonly string[]): Promise<void> {
+    return this.change(via, (client) => client.cluster.update(id, peerUrls));
+  }
+
+  moveLeader(via: string, id: bigint): Promise<void> {
+    return this.change(via, (client) => client.maintenance.moveLeader(id));
+  }
+
+  enableRbac(via: string): Promise<void> {
+    return this.change(via, async ({ auth }) => {
+      if ((await auth.status()).enabled) return;
+      const password = this.rootPassword();
+      // A user that was created with --no-password cannot get a password, so an existing one is replaced.
+      const isNew = await unless(ErrUserAlreadyExist, auth.addUser(ROOT, password));
+      const roles = isNew ? [] : (await auth.getUser(ROOT)).roles;
+      if (!isNew) await auth.deleteUser(ROOT).then(() => auth.addUser(ROOT, password));
+      await unless(ErrRoleAlreadyExist, auth.addRole(ROOT));
+      for (const role of new Set([ROOT, ...roles])) await auth.grantRole(ROOT, role);
+      await auth.enable();
+    });
+  }
+
+  private async change(via: string, call: (client: Client) => Promise<unknown>): Promise<void> {
+    await this.at(via, CHANGE_TIMEOUT_MS, call);
+  }
+
+  private async at<T>(url: string, callTimeoutMs: number, call: (client: Client) => Promise<T>): Promise<T> {
+    // The client would keep dialing until the call's deadline.
+    let failDial: (error: Error) => void;
+    const dialFailure = new Promise<never>((_, reject) => {
+      failDial = reject;
+    });
+    const connect: Connector["connect"] = (target, settings) =>
+      rpcConnector()
+        .connect(target, settings)
+        .catch((error: unknown) => {
+          failDial(
+            new Error(
+              error instanceof CallFailure ? error.reason.replace(CLIENT_REMEDY, "") : errorText(error),
+            ),
+          );
+          throw error;
+        });
+    const client = new Client({
+      connector: { connect },
+      endpoints: [url],
+      tls: url.startsWith("http:") ? undefined : this.tls,
+      dialTimeoutMs: DIAL_TIMEOUT_MS,
+      callTimeoutMs,
+      maxUnaryRetries: 1,
+    });
+    try {
+      return await Promise.race([call(client), dialFailure]);
+    } finally {
+      client.close();
+    }
+  }
+}
+
+/** Rejects if the member does not even report its status. */
+async function probe(client: Client): Promise<Probe> {
+  const { header, leader, dbSize, dbSizeQuota } = await client.maintenance.status();
+  const quotaBytes = dbSizeQuota > 0 ? dbSizeQuota : Number.POSITIVE_INFINITY;
+  const status: Status = { id: header.memberId, leader, dbBytes: dbSize, quotaBytes };
+  try {
+    const { members } = await client.cluster.list({ requireLeader: true });
+    const response = await client.call(rpcpb.Maintenance.method.alarm, { memberID: PROBE_MEMBER_ID });
+    const alarms = response.alarms.map(({ memberID, alarm }) => ({
+      memberId: memberID,
+      alarm: alarm === rpcpb.AlarmType.CORRUPT ? ("CORRUPT" as const) : ("NOSPACE" as const),
+    }));
+    // A write beyond the quota would itself raise the alarm.
+    const writeFailure = alarms.length > 0 || dbSize >= quotaBytes ? undefined : await tryWrite(client);
+    return { ...status, state: "serving", members, alarms, writeFailure };
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+    return { ...status, state: "responding", reason: error.message };
+  }
+}
+
+/** The transaction is checked, committed and applied like a put, but its condition never holds, so it changes no key. */
+async function tryWrite(client: Client): Promise<Serving["writeFailure"]> {
+  try {
+    await client.kv.txn({ compare: [compare.version(PROBE_KEY, "<", 0)], success: [op.put(PROBE_KEY, "")] });
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+    // A throttle of this user says nothing about the member.
+    if (error.row === ErrRequestTooManyRequests) return undefined;
+    return { reason: `a write has failed with "${error.message}"`, isRejection: !error.retryable };
+  }
+}
+
+/** Resolves to false if the call fails with this error. */
+async function unless(row: RpcError, call: Promise<unknown>): Promise<boolean> {
+  try {
+    await call;
+    return true;
+  } catch (error) {
+    if (error instanceof EtcdError && error.row === row) return false;
+    throw error;
+  }
+}

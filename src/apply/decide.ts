@@ -1,0 +1,194 @@
+// The pure function that decides what a run does next. Its parts are in preparation.ts, membership.ts and update.ts.
+// This file has what applies to every turn: the machines must be observed and locked, and most steps need a quorum.
+
+import { CHECKS, type Checks } from "./checks.js";
+import { hasStarted, isDown, isOfCluster, nameOf } from "./facts.js";
+import { BRIEF_MS } from "./limits.js";
+import { change, drop, join, remove, standby } from "./membership.js";
+import { awaitReload, bootstrap, certificates, check, restore, resume, trust } from "./preparation.js";
+import type { StepName } from "./steps.js";
+import {
+  type Action,
+  act,
+  type Decision,
+  DONE,
+  fail,
+  here,
+  kindOf,
+  type MemberTurn,
+  type Turn,
+  wait,
+} from "./turn.js";
+import { move, repair, update } from "./update.js";
+
+type Rule<T> = (turn: T, checks: Checks) => Decision;
+
+const RULES: Readonly<Record<StepName, Rule<Turn>>> = {
+  check: onMember(check),
+  trust: onMember(trust),
+  certificates: onMember(certificates),
+  vacant: (turn, checks) => checks.isVacant(turn) ?? DONE,
+  bootstrap: onMember(bootstrap),
+  resume: onMember(resume),
+  restore: onMember(restore),
+  rbac: withQuorum(rbac),
+  repair: onMember(restarting(withQuorum(repair))),
+  drop: withQuorum(drop),
+  join: onMember(withQuorum(join)),
+  move: onMember(restarting(withQuorum(move))),
+  update: onMember(restarting(withQuorum(update))),
+  remove: withQuorum(remove),
+  standby: onMember(withQuorum(standby)),
+  finish: withQuorum(finish),
+};
+
+/** The steps that are also for machines that leave, and so have no directory. */
+export const STEPS_FOR_ANY_MACHINE: readonly StepName[] = ["vacant", "rbac", "drop", "remove", "finish"];
+
+/** These change nothing that another copy of the directory could undo. */
+const HARMLESS = ["network", "check", "trial"];
+
+/** @param checks only the simulation replaces these */
+export function decide(turn: Turn, checks: Checks = CHECKS): Decision {
+  const obstacle = reach(turn) ?? lock(turn, checks) ?? checks.isCurrentCopy(turn) ?? checks.oneCluster(turn);
+  if (obstacle !== undefined) return obstacle;
+  const decision = RULES[turn.step](turn, checks);
+  if (decision.kind !== "act" || decision.actions.every((one) => HARMLESS.includes(kindOf(one))))
+    return decision;
+  return act(decision.news, ...stamps(turn, decision.actions), ...decision.actions);
+}
+
+/**
+ * Every member that a step names must be reached. So must all others or else a quorum of the voters, so that any
+ * two runs have a lock in common.
+ */
+function reach({ goal, facts, done }: Turn): Decision | undefined {
+  const missing = goal.wanted.filter(({ host }) => facts.machineAt(host) === undefined);
+  const isNamed = (host: string): boolean =>
+    goal.steps.some(
+      ({ name, places }) => !STEPS_FOR_ANY_MACHINE.includes(name) && places.some((one) => one.host === host),
+    );
+  const reached = goal.places.filter(
+    ({ host }) => facts.machineAt(host) && facts.memberAt(host)?.isLearner === false,
+  );
+  const isEnough = facts.quorum === undefined || 2 * reached.length > facts.voters.length;
+  const needed = missing.filter(({ host }) => isNamed(host) || !isEnough);
+  if (needed.length === 0) return undefined;
+  if (!done.includes("network"))
+    return act(undefined, ...needed.map(({ host }): Action => ({ on: "network", host })));
+  const reasons = needed.map(({ name, host }) => {
+    const machine = facts.machines.get(host);
+    const member = facts.memberAt(host);
+    const mayBeGone = machine?.state === "unknown" && machine.isSilent && !(member && facts.probeOf(member));
+    const remedy = mayBeGone ? `. If the machine is gone for good, run: etcdutl setup --remove ${name}` : "";
+    return `${name} (${host}): ${machine?.state === "unknown" ? machine.reason : ""}${remedy}`;
+  });
+  return wait(reasons.join("\n"), { patienceMs: 0, isAboutAll: true });
+}
+
+/** Takes the locks in the order of the addresses, so that two runs cannot wait for each other. */
+function lock(turn: Turn, checks: Checks): Decision | undefined {
+  const hosts = turn.goal.places.map(({ host }) => host).sort();
+  const free = hosts.filter((host) => {
+    const machine = turn.facts.machineAt(host);
+    return machine !== undefined && machine.holder === undefined;
+  });
+  const objection = checks.noOtherRun(turn);
+  if (objection !== undefined || free.length === 0) return objection;
+  return act(
+    undefined,
+    ...free.map((host): Action => ({ on: "machine", host, operation: { kind: "lock" } })),
+  );
+}
+
+/** Before its first change, a run records its revision on the cluster's machines. */
+function stamps({ goal, facts, place }: Turn, actions: readonly Action[]): Action[] {
+  const isInstalling = actions.some((one) => ["install", "restore"].includes(kindOf(one)));
+  const revision = goal.history[goal.history.length - 1];
+  return goal.places.flatMap(({ host }) => {
+    const machine = facts.machineAt(host);
+    if (machine === undefined || machine.stamp?.id === revision.id) return [];
+    if (!isOfCluster(machine, goal.token) && !(isInstalling && host === place.host)) return [];
+    const operation = { kind: "stamp", stamp: { ...revision, author: goal.author } } as const;
+    // A machine may be leaving because its disk has failed.
+    return { on: "machine", host, operation, isOptional: !goal.wanted.some((one) => one.host === host) };
+  });
+}
+
+function onMember(rule: Rule<MemberTurn>): Rule<Turn> {
+  return (turn, checks) => {
+    const place = turn.goal.wanted.find(({ host }) => host === turn.place.host);
+    const machine = turn.facts.machineAt(turn.place.host);
+    if (place === undefined || machine === undefined) return fail("it is not a machine of this directory");
+    const own = { ...turn, place, machine };
+    return checks.notForeign(own) ?? rule(own, checks);
+  };
+}
+
+/** A cluster of one or two voters has no quorum until the member that was restarted is back. */
+function restarting(rule: Rule<MemberTurn>): Rule<MemberTurn> {
+  return (turn, checks) =>
+    turn.done.includes("install") && !turn.machine.isActive
+      ? act(undefined, ...here(turn, { kind: "start" }))
+      : rule(turn, checks);
+}
+
+function withQuorum<T extends Turn>(rule: Rule<T>): Rule<T> {
+  return (turn, checks) => (turn.facts.quorum === undefined ? withoutQuorum(turn) : rule(turn, checks));
+}
+
+function withoutQuorum({ goal, facts }: Turn): Decision {
+  const probes = [...facts.probes].map(
+    ([url, probe]) => `\n  ${url}: ${probe.state === "serving" ? "it does not vote" : probe.reason}`,
+  );
+  const voters = goal.wanted.filter(({ isStandby }) => !isStandby);
+  const down = voters.filter(({ host }) => {
+    const machine = facts.machineAt(host);
+    return machine !== undefined && isDown(machine);
+  });
+  const isAnyResponding = [...facts.probes.values()].some(({ state }) => state !== "unknown");
+  const remedy =
+    down.length > 0
+      ? `etcd is not ready on ${down.map(({ name }) => name).join(", ")}. Read "journalctl -u etcd" there. If the quorum is lost for good, see recovery.md`
+      : isAnyResponding
+        ? "The members run, so check that they reach each other on the peer port. If the quorum is lost for good, see recovery.md"
+        : "The members run, so check that this machine reaches their client port, and that they trust admin/root.pem";
+  const logAt = down.find(({ host }) => facts.machineAt(host)?.isEnabled)?.host;
+  return wait(`no quorum responds:${probes.join("")}\n${remedy}`, { logAt, isAboutAll: true });
+}
+
+function rbac(turn: Turn): Decision {
+  return turn.goal.isNew && !turn.done.includes("rbac")
+    ? change(turn, "enabling RBAC", { kind: "rbac" })
+    : DONE;
+}
+
+function finish(turn: Turn): Decision {
+  const { facts, goal, place, done } = turn;
+  const member = facts.memberAt(place.host);
+  const wanted = goal.wanted.find(({ host }) => host === place.host);
+  const again = `Run "${goal.command}" again`;
+  if (member === undefined || !hasStarted(member) || member.isLearner !== (wanted ?? place).isStandby)
+    return wait(`it is not a ${wanted?.isStandby ? "standby" : "voter"} yet. ${again}`, {
+      patienceMs: BRIEF_MS,
+    });
+  const machine = facts.machineAt(place.host);
+  const outage = member.isLearner
+    ? machine && isDown(machine) && "etcd is not ready"
+    : facts.outageOf(member);
+  if (outage) return wait(`it is not healthy: ${outage}. ${again}`, { logAt: place.host });
+  if (place.host !== goal.steps.at(-1)?.places.at(-1)?.host) return DONE;
+
+  if (!done.includes("directory")) return awaitReload(turn) ?? act(undefined, { on: "directory" });
+  const faulty = facts.members.find((one) => facts.writeFaultOf(one) !== undefined);
+  if (faulty !== undefined) {
+    const problem = `the machines are up to date, but writes fail because of ${nameOf(faulty)}: ${facts.writeFaultOf(faulty)}. "etcdctl doctor" names the remedy`;
+    return wait(problem, { patienceMs: BRIEF_MS, isAboutAll: true });
+  }
+  const others = facts.members.filter((one) => !goal.wanted.some(({ host }) => facts.memberAt(host) === one));
+  if (others.length === 0) return DONE;
+  return {
+    kind: "done",
+    warning: `the cluster has members that etcdutl setup was not given: ${others.map(nameOf).join(", ")}`,
+  };
+}

@@ -1,0 +1,45 @@
+// What a run is meant to achieve. It is read from the setup directory once, and does not change during the run.
+
+import type { Files, Revision, Variables } from "./ports.js";
+import type { Place, Step } from "./steps.js";
+
+export const SETTINGS_FILE = "etcd.env";
+export const CA_FILES: readonly string[] = ["ca.pem", "ca.peer.pem"];
+
+/** A member that the cluster is to have. */
+export interface Wanted extends Place {
+  readonly files: Files;
+  readonly variables: Variables;
+}
+
+export interface Goal {
+  readonly steps: readonly Step[];
+  readonly wanted: readonly Wanted[];
+  /** All machines that may belong to the cluster, with the most likely ones first. */
+  readonly places: readonly Place[];
+  /** The cluster's --initial-cluster-token, by which its machines are recognized. */
+  readonly token: string;
+  /** Whether the cluster has never been complete, so that it may be bootstrapped. */
+  readonly isNew: boolean;
+  /** The revisions of the directory. The last one is its present state. */
+  readonly history: readonly Revision[];
+  /** Whether the operator has accepted that this directory replaces changes that it does not know. */
+  readonly overwrites: boolean;
+  readonly hasPackage: boolean;
+  /** Who has started this run, and when. */
+  readonly author: string;
+  /** The further arguments of the step "restore". */
+  readonly restoreArgs: readonly string[];
+  /** The command that repeats this run, without a step, for the remedies. */
+  readonly command: string;
+}
+
+/** A member's own certificates and keys. */
+export function ownCertificates(name: string): string[] {
+  return [`${name}.key`, `${name}.pem`, `${name}.peer.key`, `${name}.peer.pem`];
+}
+
+/** Whether a member must restart when this file of its directory changes. It reloads its certificates. */
+export function isReadAtStart(file: string): boolean {
+  return file === SETTINGS_FILE || file === "systemd.conf" || file.startsWith("files/");
+}

@@ -1,0 +1,144 @@
+// The two interfaces through which a run sees and changes the world. The command binds them to our client and
+// to ssh, and the simulation binds them to a model.
+
+import type { Alarm, Member } from "#client";
+
+export type Variables = Readonly<Record<string, string>>;
+
+/** The files of a member's directory, by their relative paths. The contents have one character per byte. */
+export type Files = ReadonlyMap<string, string>;
+
+/** An observation that has failed. It says nothing about what it was meant to observe. */
+export interface Unknown {
+  readonly state: "unknown";
+  /** The cause, and for a machine also its remedy. */
+  readonly reason: string;
+  /** Whether nothing at all has responded at a machine's address. A rejected login is a response. */
+  readonly isSilent?: boolean;
+}
+
+/** What a member reports about itself, which needs no quorum. */
+export interface Status {
+  readonly id: bigint;
+  /** 0n if it has none. */
+  readonly leader: bigint;
+  readonly dbBytes: number;
+  /** Infinity if the quota is off. */
+  readonly quotaBytes: number;
+}
+
+/** A member that responds, but could not complete a linearizable read. */
+export interface Responding extends Status {
+  readonly state: "responding";
+  readonly reason: string;
+}
+
+/** A member that has completed a linearizable read, so a quorum has confirmed its list of members. */
+export interface Serving extends Status {
+  readonly state: "serving";
+  readonly members: readonly Member[];
+  readonly alarms: readonly Alarm[];
+  /** Why a write through it did not succeed. It is only tried without an alarm, and below the quota. */
+  readonly writeFailure?: { readonly reason: string; readonly isRejection: boolean } | undefined;
+}
+
+export type Probe = Unknown | Responding | Serving;
+
+/** Each change is sent to the client URL `via`. It rejects if it has failed, or if its outcome is unknown. */
+export interface Cluster {
+  probe(url: string): Promise<Probe>;
+  addStandby(via: string, peerUrls: readonly string[]): Promise<void>;
+  promote(via: string, id: bigint): Promise<void>;
+  remove(via: string, id: bigint): Promise<void>;
+  setPeerUrls(via: string, id: bigint, peerUrls: readonly string[]): Promise<void>;
+  /** `via` must be the leader. */
+  moveLeader(via: string, id: bigint): Promise<void>;
+  enableRbac(via: string): Promise<void>;
+}
+
+/** One state of the setup directory. See history.ts. */
+export interface Revision {
+  /** Depends on all earlier revisions too. */
+  readonly id: string;
+  /** The checksum of the members' settings and files. */
+  readonly content: string;
+}
+
+/** The revision that the last run has applied, or has begun to apply. */
+export interface Stamp extends Revision {
+  /** Who started that run, and when. */
+  readonly author: string;
+}
+
+export interface MachineState {
+  readonly state: "known";
+  /** Identifies this connection to the machine. */
+  readonly session: string;
+  /** Who holds the machine's lock. Undefined if it is free. */
+  readonly holder: { readonly session: string; readonly author: string } | undefined;
+  readonly stamp: Stamp | undefined;
+  /** Whether writes worked before its last restart, and no run has seen them work since. */
+  readonly isOnTrial: boolean;
+  /** The installed files, under the names that they have in a member's directory. */
+  readonly files: Files;
+  /** The variables of the installed settings. */
+  readonly variables: Variables;
+  /** Whether `etcdutl setup` has ever written its settings. */
+  readonly isFromSetup: boolean;
+  /** Whether there is a database in the data directory of the installed or of the new settings. */
+  readonly hasData: boolean;
+  /** The same for the new settings alone. */
+  readonly keepsData: boolean;
+  readonly hasWal: boolean;
+  /** Whether the service has a process. */
+  readonly isRunning: boolean;
+  /** Whether that process has reported to systemd that it is ready. */
+  readonly isActive: boolean;
+  readonly isEnabled: boolean;
+  /** Whether the process is older than its settings, files or executable. */
+  readonly needsRestart: boolean;
+  /** Whether the machine still has the address on which the installed settings listen. */
+  readonly hasAddress: boolean;
+  /** The version of etcd-ts. Undefined if its programs are missing or do not run. */
+  readonly release: string | undefined;
+  /** Whether the program `etcd` is not ours. */
+  readonly hasOtherEtcd: boolean;
+  /** The package of --package, unless the machine has it already. */
+  readonly newPackage: { readonly version: string } | undefined;
+}
+
+/** What a machine can be told to do. None of these looks at whether it should. */
+export type Operation =
+  /** Takes the machine's lock if it is free, and holds it until the connection ends. */
+  | { readonly kind: "lock" }
+  | { readonly kind: "stamp"; readonly stamp: Stamp }
+  | { readonly kind: "trial"; readonly isOn: boolean }
+  /** Installs the package of --package, and restarts nothing. */
+  | { readonly kind: "package" }
+  /** These run the member's install.sh. "install" also starts the service if it has no process. */
+  | { readonly kind: "check" | "certificates" | "install"; readonly files: Files }
+  | { readonly kind: "restore"; readonly files: Files; readonly args: readonly string[] }
+  /** Begins a restart. */
+  | { readonly kind: "restart" }
+  /** Starts the service, and waits a while until it is ready. */
+  | { readonly kind: "start" }
+  /** Stops and disables the service. */
+  | { readonly kind: "stop" }
+  /** Moves the data aside. */
+  | { readonly kind: "clear" }
+  /** Moves the settings aside. */
+  | { readonly kind: "forget" };
+
+/** An operation has run and failed, so that a retry would not help. Any other rejection may be transient. */
+export class OperationFailed extends Error {
+  override readonly name = "OperationFailed";
+}
+
+export interface Machine {
+  /** Connects unless it is connected. After a failure, `inspect` returns the reason. */
+  connect(): Promise<void>;
+  inspect(): Promise<MachineState | Unknown>;
+  perform(operation: Operation): Promise<void>;
+  /** The last lines of the service's log, or "" if they cannot be read. */
+  log(): Promise<string>;
+}

@@ -1,0 +1,136 @@
+// The steps that need no quorum: checking the machines, distributing certificates, and starting members.
+
+import type { Checks } from "./checks.js";
+import { installedHost, isAlone, isDown, isInTransit, isOfCluster, isOutdated } from "./facts.js";
+import { ownCertificates } from "./goal.js";
+import { RELOAD_MS } from "./limits.js";
+import type { Files } from "./ports.js";
+import { movingFiles, widenedCas, withOnly } from "./staging.js";
+import {
+  type Action,
+  act,
+  type Decision,
+  DONE,
+  fail,
+  here,
+  type MemberTurn,
+  type Turn,
+  wait,
+} from "./turn.js";
+
+export function check(turn: MemberTurn, checks: Checks): Decision {
+  const { machine, place, done } = turn;
+  // install.sh needs programs that run. A machine that is in use otherwise keeps its package until its update.
+  const isUnused = !machine.isRunning && !machine.isEnabled;
+  const installation = machine.release === undefined || isUnused ? installPackage(turn) : undefined;
+  if (installation !== undefined) return installation;
+  if (machine.release === undefined)
+    return fail(
+      "etcd-ts is not installed on this machine, or its programs do not run. Give the release's .deb or tarball with --package",
+    );
+  if (!done.includes("check")) return act(undefined, ...here(turn, { kind: "check", files: place.files }));
+  return checks.fitsQuota(turn) ?? checkStandby(turn);
+}
+
+function checkStandby(turn: MemberTurn): Decision {
+  const { machine, place } = turn;
+  const { variables, newPackage, release } = machine;
+  const isStandby = variables["ETCD_INITIAL_CLUSTER_STATE"] === "existing" && !variables["ETCD_AUTO_JOIN"];
+  if (!runsMember(turn) || !isStandby || !/^0\.[0-8]\./.test(newPackage?.version ?? release ?? ""))
+    return DONE;
+  const problem = "a release before 0.9.0, and clients such as Patroni get stuck on it when a voter restarts";
+  // A rollback must remain possible.
+  if (turn.goal.hasPackage)
+    return {
+      kind: "done",
+      warning: `with this package, the standby ${place.name} runs ${problem}. See "Rolling back" in cluster-operations.md`,
+    };
+  return fail(
+    `this standby runs ${problem}. Upgrade first, with --package. If no client discovers members, you may give --package the release that it runs`,
+  );
+}
+
+/** Returns undefined if the machine has the package of --package, or if there is none. */
+export function installPackage(turn: MemberTurn): Decision | undefined {
+  const { newPackage } = turn.machine;
+  return (
+    newPackage && act(`installing the package ${newPackage.version}`, ...here(turn, { kind: "package" }))
+  );
+}
+
+export function trust(turn: MemberTurn): Decision {
+  const { machine, place } = turn;
+  if (!runsMember(turn) || !machine.hasAddress) return DONE;
+  return installOnly(turn, "adding the new CAs", widenedCas(machine, place));
+}
+
+export function certificates(turn: MemberTurn): Decision {
+  const { machine, place } = turn;
+  // The certificates of a member that moves are not valid for its present address.
+  if (!runsMember(turn) || installedHost(machine) !== place.host) return DONE;
+  const own = [...place.files].filter(([file]) => ownCertificates(place.name).includes(file));
+  if (own.every(([file, text]) => machine.files.get(file) === text)) return DONE;
+  return awaitReload(turn) ?? installOnly(turn, "installing the new certificates", new Map(own));
+}
+
+export function awaitReload({ sinceInstallMs }: Turn): Decision | undefined {
+  return sinceInstallMs < RELOAD_MS ? wait("the members are still loading their certificates") : undefined;
+}
+
+function installOnly(turn: MemberTurn, news: string, replaced: Files): Decision {
+  if (replaced.size === 0) return DONE;
+  return act(
+    news,
+    ...here(turn, { kind: "certificates", files: withOnly(turn.machine, turn.place, replaced) }),
+  );
+}
+
+function runsMember({ machine, goal, place }: MemberTurn): boolean {
+  return (
+    machine.isRunning && isOfCluster(machine, goal.token) && machine.variables["ETCD_NAME"] === place.name
+  );
+}
+
+export function bootstrap(turn: MemberTurn, checks: Checks): Decision {
+  const { machine, goal, facts, done } = turn;
+  if (facts.quorum !== undefined || done.includes("install")) return DONE;
+  const hasBegun = machine.hasData && isOfCluster(machine, goal.token);
+  return goal.isNew && !hasBegun ? start(turn) : resume(turn, checks);
+}
+
+/** Without a quorum, this starts a member that has data. One that the operator has disabled stays fenced. */
+export function resume(turn: MemberTurn, checks: Checks): Decision {
+  const { machine, goal, facts, place, done } = turn;
+  const isOwn = isOfCluster(machine, goal.token);
+  if (facts.quorum !== undefined || done.includes("install") || (isOwn && !machine.isEnabled)) return DONE;
+  const isSole = isOwn && isAlone(machine);
+  const objection = isSole ? checks.keepsData(turn) : undefined;
+  if (isDown(machine) && machine.hasData) return objection ?? start(turn);
+  // A sole member may be unreachable because of the very settings that are to be replaced.
+  if (!isSole || !isOutdated(machine, place)) return DONE;
+  return objection ?? (isDown(machine) ? undefined : checks.isOnlyVoter(turn)) ?? start(turn);
+}
+
+/** Does not wait until the member is ready, because that needs the others too. */
+function start(turn: MemberTurn): Decision {
+  const { machine, goal, place } = turn;
+  const mayMove =
+    isOfCluster(machine, goal.token) && machine.hasData && (isAlone(machine) || isInTransit(machine));
+  const files = mayMove ? movingFiles(machine, place) : place.files;
+  return installPackage(turn) ?? act("starting", ...install(turn, files));
+}
+
+/** Returns the actions that install these files, and restart a process that has read other ones. */
+export function install(turn: MemberTurn, files: Files): Action[] {
+  const { machine, place } = turn;
+  const needsRestart = machine.isRunning && isOutdated(machine, { ...place, files });
+  return here(turn, { kind: "install", files }, needsRestart && { kind: "restart" });
+}
+
+export function restore(turn: MemberTurn, checks: Checks): Decision {
+  const { place, goal, done } = turn;
+  if (done.includes("start")) return DONE;
+  if (done.includes("restore")) return act(undefined, ...here(turn, { kind: "start" }));
+  const operation = { kind: "restore", files: place.files, args: goal.restoreArgs } as const;
+  return checks.isStopped(turn) ?? installPackage(turn) ?? act("restoring", ...here(turn, operation));
+}

@@ -1,0 +1,115 @@
+// Describes what a run would change on each machine. It shows settings, but no secret and no file's content.
+
+import { withoutPassword, withoutUrlPassword } from "#config";
+import {
+  changedCertificates,
+  changedFiles,
+  type Facts,
+  hostOf,
+  installedHost,
+  isDown,
+  isOfCluster,
+  isOutdated,
+} from "./facts.js";
+import { type Goal, SETTINGS_FILE, type Wanted } from "./goal.js";
+import type { MachineState, Variables } from "./ports.js";
+import type { Place } from "./steps.js";
+
+/** Names that suggest a secret, beyond those that the log hides. A variable that names a file has none. */
+const SECRET_NAME = /^(?!ETCD_AUTH_TOKEN|.*_FILE$).*(TOKEN|KEY|CREDENTIAL|HEADERS)(_|$)/i;
+
+export function describePlan(goal: Goal, facts: Facts): string {
+  const named = new Set(goal.steps.flatMap(({ places }) => places.map(({ host }) => host)));
+  const staying = goal.wanted.filter(({ host }) => named.has(host));
+  const leaving = goal.places.filter(
+    ({ host }) => named.has(host) && !staying.some((one) => one.host === host),
+  );
+  const isRemoval = goal.steps.every(({ name }) => name === "remove" || name === "drop");
+  const sections = [
+    ...staying.map((one) =>
+      section(one, isRemoval ? removalOf(one, goal, facts) : changesOf(one, goal, facts)),
+    ),
+    ...leaving.map((one) => section(one, removalOf(one, goal, facts))),
+  ];
+  const isWhole = goal.steps.some(({ name }) => name === "repair") && goal.steps.length > 1;
+  const title = isWhole ? "Plan:" : `Plan, of which only the step "${goal.steps.at(-1)?.name}" is taken:`;
+  const note =
+    facts.quorum || goal.isNew ? "" : "No quorum responds, so changes of the membership are not shown.\n";
+  return `${title}\n${sections.join("")}${note}\n`;
+}
+
+function section({ name, host }: Place, lines: readonly string[]): string {
+  if (lines.length === 0) return `  ${name} (${host}): no change\n`;
+  return `  ${name} (${host}):\n${lines.map((line) => `    ${line}\n`).join("")}`;
+}
+
+function changesOf(wanted: Wanted, goal: Goal, facts: Facts): string[] {
+  const machine = facts.machineAt(wanted.host);
+  if (machine === undefined) return ["unknown, because the machine cannot be inspected"];
+  const { newPackage, release } = machine;
+  const replaced = release === undefined ? "" : ` in place of ${release}`;
+  return [
+    ...(newPackage ? [`install the package ${newPackage.version}${replaced}`] : []),
+    ...(isOfCluster(machine, goal.token)
+      ? fileChanges(machine, wanted)
+      : ["install its settings and certificates"]),
+    ...memberChanges(machine, wanted, goal, facts),
+  ];
+}
+
+function fileChanges(machine: MachineState, wanted: Wanted): string[] {
+  const certificates = changedCertificates(machine, wanted);
+  const files = changedFiles(machine, wanted).flatMap((file) => {
+    const settings = file === SETTINGS_FILE ? settingChanges(machine.variables, wanted.variables) : [];
+    if (settings.length > 0) return settings;
+    return `${!wanted.files.has(file) ? "remove" : machine.files.has(file) ? "replace" : "add"} ${file}`;
+  });
+  return [...files, ...(certificates.length > 0 ? [`replace ${certificates.join(", ")}`] : [])];
+}
+
+function settingChanges(old: Variables, next: Variables): string[] {
+  const names = Object.keys({ ...old, ...next }).filter((name) => old[name] !== next[name]);
+  return names.flatMap((name) => [
+    ...(name in old ? [`- ${name}=${shown(name, old[name])}`] : []),
+    ...(name in next ? [`+ ${name}=${shown(name, next[name])}`] : []),
+  ]);
+}
+
+function shown(name: string, value: string): string {
+  const text = SECRET_NAME.test(name) ? "***" : withoutUrlPassword(withoutPassword(name, value));
+  return /\p{Cc}/u.test(text) ? JSON.stringify(text) : text;
+}
+
+function memberChanges(machine: MachineState, wanted: Wanted, goal: Goal, facts: Facts): string[] {
+  if (goal.steps.at(-1)?.name === "restore") return ["restore the backups, and start the member"];
+  const restart = isDown(machine)
+    ? ["start the member"]
+    : isOutdated(machine, wanted)
+      ? ["restart the member"]
+      : [];
+  const addition = `add it to the cluster as a ${wanted.isStandby ? "standby" : "voter"}`;
+  if (facts.quorum === undefined) return goal.isNew && wanted.isStandby ? [addition] : restart;
+  const mover = facts.moverTo(wanted, goal.token);
+  const member = mover ?? facts.memberAt(wanted.host);
+  const setAside = machine.hasData ? ["move its data aside"] : [];
+  if (member === undefined) return [...setAside, addition];
+  const isLost =
+    isDown(machine) && member.name !== "" && (!machine.hasData || (member.isLearner && !machine.hasWal));
+  if (isLost) return ["remove its member, which has lost its data", addition];
+  if (wanted.isStandby && !member.isLearner) return ["remove its voter", ...setAside, addition];
+  return [
+    ...(mover ? [`change its address from ${hostOf(mover.peerUrls[0])}`] : []),
+    ...(member.isLearner && !wanted.isStandby ? ["promote it to a voter"] : []),
+    ...restart,
+  ];
+}
+
+function removalOf({ host }: Place, goal: Goal, facts: Facts): string[] {
+  const [member, machine] = [facts.memberAt(host), facts.machineAt(host)];
+  const successor = member && goal.wanted.find((one) => facts.moverTo(one, goal.token) === member);
+  if (successor) return [`its member moves to ${successor.host}`];
+  const removal = member ? ["remove its member from the cluster"] : [];
+  if (machine === undefined) return [...removal, "leave the machine as it is, because it cannot be reached"];
+  const isRetired = isOfCluster(machine, goal.token) && installedHost(machine) === host;
+  return [...removal, ...(isRetired ? ["stop and disable etcd, and move its data aside"] : [])];
+}

@@ -1,0 +1,200 @@
+// What an operator sees of a run, on the model: its plan, its errors, and the way back after a failure.
+
+import { beforeEach, expect, test } from "vitest";
+import { singleStep } from "./steps.js";
+import { type Change, Directory } from "./testing/administrator.js";
+import { type Outcome, RELEASE, type RunOptions, Simulation } from "./testing/simulation.js";
+import { ALARM_SETTING, BAD_PACKAGE, BAD_SETTING, type Box } from "./testing/site.js";
+
+let simulation: Simulation;
+let directory: Directory;
+
+beforeEach(() => {
+  [simulation, directory] = [new Simulation(1), new Directory()];
+});
+
+const at = (host: string): Box => simulation.site.boxAt(host)!;
+const restarts = (): Record<string, number> =>
+  Object.fromEntries(simulation.site.boxes.map(({ hosts, restarts }) => [hosts[0], restarts]));
+
+async function install(machines: string, more: Change = {}): Promise<void> {
+  await simulation.drive(simulation.install(directory.setup({ machines, ...more })));
+  for (const box of simulation.site.boxes) box.restarts = 0;
+}
+
+function apply(change: Change = {}, options: RunOptions = {}): Promise<Outcome> {
+  simulation.provide(directory.setup(change));
+  return simulation.drive(simulation.apply(directory, options));
+}
+
+async function expectApplied(change: Change = {}, options: RunOptions = {}): Promise<void> {
+  expect(await apply(change, options)).toMatchObject({ result: "finished" });
+  expect({ differences: simulation.differences(directory), harms: simulation.site.harms }).toEqual({
+    differences: [],
+    harms: [],
+  });
+}
+
+test("a dry run changes nothing, and a real run prints the same plan first", async () => {
+  await install("a b c (s)", { env: { ETCD_LOG_LEVEL: "info", AWS_SECRET_ACCESS_KEY: "old" } });
+  const env = {
+    ETCD_LOG_LEVEL: "warn",
+    AWS_SECRET_ACCESS_KEY: "new",
+    API_TOKEN: "new",
+    HTTPS_PROXY: "http://me:new@proxy",
+  };
+  const requests = new Set<string>();
+  const onRequest = (_: number, what: string): void => void requests.add(what);
+  at("b").hosts.push("b2");
+  const change = { machines: "a b=b2 s (n)", env, cas: ["first", "second"] };
+  const { output } = await apply(change, { release: "0.11.0", isDryRun: true, onRequest });
+  expect(requests).toEqual(new Set(["connect", "probe", "inspect"]));
+  const real = await apply({}, { release: "0.11.0" });
+  expect(real.output.slice(0, output.length)).toBe(output);
+  await expect(real.output).toMatchFileSnapshot("testdata/run.txt");
+});
+
+test.each([
+  ["a repeated run", {}],
+  ["a change of the CAs", { cas: ["second"] }],
+])("%s restarts nothing", async (_, change) => {
+  await install("a b c (s)");
+  await expectApplied(change, { release: RELEASE });
+  expect(restarts()).toEqual({ a: 0, b: 0, c: 0, s: 0 });
+});
+
+test.each(
+  ["a", "a b", "a b c", "a (s)"].flatMap((machines) =>
+    ["setting", "alarm", "package"].map((kind) => [machines, kind]),
+  ),
+)("in the cluster %s, a bad %s stops at the first member, and can be taken back", async (machines, kind) => {
+  await install(machines);
+  const variable = kind === "alarm" ? ALARM_SETTING : BAD_SETTING;
+  const bad = await (kind === "package"
+    ? apply({}, { release: BAD_PACKAGE })
+    : apply({ env: { [variable]: "1" } }));
+  expect({ result: bad.result, restarted: Object.values(restarts()).filter(Boolean) }).toEqual({
+    result: "failed",
+    restarted: [1],
+  });
+  await expectApplied({ env: { [variable]: "" } }, { release: RELEASE });
+});
+
+test("under an alarm, a change runs on all members, and succeeds only if it cures that", async () => {
+  await install("a b c");
+  for (const { process } of simulation.site.boxes)
+    Object.assign(process!, { variables: { ...process?.variables, [ALARM_SETTING]: "1" } });
+  await simulation.drive(simulation.sleep(1));
+  const other = await apply({ env: { [ALARM_SETTING]: "1" } });
+  expect({ error: other.error, restarts: restarts() }).toEqual({
+    error: expect.stringContaining("up to date, but writes fail"),
+    restarts: { a: 1, b: 1, c: 1 },
+  });
+  await expectApplied({ env: { [ALARM_SETTING]: "" } });
+});
+
+test("a standby whose client port the administrator cannot reach is managed", async () => {
+  await install("a (s)");
+  at("s").isVisible = false;
+  await expectApplied({ env: { SETTING: "1" } });
+  await expectApplied({ machines: "a" });
+  expect(at("s")).toMatchObject({ isEnabled: false, data: undefined });
+});
+
+test.each([
+  ["is down", true],
+  ["responds to clients", false],
+])("if ssh cannot reach a machine that %s, advising its removal is %s", async (_, isAdvised) => {
+  await install("a b c");
+  if (isAdvised) simulation.site.powerOff(at("c"));
+  else at("c").isUp = false;
+  const { result, error } = await apply({ env: { SETTING: "1" } });
+  expect({ result, isAdvised: error.includes("--remove c"), restarts: restarts() }).toEqual({
+    result: "failed",
+    isAdvised,
+    restarts: { a: 0, b: 0, c: 0 },
+  });
+});
+
+test("a machine that is gone is replaced, and is stopped by a single step when it returns", async () => {
+  await install("a b c");
+  simulation.site.powerOff(at("c"));
+  expect((await apply({ machines: "a b d" }, { release: RELEASE })).output).toContain(
+    "etcdutl apply remove c=c",
+  );
+  simulation.site.powerOn(at("c"));
+  const place = { name: "c", host: "c", isStandby: false };
+  directory.record = { applied: [...directory.wanted, place], begun: [] };
+  await expectApplied({}, { steps: singleStep("remove", [place]) });
+  expect(at("c")).toMatchObject({ isEnabled: false, process: undefined });
+});
+
+test("a restored member is joined by the others, whose old data is moved aside", async () => {
+  await install("a b c (s)");
+  for (const box of simulation.site.boxes) box.process = undefined;
+  expect(await apply({}, { steps: singleStep("restore", [directory.wanted[0]]) })).toMatchObject({
+    result: "finished",
+  });
+  await expectApplied();
+});
+
+test("a member that the operator has disabled is not started without a quorum", async () => {
+  await install("a");
+  Object.assign(at("a"), { process: undefined, isEnabled: false });
+  expect({ ...(await apply()), process: at("a").process }).toMatchObject({
+    error: expect.stringContaining("no quorum"),
+    process: undefined,
+  });
+});
+
+test("a sole member gets new settings although its client port does not respond", async () => {
+  await install("a (s)");
+  at("a").isVisible = false;
+  const onRequest = (_: number, what: string): void => {
+    at("a").isVisible ||= what === "restart";
+  };
+  await expectApplied({ env: { SETTING: "1" } }, { onRequest });
+});
+
+test.each([
+  ["a later change", ["1", "2"], ["1"], false],
+  ["another change", ["1"], ["2"], false],
+  ["the reversal of its last change", ["1", ""], ["1"], false],
+  ["nothing", ["1"], ["1", "2"], true],
+  ["only the way to the same settings", ["1", "2"], ["2"], true],
+])("a copy of the directory that lacks %s is judged by that", async (_, applied, own, isAccepted) => {
+  await install("a");
+  const copy = directory.copy();
+  for (const SETTING of applied) await expectApplied({ env: { SETTING } });
+  for (const SETTING of own) copy.setup({ env: { SETTING } });
+  directory = copy;
+  for (const isDryRun of [true, false])
+    expect((await apply({}, { isDryRun })).result).toBe(isAccepted ? "finished" : "failed");
+  await expectApplied({}, { overwrites: true });
+});
+
+test("a run that has changed nothing does not make the other copies outdated", async () => {
+  await install("a b c");
+  const original = directory.copy();
+  expect((await apply({ env: { ETCD_QUOTA_BACKEND_BYTES: "1" } })).result).toBe("failed");
+  directory = original;
+  await expectApplied();
+});
+
+test.each([
+  [undefined, "failed", ""],
+  ["0.8.0", "finished", "Warning"],
+  [RELEASE, "finished", ""],
+])("with a standby of 0.8.0, a run with the package %s has %s", async (release, result, warning) => {
+  await install("a (s)");
+  for (const box of simulation.site.boxes) {
+    box.release = "0.8.0";
+    simulation.site.start(box);
+  }
+  await simulation.drive(simulation.sleep(5000));
+  const outcome = await apply({ env: { SETTING: "1" } }, { release });
+  expect({ result: outcome.result, warning: /Warning/.exec(outcome.output)?.[0] ?? "" }).toEqual({
+    result,
+    warning,
+  });
+});

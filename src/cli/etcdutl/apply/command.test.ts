@@ -1,0 +1,174 @@
+// Tests the command line, the wrapper, the directory and the logins of `etcdutl apply`. A stand-in for ssh fails like
+// the real one, and all addresses are loopback ones. The suites years and walkthrough run the command on real machines.
+
+import { spawnSync } from "node:child_process";
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { runEtcdutl } from "../run.js";
+// Loading the commands on demand would count towards the timeout of the first test.
+import "../setup/command.js";
+import "./command.js";
+import { Description } from "./description.js";
+import { localUser } from "./login.js";
+
+let root = "";
+const path = (file: string): string => join(root, "Zoë's cluster", file);
+
+async function run(command: string, line: string): Promise<{ code: number; out: string; err: string }> {
+  const [out, err]: unknown[][] = [[], []];
+  const code = await runEtcdutl([command, "--dir", path(""), ...line.split(" ").filter(Boolean)], {
+    out: (text) => void out.push(text),
+    err: (text) => void err.push(text),
+  });
+  return { code, out: out.join(""), err: err.join("") };
+}
+
+function standIn(name: string, script: string): void {
+  writeFileSync(join(root, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+}
+
+/** Makes every login fail with this output. `logins` returns the destinations that were tried. */
+function failLogins(output: string, configuredUser = "root"): void {
+  standIn(
+    "ssh",
+    `[ "$1" != -G ] || exec echo 'user ${configuredUser}'
+while [ "$1" = -o ]; do shift 2; done
+echo "$1" >>'${root}/logins'
+cat >&2 <<'END'\n${output}\nEND\nexit 255`,
+  );
+}
+
+const logins = (): string[] =>
+  [...new Set(readFileSync(join(root, "logins"), "utf8").match(/^[^@]+/gm))].map((one) => one.trim());
+
+beforeEach(async () => {
+  root = mkdtempSync(join(tmpdir(), "etcd-apply-"));
+  vi.stubEnv("PATH", `${root}:${process.env["PATH"]}`);
+  failLogins("ssh: connect to host 127.0.0.1 port 22: No route to host");
+  await run("setup", "m1=127.0.0.1 --backups /backup");
+  // No member listens on this port.
+  appendFileSync(path("m1/etcd.env"), "ETCD_ADVERTISE_CLIENT_URLS=https://127.0.0.1:1\n");
+});
+afterEach(() => {
+  vi.unstubAllEnvs();
+  rmSync(root, { recursive: true });
+});
+
+test.each([
+  ["Host key verification failed.", "--accept-new-hosts"],
+  [
+    "@ WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED! @\nHost key verification failed.",
+    "ssh-keygen -R '127.0.0.1'",
+  ],
+  ["root@127.0.0.1: Permission denied (publickey).", "--user"],
+  ['Please login as the user "admin" rather than the user "root".', "--user"],
+  ["sudo: a password is required", "sudo without a password"],
+  ["ssh: connect to host 127.0.0.1 port 22: Connection refused", "Port"],
+  ["mktemp: failed to create directory: No space left on device", "No space left"],
+  ["ssh: connect to host 127.0.0.1 port 22: Connection timed out", "--remove m1"],
+])("after %j, the error advises %s, and a removal only after silence", async (output, remedy) => {
+  failLogins(output);
+  const { code, err } = await run("apply", "");
+  expect({ code, err, advisesRemoval: err.includes("--remove") }).toEqual({
+    code: 1,
+    err: expect.stringContaining(remedy),
+    advisesRemoval: remedy === "--remove m1",
+  });
+});
+
+test.each([
+  ["cloud", "", ["cloud", "root"]],
+  [localUser(), "", [...new Set(["root", localUser()])]],
+  ["cloud", "--user ops", ["ops"]],
+])("if ssh's user is %s, the flags %j try %j", async (configured, flags, users) => {
+  failLogins("Permission denied (publickey).", configured);
+  await run("apply", flags);
+  expect(logins()).toEqual(users);
+});
+
+test.each([
+  "--timeout soon",
+  "--timeout 0",
+  "--package missing.deb",
+  `--package ${import.meta.filename}`,
+  "--at 5m",
+  "reboot m1=127.0.0.1",
+  "update",
+  "update m1",
+  "update m2=127.0.0.2",
+  "remove m1=-oProxyCommand",
+  "-- --user",
+])("%s is rejected with the status 2 before anything is contacted", async (line) => {
+  expect(await run("apply", line)).toMatchObject({ code: 2, out: "" });
+  expect(logins).toThrow("ENOENT");
+});
+
+test.each([
+  ["", "--"],
+  ["--user a --dry-run --timeout 5", "--user a --dry-run --timeout 5 --"],
+  ["--package p restore m1=a --at T --user x", "--package p -- restore m1=a --at T --user x"],
+  ["--user", "-- --user"],
+])("apply.sh passes %j on as %j", (given, passed) => {
+  standIn("etcdutl", 'printf "%s\\n" "$@"');
+  const { stdout } = spawnSync("sh", [path("apply.sh"), ...given.split(" ").filter(Boolean)], {
+    encoding: "utf8",
+  });
+  expect(stdout.trimEnd().split("\n")).toEqual(["apply", "--dir", path(""), ...passed.split(" ")]);
+});
+
+test.each<[string, () => void]>([
+  ["has no member's settings", () => rmSync(path(""), { recursive: true })],
+  ["m1.key is missing", () => rmSync(path("m1/m1.key"))],
+  ["etcd.env is missing", () => appendFileSync(path("m1/etcd.env"), "ETCD_INITIAL_CLUSTER=m1=a,m2=b\n")],
+  ["unfinished.json is corrupt", () => writeFileSync(path("admin/unfinished.json"), "{")],
+  [
+    "admin/ca.pem is newer",
+    () => {
+      appendFileSync(path("admin/ca.pem"), "\n");
+      utimesSync(path("m1/ca.pem"), 0, 0);
+    },
+  ],
+  [
+    "admin/files/crl.pem is newer",
+    () => {
+      mkdirSync(path("admin/files"));
+      writeFileSync(path("admin/files/crl.pem"), "");
+    },
+  ],
+])("the error says that the directory or %s", async (message, damage) => {
+  damage();
+  expect((await run("apply", "")).err).toContain(message);
+  expect(logins).toThrow("ENOENT");
+});
+
+test("the history keeps the state that setup has found, and a dry run writes none", async () => {
+  rmSync(path("admin/history"));
+  const [found] = new Description(path("")).history;
+  await run("apply", "--dry-run");
+  expect(() => readFileSync(path("admin/history"))).toThrow("ENOENT");
+  await run("setup", "--env ETCD_LOG_LEVEL=warn");
+  writeFileSync(
+    path("admin/history"),
+    `\ufeff${readFileSync(path("admin/history"), "utf8").replaceAll("\n", "\r\n")}`,
+  );
+  expect(new Description(path("")).history).toEqual([found, expect.anything()]);
+});
+
+test("a change of the directory during a run keeps the record of what is unfinished", async () => {
+  const description = new Description(path(""));
+  await run("setup", "--env ETCD_LOG_LEVEL=warn");
+  expect(() => description.complete()).toThrow("has changed");
+  expect(new Description(path("")).earlier().applied).toEqual([]);
+  new Description(path("")).complete();
+  expect(new Description(path("")).earlier().applied).toMatchObject([{ name: "m1" }]);
+});

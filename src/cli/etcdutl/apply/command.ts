@@ -1,0 +1,215 @@
+// `etcdutl apply`, which takes the machines to the state that a setup directory describes. This file turns the command
+// line and the directory into a goal, and binds the engine of #apply to ssh and to our client.
+
+import { createHash } from "node:crypto";
+import { readFileSync, statSync } from "node:fs";
+import { hostname } from "node:os";
+import { basename } from "node:path";
+import {
+  ClientCluster,
+  contactsOf,
+  type Goal,
+  type Place,
+  planSteps,
+  Run,
+  RunFailed,
+  STEP_NAMES,
+  STEPS_FOR_ANY_MACHINE,
+  type Step,
+  singleStep,
+} from "#apply";
+import { ExitCode, ExitError, errorCode, NODE_CLOCK, parseDuration, sleep } from "#base";
+import { shellWord } from "#text";
+import type { CommandBody } from "../../command/command.js";
+import { flag } from "../../flags/index.js";
+import type { Context } from "../context.js";
+import { applyCommand, DEFAULT_DIRECTORY } from "../setup/apply-script.js";
+import { Description } from "./description.js";
+import type { PackageFile } from "./inspection.js";
+import { localUser } from "./login.js";
+import { SshMachine } from "./ssh-machine.js";
+
+/** The exit status for wrong arguments, which apply.sh has had before this command. */
+const USAGE_STATUS = 2;
+const RESTORE_FLAGS = ["at", "identity"];
+
+export const APPLY: CommandBody<Context> = {
+  args: "[<step> <name>=<address>...]",
+  long: `Takes the machines to the state that the directory of "etcdutl setup" describes. It prints its plan, and then changes
+one machine at a time, so that the cluster keeps its quorum. It stops at the first failure, and you can run it again
+at any time. It deletes no data.
+
+It needs ssh, whose ~/.ssh/config applies, and access to the voters' client port.
+
+A step restricts it to one part of the work. "restore" restores the backups on one machine, and passes the arguments
+after "--" to "etcdutl snapshot restore". "remove" removes a member, and stops its machine.
+`,
+  example: `  etcdutl apply --dry-run
+  etcdutl apply --package etcd-ts_0.10.0_amd64.deb --user admin
+  etcdutl apply restore m1=10.0.0.1 --at 2027-01-02T03:00:00Z`,
+  // biome-ignore format: a table, one flag a line
+  flags: [
+    flag("dir", DEFAULT_DIRECTORY, "directory that etcdutl setup has written"),
+    flag("dry-run", false, "print the plan, and change nothing"),
+    flag("package", "", "the release's .deb or tarball, which is installed on every machine that does not have it yet"),
+    flag("user", "", "user for ssh, who must be root or able to run sudo without a password (default: ssh's User, or root)"),
+    flag("accept-new-hosts", false, "trust and remember the host keys that ssh does not know yet"),
+    flag("overwrite", false, "apply an outdated copy of the directory, which undoes the changes that it lacks"),
+    flag("timeout", "120", "how long each step may wait, in seconds or as a duration"),
+    flag("at", "", "with the step restore: the time to restore"),
+    flag("identity", "", "with the step restore: the file on that machine with the key of encrypted backups"),
+  ],
+  run: apply,
+};
+
+async function apply(context: Context): Promise<undefined> {
+  const { flags, streams } = context;
+  const timeoutMs = timeoutOf(flags.text("timeout"));
+  const packageFile = flags.text("package") === "" ? undefined : readPackage(flags.text("package"));
+  const user = flags.text("user") || undefined;
+  if (user?.startsWith("-")) throw usageError(`--user expects a user's name, not ${user}`);
+  const description = new Description(flags.text("dir"));
+  const goal = goalOf(context, description);
+  const warn = (text: string): void => streams.err(`Warning: ${text}\n`);
+  const isDryRun = flags.bool("dry-run");
+  if (!isDryRun) await saveHistory(description, warn);
+
+  const named = goal.steps.flatMap(({ name, places }) =>
+    STEPS_FOR_ANY_MACHINE.includes(name) ? [] : places,
+  );
+  const machines = new Map(
+    goal.places.map(({ name, host }) => {
+      const machine = new SshMachine({
+        name,
+        host,
+        login: { user, acceptsNewHosts: flags.bool("accept-new-hosts") },
+        files: goal.wanted.find((one) => one.host === host)?.files,
+        packageFile: named.some((one) => one.host === host) ? packageFile : undefined,
+        author: goal.author,
+        timeoutMs,
+        print: streams.out,
+        printError: streams.err,
+      });
+      return [host, machine];
+    }),
+  );
+  const run = new Run(goal, {
+    cluster: new ClientCluster(description.tls, () => description.rootPassword()),
+    machines,
+    complete: () => description.complete(),
+    print: streams.out,
+    warn,
+    nowMs: () => performance.now(),
+    sleep: (ms) => sleep(NODE_CLOCK, ms),
+    timeoutMs,
+  });
+  try {
+    if (isDryRun) await run.preview();
+    else streams.out(summaryOf(goal, (await run.apply()).members.length));
+  } catch (error) {
+    if (!(error instanceof RunFailed)) throw error;
+    streams.err(error.log);
+    throw new ExitError(ExitCode.Error, error.message);
+  } finally {
+    await Promise.all([...machines.values()].map((machine) => machine.close()));
+  }
+}
+
+function goalOf({ args, flags }: Context, description: Description): Goal {
+  const { wanted, history } = description;
+  const earlier = description.earlier();
+  const isRestore = args[0] === "restore";
+  const given = RESTORE_FLAGS.filter((name) => flags.has(name));
+  if (given.length > 0 && !isRestore) throw usageError(`--${given[0]} needs the step restore`);
+  const contacts = contactsOf(earlier, wanted);
+  const steps =
+    args.length === 0
+      ? planSteps(earlier, wanted)
+      : stepsOf(isRestore ? args.slice(0, 2) : args, description);
+  const checked = steps.find(({ name }) => name === "check")?.places ?? [];
+  for (const one of wanted) if (checked.includes(one)) description.requireDistributed(one);
+  // The name at an address is the present one, although an earlier description may have had another.
+  const all = [...contacts, ...steps.flatMap(({ places }) => places)];
+  const places = all
+    .filter(({ host }, i) => all.findIndex((one) => one.host === host) === i)
+    .map((place) => wanted.find(({ host }) => host === place.host) ?? place);
+  const user = flags.text("user") === "" ? "" : ` --user ${shellWord(flags.text("user"))}`;
+  return {
+    steps,
+    wanted,
+    places,
+    token: wanted[0].variables["ETCD_INITIAL_CLUSTER_TOKEN"] ?? "",
+    isNew: earlier.applied.length === 0,
+    history,
+    overwrites: flags.bool("overwrite"),
+    hasPackage: flags.text("package") !== "",
+    author: `${localUser()}@${hostname()}, started at ${new Date().toISOString().replace(/\.\d+/, "")}`,
+    restoreArgs: isRestore
+      ? [...args.slice(2), ...given.flatMap((name) => [`--${name}`, flags.text(name)])]
+      : [],
+    command: applyCommand(flags.text("dir")) + user,
+  };
+}
+
+function stepsOf([word, ...entries]: readonly string[], { wanted }: Description): Step[] {
+  const step = STEP_NAMES.find((name) => name === word);
+  if (step === undefined)
+    throw usageError(`${word} is neither a flag nor a step. The steps are ${STEP_NAMES.join(", ")}`);
+  if (entries.length === 0) throw usageError(`the step ${step} needs a machine, such as m1=10.0.0.1`);
+  const places = entries.map((entry): Place => {
+    const [, name, host] = /^(\w[\w.-]*)=\[?([\w:][\w.:-]*)\]?$/.exec(entry) ?? [];
+    if (name === undefined)
+      throw usageError(`${JSON.stringify(entry)} is not NAME=ADDRESS, such as m1=10.0.0.1`);
+    const member = wanted.find((one) => one.name === name && one.host === host.toLowerCase());
+    if (member !== undefined || STEPS_FOR_ANY_MACHINE.includes(step))
+      return member ?? { name, host, isStandby: false };
+    const members = wanted.map((one) => `${one.name}=${one.host}`).join(" ");
+    throw usageError(`${entry} is not a member of this directory, which has ${members}`);
+  });
+  return singleStep(step, places);
+}
+
+function summaryOf({ steps, command }: Goal, members: number): string {
+  const { name, places } = steps[steps.length - 1];
+  if (name === "restore")
+    return `${places[0].name}: is restored and running. To add the other members, run: ${command}\n`;
+  return name === "finish" ? `The cluster is healthy and up to date (members: ${members}).\n` : "";
+}
+
+/** A directory that cannot be written can still be applied, as long as it is not edited. */
+async function saveHistory(description: Description, warn: (text: string) => void): Promise<void> {
+  try {
+    await description.saveHistory();
+  } catch (error) {
+    if (!["EROFS", "EACCES"].includes(errorCode(error) ?? "")) throw error;
+    warn(
+      "admin/history cannot be written, so a later version of this directory may be taken for an outdated copy",
+    );
+  }
+}
+
+function timeoutOf(text: string): number {
+  if (!/^([1-9]\d*|(\d+(\.\d+)?[hms])+)$/.test(text) || !/[1-9]/.test(text))
+    throw usageError(
+      `--timeout expects seconds or a duration, such as 300 or 5m, not ${JSON.stringify(text)}`,
+    );
+  // A timer cannot be set for more than 24 days.
+  return Math.min(parseDuration(/\d$/.test(text) ? `${text}s` : text) / 1e6, 2 ** 30);
+}
+
+function readPackage(path: string): PackageFile {
+  if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true)
+    throw usageError(`the package ${path} does not exist`);
+  const bytes = readFileSync(path);
+  const isDebian = bytes.toString("latin1", 0, 7) === "!<arch>";
+  if (!isDebian && bytes.toString("hex", 0, 2) !== "1f8b")
+    throw usageError(
+      `${path} is neither a Debian package nor a tarball. Give --package the .deb or the .tar.gz of a release`,
+    );
+  const label = /\d+\.\d+\.\d+/.exec(basename(path))?.[0] ?? basename(path);
+  return { bytes, isDebian, label, sha256: createHash("sha256").update(bytes).digest("hex") };
+}
+
+function usageError(message: string): ExitError {
+  return new ExitError(USAGE_STATUS, message);
+}

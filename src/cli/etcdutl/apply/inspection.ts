@@ -1,0 +1,65 @@
+// Parses what the operation `inspect` of operations.sh prints. Each line is a word, which may be followed by a value.
+
+import { type MachineState, OperationFailed, SETTINGS_FILE } from "#apply";
+
+/** The file of --package. */
+export interface PackageFile {
+  readonly bytes: Buffer;
+  readonly sha256: string;
+  readonly isDebian: boolean;
+  /** The version in its name, or else its name. */
+  readonly label: string;
+}
+
+export interface Inspection extends Omit<MachineState, "state" | "session" | "files" | "variables"> {
+  /** The checksums of the installed files, by their paths. */
+  readonly checksums: ReadonlyMap<string, string>;
+}
+
+/** install-package.sh unpacks a tarball into a directory with this many digits of its checksum. */
+const ARCHIVE_DIGITS = 16;
+
+/** @throws OperationFailed if systemd has not responded, because the other facts about the service are then void */
+export function parseInspection(output: string, packageFile: PackageFile | undefined): Inspection {
+  const lines = output.split("\n");
+  const has = (word: string): boolean => lines.includes(word);
+  const all = (word: string): string[] =>
+    lines.flatMap((line) => (line.startsWith(`${word} `) ? line.slice(word.length + 1) : []));
+  const [pid = ""] = all("pid");
+  if (!has("end") || !/^\d+$/.test(pid)) throw new OperationFailed("systemd does not respond");
+  const [session, author = "an operation that an interrupted run has left, or a script of 0.9.0"] =
+    all("holder");
+  const [, id, content, stamper] = /^(\w+) (\w+) (.*)$/.exec(all("stamp")[0] ?? "") ?? [];
+  const release = all("release").at(0);
+
+  const [[archive = ""], [debian], [offered]] = ["archive", "debian", "offered"].map(all);
+  const isInstalled = packageFile?.isDebian
+    ? debian === `installed ${offered}` && !archive.includes("/sha256-")
+    : archive.includes(`/sha256-${packageFile?.sha256.slice(0, ARCHIVE_DIGITS)}/`);
+  const isNeeded = packageFile !== undefined && (!isInstalled || release === undefined);
+  return {
+    holder: session === undefined ? undefined : { session, author },
+    stamp: id === undefined ? undefined : { id, content, author: stamper },
+    isOnTrial: has("trial"),
+    isFromSetup: has("setup"),
+    hasData: has("data") || has("new-data"),
+    keepsData: has("new-data"),
+    hasWal: has("wal"),
+    isRunning: pid !== "0",
+    isActive: has("active"),
+    isEnabled: has("enabled"),
+    needsRestart: has("outdated"),
+    hasAddress: has("address"),
+    release,
+    hasOtherEtcd: has("runs") && release === undefined,
+    newPackage: isNeeded ? { version: offered || packageFile.label } : undefined,
+    checksums: new Map(all("file").map((line) => [line.slice(66), line.slice(0, 64)])),
+  };
+}
+
+/** Returns the file of a member's directory that install.sh installs at this path, if there is one. */
+export function fileAt(path: string): string | undefined {
+  if (path === "/etc/default/etcd") return SETTINGS_FILE;
+  if (path.endsWith("/etcdutl-setup.conf")) return "systemd.conf";
+  return /^\/etc\/etcd\/(files\/.+|[^/]+\.(?:pem|key))$/.exec(path)?.[1];
+}

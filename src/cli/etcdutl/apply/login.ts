@@ -1,0 +1,99 @@
+// Logs in to a machine, and explains a failure. ssh reports every cause with the same exit status, so its messages
+// are all that there is to go by.
+
+import { execFile } from "node:child_process";
+import { userInfo } from "node:os";
+import type { Unknown } from "#apply";
+import { Disconnected, SshSession } from "./ssh-session.js";
+
+const CONFIG_TIMEOUT_MS = 10_000;
+
+export interface Login {
+  /** The value of --user. */
+  readonly user: string | undefined;
+  readonly acceptsNewHosts: boolean;
+}
+
+const SILENT =
+  /timed out|No route to host|Network is unreachable|Host is down|Could not resolve hostname|has not responded/i;
+const CHANGED_KEY = /IDENTIFICATION HAS CHANGED|Host key for .* has changed/;
+const UNKNOWN_KEY = /Host key verification failed/;
+const NO_SERVER = /Connection refused|kex_exchange_identification|System is booting up|not in PATH/;
+
+export async function logIn(host: string, { user, acceptsNewHosts }: Login): Promise<SshSession | Unknown> {
+  const failures: Unknown[] = [];
+  for (const name of user === undefined ? await likelyUsers(host) : [user]) {
+    const session = new SshSession(name, host, acceptsNewHosts ? ["StrictHostKeyChecking=accept-new"] : []);
+    try {
+      await session.logIn();
+      return session;
+    } catch (error) {
+      if (!(error instanceof Disconnected)) throw error;
+      failures.push(explain(error.message, name, host));
+      // Another user would fare no better.
+      if ([SILENT, CHANGED_KEY, UNKNOWN_KEY, NO_SERVER].some((one) => one.test(error.message))) break;
+    }
+  }
+  return failures[0];
+}
+
+/**
+ * Returns the `User` of ssh's configuration, and then root, which 0.9.0 has used whatever that configuration said.
+ * Without a `User`, ssh reports the local user's name, so root then comes first.
+ */
+async function likelyUsers(host: string): Promise<string[]> {
+  const configured = await new Promise<string | undefined>((resolve) => {
+    // If this fails, so does the login, which reports the cause.
+    execFile("ssh", ["-G", host], { timeout: CONFIG_TIMEOUT_MS }, (_, out) =>
+      resolve(/^user (.+?)\r?$/m.exec(out)?.[1]),
+    );
+  });
+  if (configured === undefined || configured === "root") return ["root"];
+  return configured === localUser() ? ["root", configured] : [configured, "root"];
+}
+
+export function localUser(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    return `uid ${process.getuid?.()}`; // A container's user may have no name.
+  }
+}
+
+/** @param output what ssh has printed */
+export function explain(output: string, user: string, host: string): Unknown {
+  const last = output.split("\n").findLast((line) => !/^Connection (to .* )?closed/.test(line)) ?? output;
+  const said = last.replace(/\.$/, "");
+  const unknown = (reason: string): Unknown => ({ state: "unknown", reason });
+  if (CHANGED_KEY.test(output)) {
+    const known = /^Host key for (\S+) has changed/m.exec(output)?.[1] ?? host;
+    return unknown(
+      `its host key is not the one that ssh knows. If you have rebuilt the machine, run "ssh-keygen -R '${known}'", and then add --accept-new-hosts`,
+    );
+  }
+  if (UNKNOWN_KEY.test(output))
+    return unknown(
+      `ssh does not know its host key. Log in once with "ssh ${user}@${host}" to compare and accept the key, or add --accept-new-hosts`,
+    );
+  if (SILENT.test(output))
+    return {
+      ...unknown(`ssh cannot reach it (${said}). Start the machine, or check its address and the firewall`),
+      isSilent: true,
+    };
+  if (/not in PATH/.test(output)) return unknown(`${said}. Install the OpenSSH client`);
+  if (NO_SERVER.test(output))
+    return unknown(
+      `its SSH server accepts no login (${said}). Wait until the machine has booted, or set its Port in ~/.ssh/config`,
+    );
+  if (/\bsudo\b/.test(output))
+    return unknown(
+      `${user} cannot use sudo there (${said}). Let that user run sudo without a password, or name another with --user`,
+    );
+  if (/Permission denied|Too many authentication failures|Please login as/i.test(output))
+    return unknown(
+      `the ssh login as ${user} was rejected (${said}). Name the right user with --user or in ~/.ssh/config, and load your key with ssh-add`,
+    );
+  return unknown(
+    `the ssh session as ${user} has ended (${said}). Check that "ssh ${user}@${host} mktemp" works`,
+  );
+}

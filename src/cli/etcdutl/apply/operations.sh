@@ -1,0 +1,107 @@
+# shellcheck shell=sh disable=SC2154
+# The operations of "etcdutl apply" on a machine. They report or do what they are told, and decide nothing.
+# session.sh runs them, and provides $work, which has the new settings in new.env, and $large, which has the package.
+. ../setup/machine.sh
+STAMP=/etc/etcd/applied
+TRIAL=/etc/etcd/on-trial
+
+# Prints one fact per line. The arguments are files of a member's directory, whose installed versions are listed too.
+inspect() {
+  [ -s "$work/programs" ] || { programs >"$work/programs.part" && mv "$work/programs.part" "$work/programs"; }
+  cat "$work/programs"
+  holder | sed 's/^/holder /'
+  [ ! -f $STAMP ] || sed 's/^/stamp /' $STAMP
+  pid=$(main_pid)
+  echo "pid $pid"
+  if [ "$pid" != 0 ]; then
+    ! grep -qsx "$pid" $OUTDATED || echo outdated
+    case $(readlink "/proc/$pid/exe") in *" (deleted)") echo outdated ;; esac
+  fi
+  ! systemctl --quiet is-active etcd || echo active
+  ! systemctl --quiet is-enabled etcd 2>/dev/null || echo enabled
+  ! has_listen_address $SETTINGS || echo address
+  [ ! -e $TRIAL ] || echo trial
+  [ ! -e $INSTALLED ] || echo setup
+  for settings in $SETTINGS "$work/new.env"; do
+    [ -s "$settings" ] || continue
+    data=$(data_dir "$settings")
+    [ ! -e "$data/member/snap/db" ] || if [ "$settings" = $SETTINGS ]; then echo data; else echo new-data; fi
+    [ -z "$(find "$(wal_dir "$settings" "$data")/" -maxdepth 1 -name '*.wal' 2>/dev/null)" ] || echo wal
+  done
+  { for file; do target "$file"; done; optional_targets; } | while IFS= read -r path; do
+    [ ! -f "$path" ] || printf '%s\0' "$path"
+  done | xargs -0 -r sha256sum >"$work/checksums"
+  sed 's/^/file /' "$work/checksums"
+  echo end
+}
+
+programs() {
+  if version=$(timeout 60 etcd --version 2>/dev/null); then echo runs; fi
+  echo "$version" | sed -n 's/^etcd-ts Version: /release /p'
+  echo "archive $(readlink /usr/local/bin/etcd)"
+  echo "debian $(dpkg-query --show --showformat '${db:Status-Status} ${Version}' etcd-ts 2>/dev/null)"
+  [ ! -f "$large/package" ] || echo "offered $(dpkg-deb --field "$large/package" Version 2>/dev/null)"
+}
+
+# wal_dir SETTINGS DATA_DIRECTORY
+wal_dir() {
+  wal=$(setting ETCD_WAL_DIR "$1")
+  case $wal in "") echo "$2/member/wal" ;; /*) echo "$wal" ;; *) echo "/var/lib/etcd/$wal" ;; esac
+}
+
+log() { journalctl --unit etcd --lines 10 --output cat --no-pager; }
+
+stamp() {
+  install -d /etc/etcd
+  (umask 077; echo "$*" >$STAMP.part)
+  sync $STAMP.part
+  mv $STAMP.part $STAMP
+}
+
+begin_trial() { install -d /etc/etcd && : >$TRIAL; }
+end_trial() { rm -f $TRIAL; }
+
+# install_package SECONDS
+install_package() {
+  rm -f "$work/programs"
+  sh "$work/install-package.sh" "$large/package" "$1"
+}
+
+install_member() { sh "$work/member/install.sh" "$@"; }
+
+restart() { systemctl restart --no-block etcd; }
+
+# start SECONDS exits with the status 124 if the service is still starting after that time.
+start() {
+  for _ in 1 2 3; do
+    timeout "$1" systemctl start etcd 2>/dev/null && return || [ $? != 124 ] || return 124
+  done
+  fail "etcd has exited three times in a row, for the reason in its log above. Correct that, or apply the previous settings or package"
+}
+
+# stop SECONDS
+stop() { timeout "$1" systemctl --quiet disable --now etcd; }
+
+# Moves aside what is in the directories of the installed and of the new settings.
+clear_data() {
+  for settings in $SETTINGS "$work/new.env"; do
+    [ -s "$settings" ] || continue
+    [ -z "$(setting ETCD_WAL_DIR "$settings")" ] || set_aside "$(wal_dir "$settings" "")"
+    set_aside "$(data_dir "$settings")"
+  done
+  sync
+}
+
+set_aside() {
+  [ -d "$1" ] && [ -n "$(find "$1/" -mindepth 1 -maxdepth 1 ! -name 'removed-*' ! -name lost+found)" ] || return 0
+  if [ -L "$1" ] || mountpoint -q "$1"; then aside=$1/removed; else aside=$(dirname "$1")/$(basename "$1").removed; fi
+  aside=$aside-$(date -u +%Y%m%dT%H%M%SZ)
+  mkdir -m 0700 "$aside"
+  find "$1/" -mindepth 1 -maxdepth 1 ! -name 'removed-*' ! -name lost+found -exec mv -t "$aside" {} +
+  echo "its former data is now in $aside. Delete that when you no longer need it."
+}
+
+forget() {
+  mv $SETTINGS $SETTINGS.removed
+  rm -f $STAMP $TRIAL
+}

@@ -1,0 +1,225 @@
+// The interface `Machine` over ssh. It sends the commands of operations.sh, and the files that they need.
+
+import { createHash, randomBytes } from "node:crypto";
+import {
+  CA_FILES,
+  type Files,
+  type Machine,
+  type MachineState,
+  type Operation,
+  OperationFailed,
+  ownCertificates,
+  SETTINGS_FILE,
+  type Unknown,
+} from "#apply";
+import { environmentFile } from "../../etcdctl/takeover/unit-syntax.js";
+import INSTALL_PACKAGE from "../setup/install-package.sh.js";
+import { fileAt, type PackageFile, parseInspection } from "./inspection.js";
+import { type Login, logIn } from "./login.js";
+import { Disconnected, quoted, SshSession } from "./ssh-session.js";
+
+/** The machine's lease must outlast the upload of one chunk. */
+const CHUNK_BYTES = 512 * 1024;
+/** A start blocks the lock of a run that was killed, so a longer wait consists of several starts. */
+const START_SECONDS = 20;
+const STILL_STARTING = 124;
+/** What an operation may take beyond --timeout, which limits its own waits. */
+const GRACE_MS = 120_000;
+const RESTORE_TIMEOUT_MS = 24 * 3_600_000;
+
+export interface MachineOptions {
+  readonly name: string;
+  readonly host: string;
+  readonly login: Login;
+  /** The member's directory, unless the machine leaves. */
+  readonly files: Files | undefined;
+  readonly packageFile: PackageFile | undefined;
+  readonly author: string;
+  readonly timeoutMs: number;
+  print(text: string): void;
+  printError(text: string): void;
+}
+
+export class SshMachine implements Machine {
+  private session: SshSession | Unknown = { state: "unknown", reason: "it has not been contacted" };
+  private sessionId = "";
+  /** What the session's copy of the member's directory has. */
+  private staged = new Map<string, string>();
+  /** The files that have been seen, by checksum, so that an inspection fetches none twice. */
+  private readonly contents = new Map<string, string>();
+  private readonly warnings = new Set<string>();
+
+  constructor(private readonly options: MachineOptions) {
+    for (const text of options.files?.values() ?? []) this.remember(text);
+  }
+
+  async connect(): Promise<void> {
+    if (this.session instanceof SshSession && this.session.isOpen) return;
+    const { host, login, files, packageFile } = this.options;
+    this.session = await logIn(host, login);
+    this.sessionId = randomBytes(8).toString("hex");
+    this.staged = new Map();
+    if (!(this.session instanceof SshSession)) return;
+    try {
+      if (files !== undefined) await this.upload('"$work"/new.env', bytesOf(files.get(SETTINGS_FILE) ?? ""));
+      if (packageFile === undefined) return;
+      await this.upload('"$work"/install-package.sh', Buffer.from(INSTALL_PACKAGE));
+      await this.upload('"$large"/package', packageFile.bytes);
+    } catch (error) {
+      await this.close();
+      this.session = failureOf(
+        error,
+        "files cannot be copied to it",
+        "Check its free space in /tmp and /var/tmp",
+      );
+    }
+  }
+
+  async close(): Promise<void> {
+    if (this.session instanceof SshSession) await this.session.close();
+  }
+
+  async inspect(): Promise<MachineState | Unknown> {
+    if (!(this.session instanceof SshSession)) return this.session;
+    const { name, packageFile } = this.options;
+    const names = [SETTINGS_FILE, ...CA_FILES, ...ownCertificates(name)];
+    try {
+      const output = await this.run(`inspect ${names.map(quoted).join(" ")}`);
+      const { checksums, ...state } = parseInspection(output.toString(), packageFile);
+      const files = new Map<string, string>();
+      for (const [path, checksum] of checksums) {
+        const file = fileAt(path);
+        if (file !== undefined) files.set(file, this.contents.get(checksum) ?? (await this.fetch(path)));
+      }
+      const variables = environmentFile(bytesOf(files.get(SETTINGS_FILE) ?? "").toString());
+      return { ...state, state: "known", session: this.sessionId, files, variables };
+    } catch (error) {
+      await this.close();
+      this.session = failureOf(
+        error,
+        "its state cannot be read",
+        "Check the machine, and run the command again",
+      );
+      return this.session;
+    }
+  }
+
+  async perform(operation: Operation): Promise<void> {
+    const { name, author, timeoutMs } = this.options;
+    const seconds = Math.ceil(timeoutMs / 1000);
+    const tell = (output: Buffer): void =>
+      this.options.print(output.toString().replace(/^(?=.)/gm, `${name}: `));
+    switch (operation.kind) {
+      case "lock":
+        return void (await this.run(`lock ${this.sessionId} ${quoted(author)}`, () => true));
+      case "stamp": {
+        const { id, content, author } = operation.stamp;
+        return void (await this.run(`stamp ${id} ${content} ${quoted(author)}`));
+      }
+      case "trial":
+        return void (await this.run(operation.isOn ? "begin_trial" : "end_trial"));
+      case "package":
+        return void (await this.run(`install_package ${seconds}`));
+      case "check":
+        return void (await this.install(operation.files, ["--check"]));
+      case "certificates": {
+        // An edited script of 0.9.0 lacks that flag. It finds the other files unchanged.
+        const hasFlag = operation.files.get("install.sh")?.includes("--certificates") === true;
+        return void (await this.install(operation.files, hasFlag ? ["--certificates"] : []));
+      }
+      case "install":
+        return void (await this.install(operation.files, []));
+      case "restore":
+        return this.options.print(
+          (await this.install(operation.files, ["--restore", ...operation.args])).toString(),
+        );
+      case "start":
+        return void (await this.run(
+          `start ${Math.min(START_SECONDS, seconds)}`,
+          (status) => status === STILL_STARTING,
+        ));
+      case "stop":
+        return void (await this.run(`stop ${seconds}`));
+      case "clear":
+        return tell(await this.run("clear_data"));
+      default:
+        return void (await this.run(operation.kind));
+    }
+  }
+
+  async log(): Promise<string> {
+    // The failure that this log would explain is reported in any case.
+    return (await this.run("log").catch(() => "")).toString();
+  }
+
+  private async install(files: Files, args: readonly string[]): Promise<Buffer> {
+    const pathOf = (file: string): string => `"$work"/member/${quoted(file)}`;
+    for (const [file, text] of this.staged) {
+      if (files.get(file) === text) continue;
+      await this.run(`rm ${pathOf(file)}`);
+      this.staged.delete(file);
+    }
+    for (const [file, text] of files) {
+      if (!this.staged.has(file)) await this.upload(pathOf(file), bytesOf(text));
+      this.staged.set(file, this.remember(text));
+    }
+    return this.run(["install_member", ...args.map(quoted)].join(" "));
+  }
+
+  /** @param path a word of shell */
+  private async upload(path: string, bytes: Buffer): Promise<void> {
+    for (let at = 0; at === 0 || at < bytes.length; at += CHUNK_BYTES) {
+      const chunk = bytes.subarray(at, at + CHUNK_BYTES);
+      await this.run(`receive ${path} ${chunk.length}`, undefined, chunk);
+    }
+  }
+
+  private async fetch(path: string): Promise<string> {
+    return this.remember((await this.run(`cat ${quoted(path)}`)).toString("latin1"));
+  }
+
+  private remember(text: string): string {
+    this.contents.set(createHash("sha256").update(text, "latin1").digest("hex"), text);
+    return text;
+  }
+
+  /** Returns the command's output, and prints each of its warnings once. */
+  private async run(
+    command: string,
+    isTransient?: (status: number) => boolean,
+    input?: Buffer,
+  ): Promise<Buffer> {
+    if (!(this.session instanceof SshSession)) throw new Disconnected(this.session.reason);
+    const isRestore = command.startsWith("install_member '--restore'");
+    const timeoutMs = isRestore ? RESTORE_TIMEOUT_MS : this.options.timeoutMs + GRACE_MS;
+    const { status, out, err } = await this.session.run(command, timeoutMs, input);
+    if (status === 0) {
+      if (err !== "" && !this.warnings.has(err))
+        this.options.printError(`${err.replace(/^Warning: /gm, `$&${this.options.name}: `)}\n`);
+      this.warnings.add(err);
+      return out;
+    }
+    const reason = err.replace(/^Error: /gm, "");
+    if (isTransient?.(status))
+      throw new Error(
+        reason || "etcd has not become ready. If it is still catching up, run the command again",
+      );
+    throw new OperationFailed(
+      reason || `the operation "${command.split(" ")[0]}" has exited with the status ${status}`,
+    );
+  }
+}
+
+function bytesOf(text: string): Buffer {
+  return Buffer.from(text, "latin1");
+}
+
+function failureOf(error: unknown, problem: string, remedy: string): Unknown {
+  if (error instanceof Disconnected)
+    return {
+      state: "unknown",
+      reason: `the ssh connection was lost (${error.message}). Run the command again`,
+    };
+  if (!(error instanceof OperationFailed)) throw error;
+  return { state: "unknown", reason: `${problem} (${error.message}). ${remedy}` };
+}
