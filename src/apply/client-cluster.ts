@@ -20,6 +20,7 @@ import {
   PROBE_MEMBER_ID,
   type RpcError,
   rpcpb,
+  StatusCode,
   standbyAddRequest,
 } from "#proto";
 import { CHANGE_TIMEOUT_MS, DIAL_TIMEOUT_MS, PROBE_TIMEOUT_MS } from "./limits.js";
@@ -146,7 +147,9 @@ async function tryWrite(client: Client): Promise<Serving["writeFailure"]> {
     if (!(error instanceof EtcdError)) throw error;
     // A throttle of this user says nothing about the member.
     if (error.row === ErrRequestTooManyRequests) return undefined;
-    return { reason: `a write has failed with "${error.message}"`, isRejection: !error.retryable };
+    // A member that lacks memory or space still votes, and a change may be its remedy.
+    const isRejection = !error.retryable || error.code === StatusCode.ResourceExhausted;
+    return { reason: `a write has failed with "${error.message}"`, isRejection };
   }
 }
 

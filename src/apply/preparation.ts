@@ -24,10 +24,6 @@ export function check(turn: MemberTurn, checks: Checks): Decision {
   const isUnused = !machine.isRunning && !machine.isEnabled;
   const installation = machine.release === undefined || isUnused ? installPackage(turn) : undefined;
   if (installation !== undefined) return installation;
-  if (machine.release === undefined)
-    return fail(
-      "etcd-ts is not installed on this machine, or its programs do not run. Give the release's .deb or tarball with --package",
-    );
   if (!done.includes("check")) return act(undefined, ...here(turn, { kind: "check", files: place.files }));
   return checks.fitsQuota(turn) ?? checkStandby(turn);
 }

@@ -1,6 +1,6 @@
 // Describes what a run would change on each machine. It shows settings, but no secret and no file's content.
 
-import { withoutPassword, withoutUrlPassword } from "#config";
+import { withoutPassword, withoutPasswords, withoutUrlPassword } from "#config";
 import {
   changedCertificates,
   changedFiles,
@@ -76,7 +76,9 @@ function settingChanges(old: Variables, next: Variables): string[] {
 }
 
 function shown(name: string, value: string): string {
-  const text = SECRET_NAME.test(name) ? "***" : withoutUrlPassword(withoutPassword(name, value));
+  if (SECRET_NAME.test(name)) return "***";
+  // DAEMON_ARGS is a command line.
+  const text = withoutPasswords(withoutPassword(name, value).split(" ")).map(withoutUrlPassword).join(" ");
   return /\p{Cc}/u.test(text) ? JSON.stringify(text) : text;
 }
 

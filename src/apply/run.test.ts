@@ -41,6 +41,7 @@ test("a dry run changes nothing, and a real run prints the same plan first", asy
     ETCD_LOG_LEVEL: "warn",
     AWS_SECRET_ACCESS_KEY: "new",
     API_TOKEN: "new",
+    DAEMON_ARGS: "--discovery-password new --log-format console",
     HTTPS_PROXY: "http://me:new@proxy",
   };
   const requests = new Set<string>();

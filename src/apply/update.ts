@@ -12,6 +12,7 @@ import {
   isOutdated,
   peerUrlsIn,
 } from "./facts.js";
+import { DOUBT_MS } from "./limits.js";
 import { change, contactFor, handOver } from "./membership.js";
 import { install, installPackage } from "./preparation.js";
 import { type Action, act, type Decision, DONE, fail, here, type MemberTurn, wait } from "./turn.js";
@@ -47,7 +48,8 @@ export function update(turn: MemberTurn, checks: Checks): Decision {
   const { facts, goal, machine, place, done } = turn;
   const mover = facts.moverTo(place, goal.token);
   const member = mover ?? facts.memberAt(place.host);
-  if (member === undefined) return fail(`it is not a member. To add it, run: ${goal.command}`);
+  if (member === undefined)
+    return wait(`it is not a member. To add it, run: ${goal.command}`, { patienceMs: DOUBT_MS });
   const isDisruptive = mover !== undefined || isOutdated(machine, place);
   const isChanged = isDown(machine) || changedCertificates(machine, place).length > 0;
   if (!isDisruptive && !isChanged) return confirm(turn, member, checks);

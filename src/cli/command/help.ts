@@ -25,7 +25,10 @@ export function usageText<C>(path: Path<C>): string {
   const local = [...(command.flags ?? []), ...(command.sharedFlags ?? [])].filter(isListed);
   if (path.length > 1) local.push({ ...HELP_FLAG, help: `help for ${command.name}` });
   if (local.length > 0) blocks.push(`Flags:\n${flagsText(local)}`);
-  const inherited = path.slice(0, -1).flatMap((parent) => (parent.sharedFlags ?? []).filter(isListed));
+  const inherited = path
+    .slice(0, -1)
+    .flatMap((parent) => parent.sharedFlags ?? [])
+    .filter((flag) => isListed(flag) && !local.some(({ name }) => name === flag.name));
   if (inherited.length > 0) blocks.push(`Global Flags:\n${flagsText(inherited)}`);
   if (children.length > 0) {
     blocks.push(`"${commandPath} [command] --help" explains a command and its flags.\n`);

@@ -25,7 +25,7 @@ lines() { printf '%s\n' "$@"; }
   fail "usage: sh install.sh [--check | --certificates | --restore [--at TIME] [--identity FILE]]"
 [ "$(id -u)" = 0 ] || fail "run this script as root"
 id etcd >/dev/null 2>&1 && etcdutl setup --help >/dev/null 2>&1 && systemctl cat etcd >/dev/null ||
-  fail "install etcd-ts with its systemd unit and the user etcd first, or give apply.sh the --package"
+  fail "etcd-ts is not installed on this machine with its systemd unit and the user etcd, or does not run. Give etcdutl apply the release's .deb or tarball with --package"
 scratch=$(mktemp -d)
 trap 'rm -r "$scratch"' EXIT
 
@@ -122,7 +122,7 @@ elif [ "$(setting ETCD_INITIAL_CLUSTER_TOKEN $SETTINGS)" != "$(setting ETCD_INIT
     fail "this machine is $owner of another cluster, whose clients these CAs would lock out. If you have lost that cluster's directory, see \"A lost directory\" in production.md"
 elif [ "$owner" != "$NAME" ]; then
   ! has_data $SETTINGS ||
-    fail "this is another member's machine, with the data of $owner. To take $owner out of the cluster, run: sh apply.sh remove $owner=$(host_in ETCD_INITIAL_ADVERTISE_PEER_URLS $SETTINGS)"
+    fail "this is another member's machine, with the data of $owner. To take $owner out of the cluster, run: etcdutl apply remove $owner=$(host_in ETCD_INITIAL_ADVERTISE_PEER_URLS $SETTINGS)"
 fi
 
 # Succeeds if this machine has had the file, and has replaced it since. The checksums are in order of installation.
@@ -156,7 +156,7 @@ fi
 share_ca() { for one; do tr -d '\r\n' <"$one" | tr -s - '\n' | grep -v CERTIFICATE | grep . | sort -u; done | sort | uniq -d | grep -q .; }
 if [ -n "$owner" ] && [ "$(main_pid)" != 0 ] && has_data $SETTINGS && has_listen_address $SETTINGS; then
   share_ca ca.pem /etc/etcd/ca.pem && share_ca ca.peer.pem /etc/etcd/ca.peer.pem ||
-    fail "the running member trusts none of these CAs, so they would lock out its peers and clients. Use apply.sh, which replaces them in steps"
+    fail "the running member trusts none of these CAs, so they would lock out its peers and clients. Use etcdutl apply, which replaces them in steps"
 fi
 
 install -d /etc/etcd /etc/default
