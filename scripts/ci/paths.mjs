@@ -69,4 +69,11 @@ export const SHARES = [
 ];
 
 /** `etcdutl setup` and `apply`, their guide, and all that they run. */
-export const SETUP = [...PACKAGING, ...LIFECYCLE, ...TOOLS, "src/apply/", "src/client/", "docs/production.md"];
+export const SETUP = [
+  ...PACKAGING,
+  ...LIFECYCLE,
+  ...TOOLS,
+  "src/apply/",
+  "src/client/",
+  "docs/production.md",
+];
