@@ -4,7 +4,7 @@ import { beforeEach, expect, test } from "vitest";
 import { singleStep } from "./steps.js";
 import { type Change, Directory } from "./testing/administrator.js";
 import { type Outcome, RELEASE, type RunOptions, Simulation } from "./testing/simulation.js";
-import { ALARM_SETTING, BAD_PACKAGE, BAD_SETTING, type Box } from "./testing/site.js";
+import { ALARM_SETTING, BAD_PACKAGE, BAD_SETTING, Box } from "./testing/site.js";
 
 let simulation: Simulation;
 let directory: Directory;
@@ -198,4 +198,46 @@ test.each([
     result,
     warning,
   });
+});
+
+test("a standby that has lost its data, and has failed to start since, is added again", async () => {
+  await install("a (s)");
+  at("s").disks.clear();
+  Object.assign(at("s"), { process: undefined, hasEmptyDatabase: true });
+  await expectApplied();
+});
+
+test("a member that responds is not removed because ssh leads to an empty machine", async () => {
+  await install("a b c");
+  const [{ members }] = simulation.site.clusters;
+  const before = structuredClone(members);
+  simulation.site.sshAliases.set("c", new Box(["c"]));
+  const { error } = await apply({}, { release: RELEASE });
+  expect({ error, members }).toEqual({ error: expect.stringContaining("right machine"), members: before });
+});
+
+test("under the alarm CORRUPT, no member is restarted, but one can be removed", async () => {
+  await install("a b c");
+  const [cluster] = simulation.site.clusters;
+  cluster.alarms.push({ memberId: cluster.members[2].id, alarm: "CORRUPT" });
+  at("c").process = undefined;
+  const update = await apply(
+    { env: { SETTING: "1" } },
+    { steps: singleStep("update", [directory.wanted[0]]) },
+  );
+  expect({ error: update.error, restarts: restarts() }).toEqual({
+    error: expect.stringContaining("CORRUPT"),
+    restarts: { a: 0, b: 0, c: 0 },
+  });
+  await expectApplied({ machines: "a b" });
+});
+
+test.each([
+  ["c", "finished"],
+  ["bc", "failed"],
+])("a single step that cannot lock %s has %s", async (hosts, result) => {
+  await install("a b c");
+  for (const host of hosts) at(host).isUp = false;
+  const steps = singleStep("update", [directory.wanted[0]]);
+  expect(await apply({ env: { SETTING: "1" } }, { steps })).toMatchObject({ result });
 });

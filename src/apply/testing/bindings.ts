@@ -152,7 +152,7 @@ export class ModelMachine implements Machine {
 
   async connect(): Promise<void> {
     const open = (): void => {
-      const box = this.site.boxAt(this.host);
+      const box = this.site.sshAliases.get(this.host) ?? this.site.boxAt(this.host);
       if (!box?.isUp || this.connection?.box.sessions.has(this.connection.session)) return;
       const session = {
         id: `session ${++lastSession}`,
@@ -226,7 +226,7 @@ export class ModelMachine implements Machine {
       files: box.files,
       variables,
       isFromSetup: box.isFromSetup,
-      hasData,
+      hasData: hasData || box.hasEmptyDatabase,
       keepsData,
       hasWal: hasData,
       isRunning: process !== undefined,
@@ -292,6 +292,7 @@ export class ModelMachine implements Machine {
           const isLive = cluster === site.clusters.at(-1) || site.hasQuorum(cluster);
           if (isLive && cluster.members.some((one) => one.id === id)) harm("data");
         }
+        box.hasEmptyDatabase = false;
         return box.disks.clear();
       case "forget":
         Object.assign(box, { files: new Map(), stamp: undefined, isOnTrial: false });

@@ -57,6 +57,8 @@ export class Box {
   /** By data directory. */
   readonly disks = new Map<string, Data>();
   process: Process | undefined;
+  /** Whether a failed start on an empty directory has left a database, which is not a member's data. */
+  hasEmptyDatabase = false;
   isEnabled = false;
   isFromSetup = true;
   isOnTrial = false;
@@ -81,6 +83,8 @@ export class Site {
   readonly boxes: Box[] = [];
   readonly clusters: SimCluster[] = [];
   readonly harms: { readonly kind: Harm; readonly cause: string }[] = [];
+  /** The addresses for which ssh's configuration leads to another machine. */
+  readonly sshAliases = new Map<string, Box>();
   private lastId = 0n;
 
   boxAt(host: string): Box | undefined {
