@@ -7,4 +7,5 @@ export { CA_FILES, type Goal, ownCertificates, SETTINGS_FILE, type Wanted } from
 export { withRevision } from "./history.js";
 export * from "./ports.js";
 export { Run, RunFailed } from "./run.js";
+export { withoutStaging } from "./staging.js";
 export * from "./steps.js";

@@ -8,6 +8,7 @@ import type { Files, MachineState } from "./ports.js";
 
 /** Marks the settings of a moving member. Release 0.9.0 has written the same line. */
 export const IN_TRANSIT = "# These settings apply until the cluster has the new address.";
+const FIRST_START = "# For the first start only.";
 
 /** Returns the machine's installed files, with only these replaced. */
 export function withOnly(machine: MachineState, wanted: Wanted, replaced: Files): Files {
@@ -36,7 +37,7 @@ export function joiningFiles(wanted: Wanted, own: Member, members: readonly Memb
     peerUrls.map((url) => `${id === own.id ? wanted.name : hexId(id)}=${url}`),
   );
   return withLines(wanted, [
-    "# For the first start only.",
+    FIRST_START,
     "ETCD_AUTO_JOIN=false",
     "ETCD_INITIAL_CLUSTER_STATE=existing",
     `ETCD_INITIAL_CLUSTER=${list.join()}`,
@@ -65,6 +66,11 @@ export function movingFiles(machine: MachineState, wanted: Wanted): Files {
     `ETCD_INITIAL_CLUSTER=${list.join()}`,
     `ETCD_FEATURE_GATES=${gates}`,
   ]);
+}
+
+/** Returns installed settings without the lines that only apply on the way to the final ones. */
+export function withoutStaging(settings: string): string {
+  return [IN_TRANSIT, FIRST_START].reduce((text, marker) => text.split(`\n${marker}\n`)[0], settings);
 }
 
 function withLines({ files }: Wanted, lines: readonly string[]): Files {

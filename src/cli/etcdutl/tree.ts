@@ -85,6 +85,11 @@ export const ROOT: Command<Context> = {
       short: "Installs and changes a production cluster over ssh, as setup has described it",
       load: async () => (await import("./apply/command.js")).APPLY,
     },
+    {
+      name: "rebuild-setup",
+      short: "Writes a lost directory of setup again, from the files on the machines",
+      load: async () => (await import("./setup/rebuild.js")).REBUILD_SETUP,
+    },
     { name: "help", args: "[command]", short: "Explains a command and its flags" },
   ],
 };

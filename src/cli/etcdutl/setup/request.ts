@@ -37,10 +37,7 @@ export function machinesOf(
   standbyArgs: readonly string[],
   kept: readonly Machine[],
 ): Machine[] {
-  const named = [
-    ...entriesOf(args).map((entry) => machineOf(entry, false)),
-    ...entriesOf(standbyArgs).map((entry) => machineOf(entry, true)),
-  ];
+  const named = [...namedMachines(args), ...entriesOf(standbyArgs).map((entry) => machineOf(entry, true))];
   const unnamed = kept.filter(({ name }) => !named.some((one) => one.name === name));
   const all = entriesOf(args).length > 0 ? named : [...unnamed, ...named];
   const voters = all.filter(({ isStandby }) => !isStandby);
@@ -64,6 +61,11 @@ export function machinesOf(
     }
   }
   return machines;
+}
+
+/** Parses arguments of the form NAME=ADDRESS. */
+export function namedMachines(args: readonly string[]): Machine[] {
+  return entriesOf(args).map((entry) => machineOf(entry, false));
 }
 
 /** Parses the values of --remove, each of which may have several names, with or without their addresses. */

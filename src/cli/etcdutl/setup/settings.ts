@@ -155,7 +155,7 @@ function template(machine: Machine): string {
   const joining = isStandby
     ? `${STANDBY_COMMENT}\nETCD_INITIAL_CLUSTER_STATE=existing`
     : `${VOTER_COMMENT}\nETCD_AUTO_JOIN=true`;
-  return `# The settings of etcd.service. Edit the administrator's copy, ${name}/etcd.env, and run apply.sh.
+  return `# The settings of etcd.service. Edit the administrator's copy, ${name}/etcd.env, and run etcdutl apply.
 ETCD_NAME=${name}
 ETCD_DATA_DIR=/var/lib/etcd/default
 

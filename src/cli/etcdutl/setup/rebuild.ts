@@ -1,0 +1,169 @@
+// `etcdutl rebuild-setup`, which writes a lost setup directory again from the files on the machines. It changes no
+// machine. The keys of the CAs were only in that directory, so it also begins a rotation to new CAs.
+
+import { X509Certificate } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { CA_FILES, type Files, type MachineState, SETTINGS_FILE, withoutStaging } from "#apply";
+import { badArgs, ExitCode, ExitError, splitAddresses } from "#base";
+import { AUTHORITY_DAYS, CERTIFICATE_DAYS, CertificateDirectory, holderOf, hostsOf, writeFiles } from "#ca";
+import { allOrNothing } from "#storage";
+import { shellWord } from "#text";
+import type { CommandBody } from "../../command/command.js";
+import { flag } from "../../flags/index.js";
+import type { Login } from "../apply/login.js";
+import { SshMachine } from "../apply/ssh-machine.js";
+import type { Context } from "../context.js";
+import { DEFAULT_DIRECTORY } from "./apply-script.js";
+import { isOwnFile } from "./own-files.js";
+import { type Machine, namedMachines } from "./request.js";
+
+const TIMEOUT_MS = 60_000;
+const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+
+export interface Installed extends Pick<MachineState, "files" | "variables"> {
+  readonly name: string;
+}
+
+export const REBUILD_SETUP: CommandBody<Context> = {
+  args: "<name>=<address>...",
+  long: `Writes a lost directory of "etcdutl setup" again, from the settings and files that it reads from the machines over
+ssh. Name all machines, including a standby. It changes none of them.
+
+The keys of the CAs are lost too, so it creates new CAs, and begins a rotation to them.
+`,
+  example: "  etcdutl rebuild-setup m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3",
+  // biome-ignore format: a table, one flag a line
+  flags: [
+    flag("dir", DEFAULT_DIRECTORY, "directory to write to, which must not exist or be empty"),
+    flag("user", "", "user for ssh, who must be root or able to run sudo without a password (default: ssh's User, or root)"),
+    flag("accept-new-hosts", false, "trust and remember the host keys that ssh does not know yet"),
+  ],
+  run: rebuildSetup,
+};
+
+async function rebuildSetup({ args, flags, streams }: Context): Promise<undefined> {
+  const warn = (message: string): void => streams.err(`Warning: ${message}\n`);
+  const root = flags.text("dir");
+  if (root === "") throw badArgs("--dir is empty: give a directory, or omit the flag");
+  if (existsSync(root) && readdirSync(root).length > 0)
+    throw badArgs(`${root} is not empty: move it away, or use another --dir`);
+  const login = { user: flags.text("user") || undefined, acceptsNewHosts: flags.bool("accept-new-hosts") };
+  if (login.user?.startsWith("-")) throw badArgs(`--user expects a user's name, not ${login.user}`);
+  const machines = namedMachines(args);
+  if (machines.length === 0) throw badArgs("name the machines, such as m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3");
+  const members: Installed[] = [];
+  for (const machine of machines) members.push(await read(machine, login, streams.err));
+  await writeRebuilt(root, members, warn);
+  const dir = root === DEFAULT_DIRECTORY ? "" : ` --dir ${shellWord(root)}`;
+  streams.out(`Wrote ${shellWord(root)}, with new CAs. Give every client admin/ca.pem, which has the old and the new CA,
+before you apply this directory. To complete it, run:
+  etcdutl setup${dir}
+`);
+}
+
+async function read(
+  { name, hosts: [host] }: Machine,
+  login: Login,
+  print: (text: string) => void,
+): Promise<Installed> {
+  const unused = { files: undefined, packageFile: undefined, author: "" };
+  const machine = new SshMachine({
+    name,
+    host,
+    login,
+    ...unused,
+    timeoutMs: TIMEOUT_MS,
+    print,
+    printError: print,
+  });
+  try {
+    await machine.connect();
+    const state = await machine.inspect();
+    if (state.state === "known") return { name, files: state.files, variables: state.variables };
+    const advice = state.isSilent ? ". If the machine is gone for good, omit it" : "";
+    throw failure(`${name} (${host}): ${state.reason}${advice}`);
+  } finally {
+    await machine.close();
+  }
+}
+
+/**
+ * Writes all that `etcdutl setup` needs to continue, or nothing.
+ * @throws ExitError unless the machines are the named members of one cluster that `setup` has installed
+ */
+export async function writeRebuilt(
+  root: string,
+  members: readonly Installed[],
+  warn: (message: string) => void,
+): Promise<void> {
+  requireOneCluster(members);
+  const listed = members.flatMap(({ variables }) => splitAddresses(variables["ETCD_INITIAL_CLUSTER"] ?? ""));
+  for (const name of new Set(listed.map((entry) => entry.split("=")[0])))
+    if (!members.some((one) => one.name === name))
+      warn(
+        `${name} is not in the command, so this directory removes it from the cluster. If its machine exists, delete ${root}, and name it too`,
+      );
+
+  const created = existsSync(root) ? ["admin", ...members.map(({ name }) => name)] : [""];
+  await allOrNothing(
+    created.map((name) => join(root, name)),
+    async () => {
+      const files = [...filesOf(members)].map(([file, text]) => ({
+        path: join(root, file),
+        text,
+        isSecret: !/^admin\/[^/]+\.pem$/.test(file),
+      }));
+      for (const { path } of files) mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+      await writeFiles(files);
+      const certificates = new CertificateDirectory(join(root, "admin"), warn);
+      await certificates.startRotation(AUTHORITY_DAYS, false);
+      // The new certificates keep the further names, such as that of a load balancer.
+      for (const { name, files } of members) {
+        const { hosts } = holderOf(new X509Certificate(files.get(`${name}.pem`) ?? ""));
+        const holder = { commonName: name, hosts: hostsOf(hosts), isClient: false };
+        await certificates.issue(name, holder, CERTIFICATE_DAYS, false);
+      }
+    },
+  );
+}
+
+function requireOneCluster(members: readonly Installed[]): void {
+  const tokenOf = ({ variables }: Installed): string => variables["ETCD_INITIAL_CLUSTER_TOKEN"];
+  for (const member of members) {
+    const { name, files, variables } = member;
+    const owner = variables["ETCD_NAME"];
+    if (owner !== undefined && owner !== name)
+      throw failure(`the machine that is named ${name} has the settings of ${owner}: correct the command`);
+    const missing = [SETTINGS_FILE, ...CA_FILES, `${name}.pem`].find((file) => !files.has(file));
+    if (missing !== undefined)
+      throw failure(
+        `the machine of ${name} has no ${missing} from etcdutl setup: correct its address, or omit it`,
+      );
+    if (tokenOf(member) !== tokenOf(members[0]))
+      throw failure(`${members[0].name} and ${name} belong to different clusters: correct the command`);
+  }
+}
+
+/** A file of the operator's belongs to "admin" if all members have the same one. */
+function filesOf(members: readonly Installed[]): Files {
+  const result = new Map<string, string>();
+  for (const { name, files } of members) {
+    result.set(`${name}/${SETTINGS_FILE}`, withoutStaging(files.get(SETTINGS_FILE) ?? ""));
+    for (const [file, text] of files) {
+      const isShared = members.every((one) => one.files.get(file) === text);
+      if (isOwnFile(file)) result.set(`${isShared ? "admin" : name}/${file}`, text);
+    }
+  }
+  for (const file of CA_FILES) {
+    // In the middle of a rotation, the machines trust different CAs.
+    const all = new Set(members.flatMap(({ files }) => files.get(file)?.match(CERTIFICATE) ?? []));
+    const text = `${[...all].join("\n")}\n`;
+    result.set(`admin/${file}`, text).set(`admin/${file.replace("ca", "authority")}`, text);
+  }
+  return result;
+}
+
+function failure(message: string): ExitError {
+  return new ExitError(ExitCode.Error, message);
+}
