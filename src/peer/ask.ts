@@ -87,9 +87,13 @@ export class Ask {
    * Fetches a member's --auto-join report. It is polled, so failures are returned instead of logged.
    * @param ownUrls where that member can fetch this one's report in turn
    */
-  async autoJoinReport(urls: readonly string[], ownUrls?: readonly string[]): Promise<ReportResponse> {
+  async autoJoinReport(
+    urls: readonly string[],
+    ownUrls?: readonly string[],
+    silenceMs = PEER_STATUS_MS_MAX,
+  ): Promise<ReportResponse> {
     const headers = ownUrls === undefined ? {} : { "X-PeerURLs": ownUrls.join(",") };
-    const request = { method: "GET", path: AUTO_JOIN_PATH, headers, silenceMs: PEER_STATUS_MS_MAX } as const;
+    const request = { method: "GET", path: AUTO_JOIN_PATH, headers, silenceMs } as const;
     const failures: PeerResponse[] = [];
     for (const url of this.workingFirst(urls)) {
       const response = await this.client.exchange(url, request, EMPTY_BYTES);

@@ -32,7 +32,7 @@ export { BoundPort, type ListenAddress, listenOn } from "./net/bound-port.js";
 export { type ConnectOptions, dial } from "./net/dial.js";
 export { BoundedHttpServer } from "./net/http-server.js";
 export { RpcListener } from "./net/listener.js";
-export { type Liveness, livenessOfAll, observeLiveness } from "./net/liveness.js";
+export { type Liveness, livenessOfAll, observeLiveness, wasClosed } from "./net/liveness.js";
 export { TLS_EXPECTED } from "./net/rejection.js";
 export { withTcpKeepalive } from "./net/tcp-keepalive.js";
 export { type DialOptions, dialTls } from "./tls/dial-tls.js";

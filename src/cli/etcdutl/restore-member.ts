@@ -66,7 +66,7 @@ export async function restoreMember(
     plan = planRestore(lists);
     let running = await runningIn(plan, settings, clusterId);
     // So can one that shares neither a member nor a CA with the backup, such as production's snapshot on staging.
-    if (isCopy([self, ...(inFlag ?? inFile)], inBackup) && hasOtherCA(running, inBackup)) {
+    if (isCopy([self, ...(inFlag ?? inFile)], inBackup) && hasOtherCA(running, inBackup, settings)) {
       plan = planRestore({ ...lists, inBackup: [] });
       running = await runningIn(plan, settings, clusterId);
     }
@@ -123,7 +123,8 @@ function stepsOf(
           "Start all members: systemctl start etcd",
         ];
   const keepStopped =
-    `The restored cluster does not include ${listText(leftOut)}. Keep etcd stopped there, or it can serve as a second cluster.\n` +
+    `The restored cluster does not include ${listText(leftOut)}. If this is a separate copy, leave them alone.\n` +
+    "   If it replaces their cluster, keep etcd stopped there, or it can serve as a second cluster.\n" +
     "   To use such a machine again, move its data directory away, and add it as a new member.";
   return [
     ...(voters.length === 0 ? [start] : steps),
@@ -184,10 +185,17 @@ function runningIn(
   );
 }
 
-/** Returns true if a member of the backup runs with a certificate whose CA this member does not trust. */
-function hasOtherCA(running: readonly RunningMember[], inBackup: RestoreLists["inBackup"]): boolean {
-  const untrusted = running.filter(({ failure = "" }) => tlsFailureOf({ failure }) === "untrusted");
-  return !isCopy(untrusted, inBackup);
+/** Returns true if a member of the backup runs with another CA. A self-signed member has no CA in common with any. */
+function hasOtherCA(
+  running: readonly RunningMember[],
+  inBackup: RestoreLists["inBackup"],
+  { config }: MemberSettings,
+): boolean {
+  const isSelfSigned = config.peerTls.autoTls && config.peerTls.certFile === "";
+  const strangers = running.filter(
+    ({ failure }) => failure !== undefined && (isSelfSigned || tlsFailureOf({ failure }) === "untrusted"),
+  );
+  return !isCopy(strangers, inBackup);
 }
 
 function checkStopped(running: readonly RunningMember[], ignoresUnidentified: boolean): void {

@@ -65,6 +65,7 @@ export async function etcdutl(...args: string[]): Promise<string> {
 /** The ways in which a process can respond at a member's address without saying what it is. */
 export const REJECTIONS: Readonly<Record<string, (socket: Socket) => void>> = {
   "HTTP 401": (socket) => socket.resume().end("HTTP/1.1 401 Unauthorized\r\nConnection: close\r\n\r\n"),
+  "a stalled member": (socket) => socket.resume(),
   "another protocol": (socket) => socket.resume().end("SSH-2.0\r\n"),
 };
 
@@ -72,7 +73,7 @@ export const REJECTIONS: Readonly<Record<string, (socket: Socket) => void>> = {
 export const PROXIES: Readonly<Record<string, (socket: Socket) => void>> = {
   "a closed connection": (socket) => socket.destroy(),
   "a reset": (socket) => socket.resetAndDestroy(),
-  silence: (socket) => socket.resume(),
+  "a closed connection after its retries": (socket) => void socket.setTimeout(1500, () => socket.destroy()),
 };
 
 /** Runs `work` while `onConnection` serves the peer URL of member `i`. */

@@ -39,15 +39,16 @@ function closeAfterCertificate(maxVersion: SecureVersion): (socket: Socket) => v
   };
 }
 
-// A TCP proxy in front of a dead member sends nothing. A member that rejects our certificate does.
+// A TCP proxy in front of a dead member closes without a byte. A member that rejects our certificate sends
+// something, and one that is stalled keeps the connection open.
 // biome-ignore format: a table, one case a line
 test.each<[string, "http" | "https", Liveness, (socket: Socket, expire: () => void) => void]>([
   ["closes the connection", "http", "unknown", (socket) => socket.destroy()],
   ["closes the connection", "https", "unknown", (socket) => socket.resume().end()],
   ["resets the connection", "http", "unknown", (socket) => socket.resetAndDestroy()],
   ["resets the connection", "https", "unknown", (socket) => socket.resetAndDestroy()],
-  ["stays silent", "http", "unknown", (socket, expire) => socket.on("data", expire)],
-  ["stays silent", "https", "unknown", (socket, expire) => socket.on("data", expire)],
+  ["stays silent", "http", "running", (socket, expire) => socket.on("data", expire)],
+  ["stays silent", "https", "running", (socket, expire) => socket.on("data", expire)],
   ["speaks another protocol", "http", "running", (socket) => socket.resume().end("SSH-2.0\r\n")],
   ["speaks another protocol", "https", "running", (socket) => socket.resume().end("SSH-2.0\r\n")],
   ["sends a TLS alert", "https", "running", (socket) => socket.resume().end(ALERT_EXPIRED)],

@@ -4,14 +4,13 @@
 
 import type { ClientRequest } from "node:http";
 import { errorCode } from "#base";
-import { explainTlsError } from "../tls/tls-errors.js";
 
 /**
- *   running   A process has sent something, such as an HTTP status, a TLS alert or a certificate.
+ *   running   A process has sent something, such as an HTTP status, a TLS alert or a certificate. Or it has
+ *             accepted the connection and keeps it open, as a member does that is stalled or loads its data.
  *   absent    The machine has refused the connection, or the host name or the socket does not exist.
- *   unknown   Not a byte came back. The machine may be switched off, or running behind a network partition. An
- *             accepted connection changes nothing, because a TCP proxy in front of a dead member accepts it too,
- *             and then closes it, resets it, or stays silent while it tries to reach the member.
+ *   unknown   Nothing came back, as from a machine that is switched off or partitioned. Or the connection was
+ *             closed without a byte, as by a TCP proxy in front of a dead member.
  */
 export type Liveness = "running" | "absent" | "unknown";
 
@@ -19,28 +18,28 @@ const ABSENT = ["ECONNREFUSED", "ENOTFOUND", "ENOENT"];
 
 /** Observes a request that has just been created, and returns the function that judges its failure. */
 export function observeLiveness(request: ClientRequest): (failure: unknown) => Liveness {
-  let isConnected = false;
+  let isAccepted = false;
   let hasResponded = false;
   const onResponded = (): void => {
     hasResponded = true;
   };
   request.once("response", onResponded);
   request.once("socket", (socket) => {
-    isConnected = !socket.connecting;
-    if (isConnected) return;
+    // A connection that was kept alive proves nothing by itself, because its machine may have lost power since.
+    if (!socket.connecting) return;
     socket.once("connect", () => {
-      isConnected = true;
+      isAccepted = true;
     });
     // TLS derives its first key from the server's hello, so `keylog` also covers a handshake that is cut short.
     socket.once("keylog", onResponded).once("secureConnect", onResponded);
   });
   return (failure) =>
-    hasResponded || (isConnected && isAboutBytes(failure)) ? "running" : livenessAfter(failure);
+    hasResponded || (isAccepted && !wasClosed(failure)) ? "running" : livenessAfter(failure);
 }
 
-/** Returns true if TLS or the HTTP parser has rejected what the other side has sent. */
-function isAboutBytes(failure: unknown): boolean {
-  return explainTlsError(failure) !== undefined || /^(HPE_|ERR_SSL_|EPROTO$)/.test(errorCode(failure) ?? "");
+/** Whether a request has failed because the other side has closed or reset the connection. */
+export function wasClosed(failure: unknown): boolean {
+  return ["ECONNRESET", "EPIPE"].includes(errorCode(failure) ?? "");
 }
 
 /** Combines the results for the addresses of one member, which is absent only if it is absent from all. */

@@ -203,7 +203,7 @@ test("an old copy of the first member does not serve while the others are silent
   await once(silent.listen(machines.ports[1], "127.0.0.1"), "listening");
   const copy = machines.start(0, THREE);
   try {
-    await expect.poll(copy.log).toContain(`no response from ${machines.url(1)}`);
+    await expect.poll(copy.log).toContain(`cannot be asked runs at ${machines.url(1)}`);
     machines.start(2, THREE);
     await expect(copy.started).rejects.toThrow();
     expect(machines.hasMovedAside(0)).toBe(false);

@@ -7,7 +7,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { badArgs, ExitCode, ExitError, errorText } from "#base";
 import { fetchPage } from "#client";
 import { metricsIn, samplesOf } from "#diagnosis";
-import type { Liveness } from "#rpc";
+import { type Liveness, wasClosed } from "#rpc";
 import type { Context, CtlCommand } from "../context.js";
 import { stepTimeoutMs } from "../doctor/facts.js";
 import { objectionTo, ROLLOUT_KINDS } from "../rollout.js";
@@ -82,13 +82,15 @@ async function checkStop(context: Context): Promise<undefined> {
   }
 }
 
-async function probe(url: string, timeoutMs: number): Promise<Probe> {
+export async function probe(url: string, timeoutMs: number): Promise<Probe> {
   const [page, readiness] = await Promise.allSettled(
     ["/metrics", READINESS].map((path) => fetchPage(url, path, undefined, timeoutMs)),
   );
   if (page.status === "rejected") {
     const { liveness }: { liveness?: Liveness } = page.reason;
-    const isUnidentified = liveness === "running" && !isWaitingToJoin(page.reason);
+    // The Job dials the pods themselves, so whatever closes the connection runs in one.
+    const isUnidentified =
+      (liveness === "running" || wasClosed(page.reason)) && !isWaitingToJoin(page.reason);
     return { failure: errorText(page.reason), members: 0, isLearner: false, isUnidentified };
   }
   const member = { metrics: metricsIn(page.value.text) };
