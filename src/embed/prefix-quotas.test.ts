@@ -104,8 +104,8 @@ test.each([260, 2000, 20_000, 90_000])(
 );
 
 test.each([
-  { quotaBackendBytes: 4.8e6, reachesMin: 1.9 },
-  { quotaBackendBytes: 6.4e6, reachesMin: 2.7 },
+  { quotaBackendBytes: 4.8e6, reachesMin: 1.7 },
+  { quotaBackendBytes: 7e6, reachesMin: 2.7 },
 ])(
   "the reserve of a 2 MB prefix takes what a space quota of $quotaBackendBytes has to spare",
   async ({ quotaBackendBytes, reachesMin }) => {
@@ -121,7 +121,8 @@ test.each([
       await expect(fill(), `round ${round}`).rejects.toThrow("prefix quota exceeded");
       expect(puts * 20e3).toBeGreaterThan(reachesMin * 2e6);
       await kv.put("/a/leader", kB(0.5));
-      await kv.put("/b/other", kB(100));
+      if (round === 1) for (let i = 0; i < 40; i++) await kv.put(`/b/${i}`, kB(20));
+      await kv.delete("/b/", { prefix: true });
       const { header } = await kv.delete("/a/objects/", { prefix: true });
       await kv.compact(header.revision, { physical: true });
       await expect.poll(async () => (await client.maintenance.status()).dbSizeInUse).toBeLessThan(1e6);

@@ -14,13 +14,13 @@ export interface Tier {
 
 const TIERS = {
   runaway: { use: 1, leavesFree: 0 },
-  ordinary: { use: 1.5, leavesFree: 1 / 4 },
+  ordinary: { use: 1.5, leavesFree: 1 / 2 },
   /**
    * The objects that fill the limit are each stored a second time, with the mark, and then get a tombstone. For the
    * smallest objects, the mark and the tombstone add up to three quarters of their cost.
    */
-  deletionMark: { use: 2.75, leavesFree: 1 / 4 },
-  renewal: { use: 3, leavesFree: 1 / 8 },
+  deletionMark: { use: 2.75, leavesFree: 1 / 2 },
+  renewal: { use: 3, leavesFree: 3 / 8 },
 } as const satisfies Record<string, Tier>;
 
 /** The value of a lock, or of an API server's registration. */
