@@ -93,9 +93,11 @@ export const STREAM_MESSAGES_PER_REPLY = 4;
 /**
  * How long a compaction waits for the client of a response that is sent in chunks. An urgent one waits one interval
  * for a client that has paused, and longer for one that reads, but well below etcdctl's default timeout of 5 s.
+ * If the rest of the response does not fit into memory, queuing it would cost the client its connection, so it gets longer.
  */
 export const RANGE_HOLDS_COMPACTION_MS = 500;
 export const RANGE_HOLDS_URGENT_COMPACTION_MS = 2500;
+export const RANGE_HOLDS_URGENT_COMPACTION_MS_MAX = 10_000;
 export const RANGE_HOLDS_COMPACTION_MS_MAX = 600_000;
 /** The size of such a chunk. Every long response that is being sent holds at most one. */
 export const RANGE_CHUNK_BYTES = 256 * 1024;

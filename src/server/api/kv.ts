@@ -117,6 +117,7 @@ export class KvService {
       responder,
       () => tasks.noSpace.hasAlarm || tasks.compact.isAwaited,
       environment.clock,
+      memory,
       wholeBytes,
       plan?.smallSortBytes,
     );

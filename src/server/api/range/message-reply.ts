@@ -11,6 +11,7 @@ import {
   RANGE_HOLDS_COMPACTION_MS,
   RANGE_HOLDS_COMPACTION_MS_MAX,
   RANGE_HOLDS_URGENT_COMPACTION_MS,
+  RANGE_HOLDS_URGENT_COMPACTION_MS_MAX,
   RANGE_SLICE_BYTES,
   RANGE_SLICE_KEYS,
   WHOLE_REPLY_BYTES,
@@ -181,15 +182,16 @@ export class ChunkedReply extends PacedReply {
 
   /** @param urgentMs for how long the response has delayed an urgent compaction */
   private holdCompaction(leftMs: number, urgentMs = 0): void {
-    const { clock, isCompactionUrgent, store } = this.ranges;
+    const { clock, isCompactionUrgent, memory, store } = this.ranges;
     const { bytesLeft } = this;
     this.holdTimer = clock.setTimer(RANGE_HOLDS_COMPACTION_MS, () => {
       const isInTheWay = store.compactedRevision > this.reader.pinnedRevision;
       const isUrgent = isInTheWay && isCompactionUrgent();
       const delayedMs = isUrgent ? urgentMs + RANGE_HOLDS_COMPACTION_MS : 0;
-      const isPaused = this.bytesLeft === bytesLeft;
+      const isSlow = this.bytesLeft === bytesLeft || delayedMs >= RANGE_HOLDS_URGENT_COMPACTION_MS;
       this.isHurried =
-        (isUrgent && (isPaused || delayedMs >= RANGE_HOLDS_URGENT_COMPACTION_MS)) ||
+        (isUrgent && isSlow && memory.claim(this.bytesLeft) === "granted") ||
+        delayedMs >= RANGE_HOLDS_URGENT_COMPACTION_MS_MAX ||
         (isInTheWay && leftMs <= RANGE_HOLDS_COMPACTION_MS);
       if (this.isHurried) this.onDrain();
       else this.holdCompaction(leftMs - RANGE_HOLDS_COMPACTION_MS, delayedMs);

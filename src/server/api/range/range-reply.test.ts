@@ -5,6 +5,7 @@ import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { concatBytes, copyBytes, NODE_CLOCK, runSteps, utf8, utf8Text } from "#base";
 import { type MemoryPlan, planMemory } from "#config";
+import { MemoryGauge } from "#fairness";
 import { messageBytes, Operation, PutRequest, type RevisionLog, rpcpb } from "#proto";
 import type { CallObserver } from "#rpc";
 import { BboltBackend, MemoryDisk } from "#storage";
@@ -25,6 +26,7 @@ vi.mock("../../limits.js", async (original) => ({
   ...(await original<typeof import("../../limits.js")>()),
   RANGE_HOLDS_COMPACTION_MS: 999_999,
   RANGE_HOLDS_URGENT_COMPACTION_MS: 3 * 999_999,
+  RANGE_HOLDS_URGENT_COMPACTION_MS_MAX: 4 * 999_999,
   RANGE_HOLDS_COMPACTION_MS_MAX: 5 * 999_999,
   SORT_AWAITS_CLIENT_MS: 888_888,
   RANGE_SLICE_KEYS: 7,
@@ -251,9 +253,11 @@ test.each([
   { compaction: "physical", client: "reads slowly", intervals: 3 },
   { compaction: "NOSPACE", client: "has paused", intervals: 2 },
   { compaction: "NOSPACE", client: "reads slowly", intervals: 3 },
+  { compaction: "physical", client: "reads slowly", intervals: 4, claim: "unmeasured" as const },
   { compaction: "routine", client: "has paused", intervals: 5 },
-])("a $compaction compaction waits $intervals intervals for a client that $client", async ({ compaction, client, intervals }) => {
+])("a $compaction compaction waits $intervals intervals for a client that $client", async ({ compaction, client, intervals, claim }) => {
   await fill(60, 3000);
+  using _memory = vi.spyOn(MemoryGauge.prototype, "claim").mockReturnValue(claim ?? "granted");
   using setTimer = vi.spyOn(NODE_CLOCK, "setTimer");
   using _alarm = vi.spyOn(NoSpace.prototype, "hasAlarm", "get").mockReturnValue(compaction === "NOSPACE");
   const call = ask(new SlowCall());

@@ -3,7 +3,7 @@
 // wait and hold only their request. Responses that are being sent take turns with one shared slice,
 // however many clients read slowly.
 
-import { type Clock, Pool, type Steps, WireWriter } from "#base";
+import { type Clock, type FreeMemory, Pool, type Steps, WireWriter } from "#base";
 import { Lane, SlotGate } from "#fairness";
 import type { Store } from "#mvcc";
 import { RANGE_SLICE_KEYS, RANGES_AT_ONCE, REPLY_BUFFERS_MAX, WHOLE_REPLY_BYTES } from "../../limits.js";
@@ -34,6 +34,7 @@ export class Ranges {
     readonly responder: Pick<Responder, "authorizer" | "begin">,
     readonly isCompactionUrgent: () => boolean,
     readonly clock: Clock,
+    readonly memory: FreeMemory,
     readonly wholeBytes: number,
     readonly smallSortBytes = Number.POSITIVE_INFINITY,
   ) {
