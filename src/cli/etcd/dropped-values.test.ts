@@ -40,6 +40,14 @@ test.each([
   expect(outcomeOf(a, b, "")).toEqual({ values: isCleared ? [] : [a, b], warnings: dropping });
 });
 
+test.each([
+  [[KEYS[0], ""], true],
+  [[KEYS[0], "", KEYS[1]], false],
+])("the recipients %j warn that backups are not encrypted: %s", (values, isPlain) => {
+  const [warning] = warningsOf(values.map((value) => `--backup-recipients=${value}`).join(" "));
+  expect(/not encrypted/i.test(warning)).toBe(isPlain);
+});
+
 test("repeated feature gates add up, and the last value of a gate counts, as in etcd", () => {
   const line = "--feature-gates=LeaseCheckpoint=true,AllAlpha=true --feature-gates=AllAlpha=false";
   expect(parse(line)).toMatchObject({ config: { featureGates: { LeaseCheckpoint: true, AllAlpha: false } } });

@@ -10,6 +10,7 @@ export function repetitionWarnings(given: FlagValues): string[] {
   const replaced = ETCD_FLAGS.filter(({ name }) => given.replaced.has(name));
   const warnings = replaced.flatMap(({ name, type, isAdditive, isNew }) => {
     const fault = `--${name} is given more than once, and its earlier values are ignored`;
+    if (name === "backup-recipients" && given.list(name).length === 0) return CLEARED_RECIPIENTS;
     // Such a flag is replaced only by an empty value, or if its values are not valid together.
     if (isAdditive) return fault;
     if (type === "list") return `${fault}. To use all of them, give it once, with commas between the values`;
@@ -18,10 +19,15 @@ export function repetitionWarnings(given: FlagValues): string[] {
   return given.joined.has("backup-recipients") ? [...warnings, JOINED_RECIPIENTS] : warnings;
 }
 
+/** The empty value may come from a variable that is unset by mistake. */
+const CLEARED_RECIPIENTS =
+  "backups are NOT encrypted, because --backup-recipients is given more than once, and its last value is empty, which clears the earlier keys. " +
+  "To encrypt them, remove the empty flag";
+
 /** The operator may have meant to replace a key that is retired or has leaked. */
 const JOINED_RECIPIENTS =
   "--backup-recipients is given more than once, so the keys of all these flags can decrypt new backups. To replace the earlier keys, " +
-  "remove them, or put an empty --backup-recipients= after them. To keep all of them, give the flag once, with commas between the keys";
+  "remove them, or put an empty --backup-recipients= between them and the new keys. To keep all of them, give the flag once, with commas between the keys";
 
 /** A configuration file overrules all flags and variables, as in etcd. Those that etcd lacks are reported. */
 export function overruledByFile(given: FlagValues, env: Environment): string[] {

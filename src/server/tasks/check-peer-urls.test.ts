@@ -36,6 +36,7 @@ function start(changes: Partial<typeof RESTORED>) {
 // biome-ignore format: a table, one case a line
 test.each<[string, Partial<typeof RESTORED>, "at once" | "after a wait" | "never"]>([
   ["was restored with the default URL", {}, "at once"],
+  ["was restored with the default URL, and listens there too", { listen: DEFAULT_LISTEN_PEER_URL }, "at once"],
   ["has moved without an update", { listed: OLD, size: 3 }, "after a wait"],
   ["is listed as it advertises", { listed: NEW }, "never"],
   ["has moved, kept its flag, and listens at the listed URL", { listed: NEW, advertised: OLD, listen: NEW }, "never"],

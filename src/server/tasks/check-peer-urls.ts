@@ -49,7 +49,10 @@ export class CheckPeerUrls implements BackgroundTask {
     this.first ??= { listed, atMs: nowMs };
     // A change while the member runs is the correction, or the first step of a move.
     const isUpdated = listed !== this.first.listed;
-    const isWorking = links.isDialed() || own.peerUrls.every((url) => listenPeerUrls.includes(url));
+    // The default URL is on the loopback interface, where no other machine reaches this member.
+    const isServed = (url: string): boolean =>
+      url !== DEFAULT_LISTEN_PEER_URL && listenPeerUrls.includes(url);
+    const isWorking = links.isDialed() || own.peerUrls.every(isServed);
     this.isOver = listed === advertised || isUpdated || isWorking;
     if (this.isOver) this.wrong = undefined;
     else if (members.list().length === 1 || nowMs - this.first.atMs >= DIAL_WAIT_MS)
