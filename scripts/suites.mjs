@@ -160,11 +160,18 @@ export const SUITES = {
   },
   memory: {
     shows:
-      "A member in a cgroup of 256 MiB survives floods of large puts, large lists, slow watchers and connections.",
+      "A member in a cgroup of 256 MiB survives floods of large puts, large lists, slow or leaked watchers and connections.",
     needs: "root, a memory cgroup",
     takes: "2 minutes; 1 minute with --short",
     command: "node test/reliability/memory/run.mjs",
     short: "--seconds 6",
+  },
+  "cgroup-v2": {
+    shows:
+      "On a real kernel with cgroup v2, a member detects its memory limit, and survives the floods of `memory`.",
+    needs: "Debian on x86-64, scripts/test-packages",
+    takes: "20 minutes",
+    command: "node test/reliability/cgroup-v2/run.mjs",
   },
   honest: {
     shows:
@@ -180,7 +187,7 @@ export const SUITES = {
     needs: "Go, root, a memory cgroup",
     takes: "30 minutes or more; 1 minute with --short",
     command: "node test/reliability/capacity/run.mjs",
-    short: "--limits 256 --loads watchedDelete,jsonList,putBurst",
+    short: "--limits 256 --loads watchedDelete,jsonList,putBurst,longKeys",
   },
   tenants: {
     shows:

@@ -184,6 +184,7 @@ export const STEPS = [
   // On a starved machine, doctor rightly reports stalled members that the test has not planted.
   whole("diagnosis", ALONE, ifChanged(4, DIAGNOSIS)),
 
+  whole("cgroup-v2", ALONE, { when: "release" }),
   check("all-applications", ALONE, `${against("3.7")}; TARGETS=process ${commandOf("applications", [])}`, {
     when: "release",
     needs: ["etcd-3.7"],

@@ -36,7 +36,7 @@ export class Floods {
   clients = [];
   sockets = [];
 
-  /** @param {() => boolean} isOver @param {number} scale below 1 for a slow machine: fewer clients, and longer pauses */
+  /** @param {() => boolean} isOver @param {number} scale below 1 for a slow machine: fewer calls at a time, and longer timeouts */
   constructor(port, isOver, scale = 1) {
     this.scale = scale;
     this.port = port;
@@ -47,7 +47,7 @@ export class Floods {
   largePuts() {
     return times(40, (i) => {
       const client = this.client();
-      return times(8, () => this.repeat(() => client.kv.put(`large/${i}`, LARGE)));
+      return times(Math.max(3, 8 * this.scale), () => this.repeat(() => client.kv.put(`large/${i}`, LARGE)));
     });
   }
 
@@ -69,7 +69,7 @@ export class Floods {
       else if ([429, 503].includes(response.status)) this.failedAttempts++;
       else this.unexpected.add(text);
     };
-    while (!this.isOver()) await times(150, put);
+    while (!this.isOver()) await times(Math.max(40, 150 * this.scale), put);
   }
 
   /** 60 connections with 4 lists of 7.5 MB in flight each. Nine in ten of them read slowly. */
@@ -122,7 +122,9 @@ export class Floods {
       const client = this.client();
       return times(calls, async () => {
         const { id: lease } = await client.lease.grant(600);
-        await this.repeat(() => client.call(method, { ...request, lease }, { timeoutMs: WAIT_MS }));
+        await this.repeat(() =>
+          client.call(method, { ...request, lease }, { timeoutMs: WAIT_MS / this.scale }),
+        );
       });
     });
   }
@@ -213,7 +215,7 @@ export class Floods {
   client({ isSlow = false } = {}) {
     const client = new Client({
       endpoints: [`127.0.0.1:${this.port}`],
-      callTimeoutMs: CALL_MS,
+      callTimeoutMs: CALL_MS / this.scale,
       backoffWaitMs: BACKOFF_MS,
       onAttemptFailed: () => this.isOver() || this.failedAttempts++,
       connector: isSlow ? rpcConnector(() => this.slowSocket()) : undefined,
