@@ -53,7 +53,7 @@ function unknownErrorTexts(sourceFiles) {
 }
 
 function unknownSuites(file) {
-  return captures(read(file), /npm run suite ([a-z][a-z-]*)/g)
+  return captures(read(file), /npm run suite ([a-z][a-z\d-]*)/g)
     .filter((name) => !Object.hasOwn(SUITES, name))
     .map((name) => `${file}: scripts/suites.mjs has no suite ${name}`);
 }
