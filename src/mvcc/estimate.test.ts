@@ -14,6 +14,7 @@ import {
   writeLimits,
 } from "./limits.js";
 import { Store } from "./store.js";
+import { applyDeleteRange, applyTxn } from "./testing/at-once.js";
 import { TestBackend } from "./testing/memory-backend.js";
 import { parseDelete } from "./testing/requests.js";
 import { TestLeases } from "./testing/session.js";
@@ -75,7 +76,7 @@ test("without a memory limit, a write gets its response even if that was underes
   const put = Object.assign(putOf("k"), { value: new Uint8Array(2000) });
   const request = Object.assign(new TxnRequest(), { success: [put, GET] });
   const out = new WireWriter(16);
-  expect([store.estimate(request).rejection, store.applyTxn(request, out).error]).toEqual([
+  expect([store.estimate(request).rejection, applyTxn(store, request, out).error]).toEqual([
     undefined,
     undefined,
   ]);
@@ -177,7 +178,7 @@ test.each(["alone", "in a transaction"])(
 test("a delete is charged for the leaves of its range, even if their keys are deleted already", () => {
   const request = Object.assign(new DeleteRangeRequest(), { key: LIST.key, rangeEnd: LIST.rangeEnd });
   const store = sparseStore(20_000);
-  store.applyDeleteRange(request, undefined);
+  applyDeleteRange(store, request, undefined);
   expect(store.estimate(request).rejection).toBeUndefined();
   expect(store.estimate(request).cost).toBeGreaterThan(20);
   expect(store.estimate(request).cost).toBeLessThan(2000);
@@ -235,7 +236,7 @@ test("after a count, a request is rejected exactly if its response exceeds the l
       expect(guess.isGuess).toBe(true);
       const { isGuess, rejection } = store.estimate(txn, runSteps(store.countResponse(txn)));
       const out = new WireWriter(16);
-      store.applyTxn(txn, out);
+      applyTxn(store, txn, out);
       expect(isGuess).toBe(false);
       // The count leaves out the few bytes of headers around the records.
       if (rejection === undefined) expect(out.length).toBeLessThan(responseBytes + 32);

@@ -7,6 +7,7 @@ import { DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from "#proto
 import { GrowingClaim, UNLIMITED_MEMORY } from "./free-memory.js";
 import { writeLimits } from "./limits.js";
 import { Store } from "./store.js";
+import { applyDeleteRange, applyTxn } from "./testing/at-once.js";
 import { TestMemory } from "./testing/memory.js";
 import { TestBackend } from "./testing/memory-backend.js";
 import { TestLeases } from "./testing/session.js";
@@ -89,7 +90,7 @@ function watchedDelete(memory: TestMemory, prevKv: boolean): { hub: WatchHub; st
   const flags = { noPut: false, noDelete: false, prevKv, progressNotify: false, fragment: false };
   stream.create({ ...RANGE, ...flags, startRevision: 0, watchId: 0n });
   pullResponse(stream);
-  store.applyDeleteRange(DELETE, undefined);
+  applyDeleteRange(store, DELETE, undefined);
   expect(store.keyCount).toBe(0);
   return { hub, stream };
 }
@@ -154,7 +155,7 @@ test("the largest put and its previous value are sent even if no memory is free"
   pullResponse(stream);
   const put = Object.assign(new PutRequest(), { key: RANGE.key, value: new Uint8Array(1e6), prevKv: true });
   for (let i = 0; i < 5; i++) {
-    expect(store.applyTxn(txnOf(put, GETS.success[0]), new WireWriter(16)).error).toBeUndefined();
+    expect(applyTxn(store, txnOf(put, GETS.success[0]), new WireWriter(16)).error).toBeUndefined();
     hub.flush();
     expect(stream.next(new WireWriter(16))).toBe(true);
     expect(hub.eventsTotal).toBe(i + 1);

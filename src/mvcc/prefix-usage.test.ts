@@ -6,6 +6,7 @@ import { PutRequest } from "#proto";
 import { CompactionProgress } from "./compaction.js";
 import { PREFIXES_MAX } from "./limits.js";
 import { Store } from "./store.js";
+import { applyDeleteKeys } from "./testing/at-once.js";
 import { TestBackend } from "./testing/memory-backend.js";
 import { TestLeases } from "./testing/session.js";
 
@@ -21,7 +22,7 @@ function put(store: Store, key: string): void {
 }
 
 function erase(store: Store, keys: string[]): void {
-  store.applyDeleteKeys(keys.map(latin1Bytes));
+  applyDeleteKeys(store, keys.map(latin1Bytes));
   store.compact(store.currentRevision);
   while (store.compactionStep(1000) !== CompactionProgress.Idle);
 }
@@ -99,7 +100,7 @@ test("a put is charged its record and 256 bytes, and a tombstone nothing, also a
   const backend = new TestBackend();
   const store = open(["*/"], backend);
   put(store, "a/1");
-  store.applyDeleteKeys([latin1Bytes("a/1")]);
+  applyDeleteKeys(store, [latin1Bytes("a/1")]);
   expect([useOf(store), useOf(open(["*/"], backend))]).toEqual([{ "a/": 11 + 256 }, { "a/": 11 + 256 }]);
 });
 

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { utf8, utf8Text, WireWriter } from "#base";
+import { applyDeleteKeys, applyDeleteRange, applyTxn } from "./testing/at-once.js";
 import { parseDelete, parsePut, parseRange } from "./testing/requests.js";
 import { applyAll, storeAfter, TEN_PUTS, txnOf } from "./testing/stores.js";
 
@@ -40,12 +41,12 @@ test("each request is counted once, and so is each operation of a transaction", 
   const { store } = storeAfter([]);
   const [range, out] = [parseRange(["a", "z"]), new WireWriter()];
   store.applyPut(parsePut(["a", "123"]), undefined);
-  store.applyTxn(txnOf("put bb 12345; put c; get a; del x"), out);
+  applyTxn(store, txnOf("put bb 12345; put c; get a; del x"), out);
   store.range(range, out);
   store.openRange(range, out).close();
   store.openSlowRange(range, out);
   store.openRangeStream(range, 100, out);
-  store.applyDeleteKeys(["a", "c", "missing"].map(utf8));
+  applyDeleteKeys(store, ["a", "c", "missing"].map(utf8));
   expect({ ...store.counters }).toEqual({
     puts: 3,
     putBytes: 12,
@@ -60,7 +61,7 @@ test("the trace of a transaction has its changes, its branches and the keys of e
   const { store } = storeAfter(TEN_PUTS);
   const request = txnOf("del k0 k3; put x");
   request.success.push(txnOf("if x version > 0; else del k5"));
-  expect(store.applyTxn(request, undefined).succeeded).toBe(true);
+  expect(applyTxn(store, request, undefined).succeeded).toBe(true);
   expect(store.lastWrite).toEqual({ changes: 5, path: [true, false], deleted: [3, 1] });
   expect({ ...store.applyPut(parsePut(["y"]), undefined) }).toEqual({
     error: undefined,
@@ -90,7 +91,7 @@ describe("between the steps of a write", () => {
 
   test("another write, a compaction and saving the index stop the member", () => {
     const { store } = writing();
-    expect(() => store.applyDeleteRange(parseDelete(["b"]), undefined)).toThrow(
+    expect(() => applyDeleteRange(store, parseDelete(["b"]), undefined)).toThrow(
       "a write begins in the middle of another",
     );
     expect(() => store.compact(2)).toThrow("a compaction is applied in the middle of a write");

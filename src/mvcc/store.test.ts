@@ -21,6 +21,7 @@ import type { RangeOp } from "../sim/history.js";
 import { decodeResult } from "../sim/results.js";
 import { CompactionProgress } from "./compaction.js";
 import { type ApplyResult, Store } from "./store.js";
+import { applyDeleteRange, applyTxn } from "./testing/at-once.js";
 import { TestBackend } from "./testing/memory-backend.js";
 import { RandomRequests } from "./testing/random-requests.js";
 import { parseTxn } from "./testing/requests.js";
@@ -80,7 +81,7 @@ class Member {
   private observe(): string {
     const { store } = this;
     const out = new WireWriter();
-    store.applyTxn(PROBE, out);
+    applyTxn(store, PROBE, out);
     const hash = store.hashKv(0);
     hash.step(Number.POSITIVE_INFINITY);
     store.readEventsFrom(store.currentRevision + 1, () => expect.unreachable("a record is in the future"));
@@ -176,7 +177,7 @@ class Differential {
     if (checkDelete(hot) !== undefined) return;
     const out = new WireWriter();
     const { error, deleted } = this.member.write(this.member.store.deleteRange(hot, out));
-    expect(this.silent.store.applyDeleteRange(hot, undefined).deleted).toBe(deleted);
+    expect(applyDeleteRange(this.silent.store, hot, undefined).deleted).toBe(deleted);
     this.compare(hot, error, out);
   }
 
@@ -186,7 +187,7 @@ class Differential {
     if (hot === undefined || checkTxn(hot, 128) !== undefined) return;
     const out = new WireWriter();
     const { error, succeeded } = this.member.write(this.member.store.txn(hot, out));
-    const silent = this.silent.store.applyTxn(hot, undefined);
+    const silent = applyTxn(this.silent.store, hot, undefined);
     expect(silent.error).toBe(error);
     expect(silent.succeeded).toBe(succeeded);
     this.compare(hot, error, out);

@@ -39,7 +39,7 @@ import { ResponseRoom } from "./response-room.js";
 import { type BuiltIndex, buildIndex, loadIndex, restoreState, saveIndex } from "./restore.js";
 import { type StoreCounters, StoreState } from "./state.js";
 import { StepBudget } from "./step-budget.js";
-import { isTxnReadOnly, TxnRunner } from "./txn.js";
+import { TxnRunner } from "./txn.js";
 import type { History, RecordVisitor } from "./watch/history.js";
 import { WriteTxn } from "./write-txn.js";
 
@@ -270,21 +270,6 @@ export class Store implements History {
     this.write.put(req, found, out);
     this.write.end();
     return this.ended();
-  }
-
-  /** Applies a DeleteRange at once. `out` is as for `applyPut`. */
-  applyDeleteRange(req: DeleteRangeRequest, out: WireWriter | undefined): ApplyResult {
-    return runSteps(this.deleteRange(req, out));
-  }
-
-  /** Applies a Txn at once, or executes a read-only one. `out` is as for `applyPut`. */
-  applyTxn(req: TxnRequest, out: WireWriter | undefined): ApplyResult {
-    return runSteps(isTxnReadOnly(req) ? this.readTxn(req, out) : this.txn(req, out));
-  }
-
-  /** Runs `deleteKeys` at once. */
-  applyDeleteKeys(keys: readonly Uint8Array[]): ApplyResult {
-    return runSteps(this.deleteKeys(keys));
   }
 
   *deleteRange(req: DeleteRangeRequest, out: WireWriter | undefined): Steps<ApplyResult> {

@@ -6,6 +6,7 @@ import { runSteps, utf8, WireWriter } from "#base";
 import { CompareTarget, ErrCompacted, RangeRequest } from "#proto";
 import { writeLimits } from "./limits.js";
 import { ApplyResult } from "./store.js";
+import { applyTxn } from "./testing/at-once.js";
 import { TestMemory } from "./testing/memory.js";
 import { txnText } from "./testing/requests.js";
 import { applyAll, finishCompactions, pausesOf, storeAfter, TEN_PUTS, txnOf } from "./testing/stores.js";
@@ -31,7 +32,7 @@ describe("a comparison", () => {
     ["c z version > 0", false],
     ["c z value != x", false],
   ])("`%s` is %s", (compare, holds) => {
-    expect(storeAfter(WRITES).store.applyTxn(txnOf(`if ${compare}`), undefined).succeeded).toBe(holds);
+    expect(applyTxn(storeAfter(WRITES).store, txnOf(`if ${compare}`), undefined).succeeded).toBe(holds);
   });
 
   test.each(["version", "create", "mod", "value", "lease"])(
@@ -39,7 +40,7 @@ describe("a comparison", () => {
     (target) => {
       const request = txnOf(`if a ${target} > 9`);
       Object.assign(request.compare[0], { unionField: 0, value: utf8("z") });
-      expect(storeAfter(WRITES).store.applyTxn(request, undefined).succeeded).toBe(true);
+      expect(applyTxn(storeAfter(WRITES).store, request, undefined).succeeded).toBe(true);
     },
   );
 
@@ -50,7 +51,7 @@ describe("a comparison", () => {
   ])("with an unknown %s, as in etcd", (_title, compare, fields, holds) => {
     const request = txnOf(`if ${compare}`);
     Object.assign(request.compare[0], fields);
-    expect(storeAfter(WRITES).store.applyTxn(request, undefined).succeeded).toBe(holds);
+    expect(applyTxn(storeAfter(WRITES).store, request, undefined).succeeded).toBe(holds);
   });
 });
 
@@ -73,7 +74,7 @@ test.each([
 
 test("a transaction may read at the current revision, and an operation without a request gets an empty response", () => {
   const out = new WireWriter();
-  storeAfter(["put a"]).store.applyTxn(txnOf("get a count rev=2; unknown"), out);
+  applyTxn(storeAfter(["put a"]).store, txnOf("get a count rev=2; unknown"), out);
   expect(txnText(out.view())).toBe(
     "succeeded\n  range\n    rev 2\n    count 1\n  txn\n    header empty\n    failed\n",
   );
@@ -110,7 +111,7 @@ describe("a response that is too large", () => {
     ["del k l prev", 34, 56],
   ])("stops growing with the first record of `%s` beyond %i bytes", (request, builtBytes, bytes) => {
     const { store } = storeAfter(TEN_PUTS, { limits: { ...writeLimits(), builtBytes } });
-    const { error } = store.applyTxn(txnOf(request), new WireWriter());
+    const { error } = applyTxn(store, txnOf(request), new WireWriter());
     expect(error?.message).toBe(`trying to send message larger than max (${bytes} vs. ${builtBytes})`);
   });
 
@@ -120,7 +121,7 @@ describe("a response that is too large", () => {
       const writes = ["a", "b", "c"].map((key) => `put ${key} ${"v".repeat(600_000)}`);
       const { store } = storeAfter(writes, { memory: new TestMemory(0) });
       const out = new WireWriter();
-      const { error } = store.applyTxn(txnOf(`put x; ${request}`), out);
+      const { error } = applyTxn(store, txnOf(`put x; ${request}`), out);
       expect([error?.name, out.length, store.keyCount]).toEqual(["MessageTooLarge", 0, 4]);
     },
   );

@@ -4,6 +4,7 @@ import { describe, expect, test, vi } from "vitest";
 import { printable, utf8, WireWriter } from "#base";
 import { GrowingClaim } from "./free-memory.js";
 import type { EventSink, Leases } from "./ports.js";
+import { applyDeleteRange } from "./testing/at-once.js";
 import { TestMemory } from "./testing/memory.js";
 import { parseDelete, parsePut } from "./testing/requests.js";
 import { applyAll, pausesOf, storeAfter, TEN_PUTS, txnOf } from "./testing/stores.js";
@@ -34,7 +35,7 @@ test.each([
 test("a delete that finds no key has an empty response", () => {
   const out = new WireWriter();
   const { store } = storeAfter([]);
-  store.applyDeleteRange(parseDelete(["a"]), out);
+  applyDeleteRange(store, parseDelete(["a"]), out);
   expect(out.length).toBe(0);
 });
 

@@ -18,6 +18,7 @@ import {
 } from "#proto";
 import { BboltBackend, LeafCache, NodeDisk, type StorageBackend } from "#storage";
 import { seeds, until } from "#testing";
+import { applyDeleteRange, applyTxn } from "../mvcc/testing/at-once.js";
 import { RandomRequests } from "../mvcc/testing/random-requests.js";
 import { TestLeases } from "../mvcc/testing/session.js";
 import { checkDelete, checkPut, checkTxn } from "../mvcc/validate.js";
@@ -98,12 +99,12 @@ class Member {
     const request = decodeDeleteRangeRequest(
       toBinary(rpcpb.DeleteRangeRequestSchema, this.requests.delete()),
     );
-    if (checkDelete(request) === undefined) this.store.applyDeleteRange(request, undefined);
+    if (checkDelete(request) === undefined) applyDeleteRange(this.store, request, undefined);
   }
 
   private txn(): void {
     const request = decodeTxnRequest(toBinary(rpcpb.TxnRequestSchema, this.requests.txn(1)))!;
-    if (checkTxn(request, 128) === undefined) this.store.applyTxn(request, undefined);
+    if (checkTxn(request, 128) === undefined) applyTxn(this.store, request, undefined);
   }
 }
 

@@ -15,6 +15,7 @@ import { type RangeStream, rangeStreamRejection } from "../range-stream.js";
 import { Store } from "../store.js";
 import { checkDelete, checkPut, checkRange, checkTxn } from "../validate.js";
 import type { EventBatch } from "../watch/events.js";
+import { applyDeleteKeys, applyDeleteRange, applyTxn } from "./at-once.js";
 import { TestBackend } from "./memory-backend.js";
 import {
   deleteText,
@@ -141,7 +142,7 @@ export class Session implements EventSink {
     const rejected = checkDelete(req);
     if (rejected !== undefined) return resultText(rejected);
     const out = new WireWriter();
-    const { error, revision } = this.store.applyDeleteRange(req, out);
+    const { error, revision } = applyDeleteRange(this.store, req, out);
     return resultText(error) || `rev ${revision}\n${deleteText(out.view())}`;
   }
 
@@ -150,13 +151,13 @@ export class Session implements EventSink {
     const rejected = checkTxn(req, this.opsMax);
     if (rejected !== undefined) return resultText(rejected);
     const out = new WireWriter();
-    const { error, revision } = this.store.applyTxn(req, out);
+    const { error, revision } = applyTxn(this.store, req, out);
     return resultText(error) || `rev ${revision}\n${txnText(out.view())}`;
   }
 
   /** Applies a transaction as a member does on which no client is waiting. */
   private applyElsewhere(below: string[]): string {
-    const { error, revision } = this.store.applyTxn(parseTxn(below), undefined);
+    const { error, revision } = applyTxn(this.store, parseTxn(below), undefined);
     return resultText(error) || `rev ${revision}\n`;
   }
 
@@ -187,7 +188,7 @@ export class Session implements EventSink {
 
   private revoke(id: LeaseId): string {
     const keys = [...(this.leases.keys.get(id) ?? [])].sort().map(utf8);
-    const { revision, deleted } = this.store.applyDeleteKeys(keys);
+    const { revision, deleted } = applyDeleteKeys(this.store, keys);
     this.leases.keys.delete(id);
     return `rev ${revision}\ndeleted ${deleted}\n`;
   }

@@ -4,6 +4,7 @@ import { utf8 } from "#base";
 import { DeleteRangeRequest, PutRequest } from "#proto";
 import { writeLimits } from "../limits.js";
 import { Store } from "../store.js";
+import { applyDeleteRange } from "./at-once.js";
 import { TestBackend } from "./memory-backend.js";
 import { TestLeases } from "./session.js";
 
@@ -16,7 +17,7 @@ export function sparseStore(count: number): Store {
     store.applyPut(Object.assign(new PutRequest(), { key: keyOf(i) }), undefined);
   for (let i = 0; i < count; i += 100) {
     const range = { key: keyOf(i + 1), rangeEnd: keyOf(i + 100) };
-    store.applyDeleteRange(Object.assign(new DeleteRangeRequest(), range), undefined);
+    applyDeleteRange(store, Object.assign(new DeleteRangeRequest(), range), undefined);
   }
   return store;
 }

@@ -30,6 +30,7 @@ import {
   rpcpb,
   writeResponseHeader,
 } from "#proto";
+import { applyDeleteKeys, applyDeleteRange, applyTxn } from "../../../src/mvcc/testing/at-once.js";
 import { TestBackend } from "../../../src/mvcc/testing/memory-backend.js";
 import { CreateRequest, decodeWatchRequest } from "../../../src/server/api/watch-request.js";
 import type { Scheduler } from "./scheduler.js";
@@ -99,7 +100,7 @@ export class Server implements Leases {
   }
 
   delete(key: string): void {
-    this.store.applyDeleteKeys([Buffer.from(key, "latin1")]);
+    applyDeleteKeys(this.store, [Buffer.from(key, "latin1")]);
     this.deliverEvents();
   }
 
@@ -172,11 +173,11 @@ export class Server implements Leases {
         return checkPut(request) ?? noSpace ?? store.applyPut(request, out).error;
       }
       case "DeleteRange":
-        return store.applyDeleteRange(decodeDeleteRangeRequest(message), out).error;
+        return applyDeleteRange(store, decodeDeleteRangeRequest(message), out).error;
       case "Txn": {
         const request = decodeTxnRequest(message)!;
         const rejection = checkTxn(request, TXN_OPS_MAX) ?? (txnCost(request) > 0 ? noSpace : undefined);
-        return rejection ?? store.applyTxn(request, out).error;
+        return rejection ?? applyTxn(store, request, out).error;
       }
       case "LeaseGrant":
         return noSpace ?? this.grant(fromBinary(rpcpb.LeaseGrantRequestSchema, message).TTL);
@@ -219,7 +220,10 @@ export class Server implements Leases {
     if (lease === undefined) return ErrLeaseNotFound;
     lease.cancelExpiry();
     this.leases.delete(id);
-    this.store.applyDeleteKeys([...lease.keys].sort().map((key) => Buffer.from(key, "latin1")));
+    applyDeleteKeys(
+      this.store,
+      [...lease.keys].sort().map((key) => Buffer.from(key, "latin1")),
+    );
     this.deliverEvents();
     return undefined;
   }
