@@ -34,7 +34,12 @@ async function writeHistory(): Promise<string> {
 }
 
 function commandsOf(name: CauseName): string[] {
-  const known = { endpoint: member.endpoint, revision: "REVISION", id: "1" };
+  const known = {
+    endpoint: member.endpoint,
+    revision: "REVISION",
+    id: "1",
+    advertised: "http://127.0.0.1:1",
+  };
   const variants = [
     known,
     { ...known, role: "learner" },
@@ -47,7 +52,7 @@ function commandsOf(name: CauseName): string[] {
 }
 
 async function run(command: string, endpoints?: string): Promise<Outcome> {
-  expect(command).toMatch(/^etcdctl( [\w.:=-]+)+$/);
+  expect(command).toMatch(/^etcdctl( [\w.:=/-]+)+$/);
   const line = command.includes("REVISION") ? command.replace("REVISION", await writeHistory()) : command;
   const words = line.split(" ").slice(1);
   const args = words.map((word) => (word.endsWith(".db") ? join(folder, word) : word));
@@ -59,7 +64,8 @@ async function run(command: string, endpoints?: string): Promise<Outcome> {
 test.each(Object.keys(CAUSES) as CauseName[])("the command for %s needs only etcdctl", async (name) => {
   for (const command of commandsOf(name)) {
     const { code, stdout, stderr } = await run(command, `${member.endpoint},${member.clientUrl}`);
-    if (name === "EtcdLearnerReady") expect(stderr).toContain("member not found");
+    if (name === "EtcdLearnerReady" || name === "EtcdWrongPeerURL")
+      expect(stderr).toContain("member not found");
     // On a busy machine, the doctor rightly finds a slow disk.
     else if (command === "etcdctl doctor") expect(stdout).toContain("tolerance: ");
     else expect(code, `${command}: ${stderr}`).toBe(0);
