@@ -152,6 +152,13 @@ export class WatchCanceledError extends EtcdError {
     super(code, message, row);
     this.header = header;
   }
+
+  /** What `JSON.stringify` shows. JSON has no BigInt, so the IDs in the header become decimal strings. */
+  toJSON(): object {
+    const { header } = this;
+    const ids = { clusterId: String(header?.clusterId), memberId: String(header?.memberId) };
+    return { ...this, header: header && { ...header, ...ids } };
+  }
 }
 
 /** Formats a status as Go's gRPC does. */

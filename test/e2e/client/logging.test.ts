@@ -3,9 +3,11 @@
 
 import { inspect } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
-import { Client, Election, type EtcdError, Mutex, Session } from "#client";
+import * as library from "#client";
+import { Client, Election, type EtcdError, Mutex, Session, WatchCanceledError } from "#client";
 import { Etcd } from "#embed";
 import { ErrLeaseNotFound, rpcpb } from "#proto";
+import * as etcd3Errors from "../../../src/compat/etcd3/errors.js";
 import { Etcd3 } from "../../../src/compat/etcd3/index.js";
 import { Authority } from "./certificates.js";
 
@@ -81,6 +83,31 @@ test("nothing that a client hands out shows a password, a token or a key", async
   expect(JSON.parse(JSON.stringify(client))).toEqual(summary);
   expect(inspect(client)).toBe(`Client ${inspect(summary)}`);
   expect(JSON.parse(JSON.stringify(handles.error))).toMatchObject({ row: ErrLeaseNotFound, key: "a" });
+});
+
+test("the error of a compacted watch can be serialized, also as the cause of an etcd3 error", async () => {
+  await using cluster = await Etcd.cluster(1, { memory: true });
+  const client = cluster.client();
+  await client.kv.put("a", "1");
+  const { header } = await client.kv.put("a", "2");
+  await client.kv.compact(header.revision);
+  const watcher = client.watch.create("a", { startRevision: 1 })[Symbol.asyncIterator]();
+  const error = (await watcher.next().catch((thrown: unknown) => thrown)) as WatchCanceledError;
+  expect(error).toBeInstanceOf(WatchCanceledError);
+  expect(error.header?.memberId).toBe(header.memberId);
+  const shown = { compactRevision: header.revision, header: { memberId: String(header.memberId) } };
+  expect(JSON.parse(JSON.stringify(error))).toMatchObject(shown);
+  expect(JSON.parse(JSON.stringify(etcd3Errors.castGrpcError(error)))).toMatchObject({ cause: shown });
+});
+
+test("every exported error class can be serialized", () => {
+  const classes = [...Object.values(library), ...Object.values(etcd3Errors)].filter(
+    (each) => typeof each === "function" && each.prototype instanceof Error,
+  ) as (new (
+    ...parts: unknown[]
+  ) => Error)[];
+  expect(classes).toEqual(expect.arrayContaining([WatchCanceledError, etcd3Errors.EtcdLeaseInvalidError]));
+  for (const Class of classes) expect(() => JSON.stringify(new Class(1, "text")), Class.name).not.toThrow();
 });
 
 test("a row of the error table takes the mark of a logger, but cannot be changed", () => {
