@@ -141,10 +141,11 @@ export class BaseClient implements AsyncDisposable {
    * Stops what `lock`, `lead`, `register` and `work` have started, hands it over to other processes, and then
    * closes the client. Other calls keep working until then.
    *
-   * The signals of locks and leaderships are aborted at once. Workers start no more jobs, and the signals of
-   * their running jobs are aborted after half of `graceMs`. A lock, leadership or job is released when its
-   * function has returned. If the function is still running after `graceMs`, its keys stay until their TTL has
-   * passed. In an outage, the releases take up to three more seconds.
+   * Leaderships and registrations end at once, and workers start no more jobs. When the running jobs have ended,
+   * or after `graceMs`, the signals of the remaining jobs and of locks are aborted. A lock, leadership or job is
+   * released when its function has returned. The shutdown waits for that until `graceMs` is over, and for at
+   * least two seconds. What is still in use then, and a lock without a function, stays until its TTL has passed.
+   * In an outage, the releases take up to three more seconds.
    */
   async shutdown(options: ShutdownOptions = {}): Promise<void> {
     const graceMs = graceOf(options);

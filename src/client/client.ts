@@ -57,8 +57,8 @@ export class Client extends BaseClient {
    * the wait. With `wait: false` the call returns undefined if the lock is taken.
    *
    * `lock.signal` is aborted when the lock is lost or the client shuts down, so pass it to everything that
-   * `work` does. If the lock was lost before `work` finished, the call rejects, because another holder may have
-   * been running at the same time.
+   * `work` does. If that happens before `work` has finished, the call rejects, because `work` may have been cut
+   * short, and after a loss another holder may have been running at the same time.
    *
    * Without `work`, the call returns the lock itself, for use with `await using`.
    */

@@ -1,7 +1,8 @@
-// The orderly end of a client. Locks, elections, registrations and workers announce themselves here while they
-// run. A shutdown asks them all to stop, and each releases its own keys once the application's function has
-// returned. The shutdown itself releases nothing, so it cannot hand over a lock that is still in use: whatever
-// has not stopped in time keeps its keys until their lease expires.
+// The orderly end of a client, in two steps. First workers stop claiming jobs, leaderships and registrations end,
+// and the running jobs drain. Then the remaining jobs and the locks, which jobs may use, are interrupted.
+//
+// Each recipe releases its own keys once the application's function has returned. The shutdown itself releases
+// nothing, so it cannot hand over what is still in use: such keys stay until their lease expires.
 
 import { getOrCreate, sharedByCopies, withDeadline } from "#base";
 import { mustBe } from "./check.js";
@@ -11,14 +12,19 @@ import { GLOBAL_TIMERS, linkedSignal } from "./within.js";
 
 /** The options of `client.shutdown`. */
 export interface ShutdownOptions {
-  /** How long to wait for the functions of locks, elections and workers to return. Default: 5 s. */
+  /**
+   * How long running jobs may take to finish, and how long the shutdown waits for the functions of locks and
+   * elections. Default: 5 s.
+   */
   graceMs?: number | undefined;
 }
 
 const SHUTDOWN_OPTIONS: OptionNames<ShutdownOptions> = { graceMs: true };
 
-/** With the time for the releases, this fits into the ten seconds that Docker waits before it kills. */
+/** With `STOP_MS_MIN`, this fits into the ten seconds that Docker waits before it kills. */
 const GRACE_MS = 5000;
+/** The time that a function has to react to its signal, even if the grace period is over. */
+const STOP_MS_MIN = 2000;
 
 const SHUTDOWNS = sharedByCopies("shutdowns", () => new WeakMap<object, Shutdown>());
 
@@ -32,8 +38,9 @@ export function graceOf(options: ShutdownOptions): number {
 
 export class Shutdown {
   private readonly beginning = new AbortController();
-  private readonly halfTime = new AbortController();
-  /** One promise for each recipe that is running, which resolves when it has stopped. */
+  private readonly interruption = new AbortController();
+  /** Each promise of these three sets resolves when its worker, recipe or release has ended. */
+  private readonly workers = new Set<Promise<void>>();
   private readonly recipes = new Set<Promise<void>>();
   private readonly releases = new Set<Promise<void>>();
   private draining: Promise<void> | undefined;
@@ -47,12 +54,23 @@ export class Shutdown {
     return this.beginning.signal;
   }
 
-  /** Aborted after half of the grace period, until which running jobs may finish undisturbed. */
-  get halfOver(): AbortSignal {
-    return this.halfTime.signal;
+  /** Aborted when the workers have stopped, or the grace period is over. */
+  get interrupted(): AbortSignal {
+    return this.interruption.signal;
   }
 
-  /** Makes a shutdown wait, within its grace period, until the returned function is called. */
+  /** Whether `error` is what a call throws when this shutdown has aborted its signal. */
+  hasCaused(error: unknown): boolean {
+    const { aborted, reason } = this.begun;
+    return aborted && (error === reason || (error as Error | undefined)?.cause === reason);
+  }
+
+  /** Delays the interruption, within the grace period, until the returned function is called. */
+  enterWorker(): () => void {
+    return pendingIn(this.workers);
+  }
+
+  /** Makes a shutdown wait, for a limited time, until the returned function is called. */
   enter(): () => void {
     return pendingIn(this.recipes);
   }
@@ -62,9 +80,13 @@ export class Shutdown {
     return pendingIn(this.releases);
   }
 
-  /** Runs a recipe that a shutdown waits for. Its signal is aborted by `signal`, and by the shutdown. */
-  async cover<T>(signal: AbortSignal | undefined, recipe: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const linked = linkedSignal(signal, this.begun);
+  /** Runs a recipe that a shutdown waits for. Its signal is aborted by `signal`, and at the given `step`. */
+  async cover<T>(
+    signal: AbortSignal | undefined,
+    recipe: (signal: AbortSignal) => Promise<T>,
+    step: AbortSignal = this.begun,
+  ): Promise<T> {
+    const linked = linkedSignal(signal, step);
     const leave = this.enter();
     try {
       return await recipe(linked.signal);
@@ -82,11 +104,12 @@ export class Shutdown {
 
   private async stopRecipes(graceMs: number): Promise<void> {
     const reason = new DOMException("the client is shutting down", "AbortError");
+    const deadline = performance.now() + graceMs;
     this.beginning.abort(reason);
-    const timer = GLOBAL_TIMERS.setTimer(graceMs / 2, () => this.halfTime.abort(reason));
-    await withDeadline(emptied(this.recipes), GLOBAL_TIMERS, graceMs);
-    GLOBAL_TIMERS.clearTimer(timer);
-    this.halfTime.abort(reason);
+    await withDeadline(emptied(this.workers), GLOBAL_TIMERS, graceMs);
+    this.interruption.abort(reason);
+    const stopMs = Math.max(deadline - performance.now(), STOP_MS_MIN);
+    await withDeadline(emptied(this.recipes), GLOBAL_TIMERS, stopMs);
     await Promise.all(this.releases);
     // A recipe ends in the same turn of the event loop as its release.
     await withDeadline(emptied(this.recipes), GLOBAL_TIMERS, 0, () =>

@@ -9,7 +9,7 @@ import { type BytesLike, checkFunction, mustBe, secondsOf } from "../check.js";
 import { canceled, EtcdError } from "../errors.js";
 import { checkOptions, type OptionNames } from "../options.js";
 import { Shutdown } from "../shutdown.js";
-import { linkedSignal, onAbort, within } from "../within.js";
+import { onAbort, within } from "../within.js";
 import { guarded } from "./callbacks.js";
 import { type Claim, ClaimGoneError, prefixOf, recipeError } from "./claim.js";
 import { tryToWin, type Won, win } from "./contest.js";
@@ -207,49 +207,35 @@ export async function acquire(
   name: BytesLike,
   options: LockOptions,
 ): Promise<Lock | undefined> {
-  return (await acquireHeld(client, name, options))?.lock;
-}
-
-/** A lock, with the monitor that detects its loss. */
-interface HeldLock {
-  readonly lock: Lock;
-  readonly hold: Hold;
-}
-
-function acquireHeld(
-  client: BaseClient,
-  name: BytesLike,
-  options: LockOptions,
-): Promise<HeldLock | undefined> {
   checkLockOptions(options);
   const { ttl, wait, onRetry } = options;
   const contest = { prefix: prefixOf(name), holders: options.holders, expired: "lock: session is expired" };
-  return Shutdown.of(client).cover(options.signal, (signal) =>
+  const compete = (signal: AbortSignal): Promise<Lock | undefined> =>
     inNewSession(client, { ttl, wait, onRetry, signal }, async (session) => {
       if (wait !== false) return lockOf(session, await win(session, contest, "", { signal }));
       const won = await tryToWin(session, contest, { signal });
       if (won === undefined) await endSession(session);
       return won && lockOf(session, won);
-    }),
-  );
+    });
+  const shutdown = Shutdown.of(client);
+  return shutdown.cover(options.signal, compete, shutdown.interrupted);
 }
 
-/** A shutdown aborts the lock's signal, and waits until the lock is released or lost. */
-function lockOf(session: BaseSession, { claim, header }: Won): HeldLock {
+/** The lock's signal is aborted by its loss, and by a shutdown. */
+function lockOf(session: BaseSession, { claim, header }: Won): Lock {
   const hold = new Hold(session, claim, "the lock");
-  const shutdown = Shutdown.of(session.client);
-  const { signal, stopListening } = linkedSignal(hold.signal, shutdown.begun);
-  const leave = shutdown.enter();
-  const forget = (): void => {
+  const { interrupted } = Shutdown.of(session.client);
+  const over = new AbortController();
+  const stopListening = onAbort(interrupted, () => over.abort(canceled(interrupted)));
+  onAbort(hold.signal, () => {
     stopListening();
-    leave();
-  };
-  onAbort(hold.signal, forget);
+    over.abort(hold.signal.reason);
+  });
   const release = (): Promise<void> => {
     stopListening();
-    return hold.release().finally(leave);
+    return hold.release();
   };
-  return { lock: new Lock(claim, header, signal, release, session), hold };
+  return new Lock(claim, header, over.signal, release, session);
 }
 
 export async function withLock<T>(
@@ -259,15 +245,20 @@ export async function withLock<T>(
   work: (lock: Lock) => T | Promise<T>,
 ): Promise<T | undefined> {
   checkFunction(work, "work");
-  const held = await acquireHeld(client, name, options);
-  if (held === undefined) return undefined;
-  try {
-    const result = await work(held.lock);
-    held.hold.signal.throwIfAborted();
-    return result;
-  } finally {
-    await held.lock.unlock();
-  }
+  const leave = Shutdown.of(client).enter();
+  const run = async (): Promise<T | undefined> => {
+    const lock = await acquire(client, name, options);
+    if (lock === undefined) return undefined;
+    try {
+      const result = await work(lock);
+      // The function may have returned early because of its signal.
+      lock.signal.throwIfAborted();
+      return result;
+    } finally {
+      await lock.unlock();
+    }
+  };
+  return run().finally(leave);
 }
 
 /**

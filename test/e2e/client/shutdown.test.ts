@@ -2,7 +2,7 @@
 
 import { once } from "node:events";
 import { expect, onTestFinished, test } from "vitest";
-import { Client, type JobContext, op, StatusCode } from "#client";
+import { Client, EtcdError, type JobContext, op, StatusCode, type WorkOptions } from "#client";
 import { until } from "#testing";
 import { whenAborted } from "../../../src/client/within.js";
 import type { ProcessMember } from "../../support/index.js";
@@ -34,11 +34,11 @@ async function startJob(
   client: Client,
   queue: string,
   handle: (job: JobContext) => unknown,
-  graceMs?: number,
+  options: WorkOptions<unknown> = {},
 ) {
   await observer.enqueue(queue, "job");
   let job: JobContext | undefined;
-  const working = client.work(queue, { ttl, graceMs }, (_, context) => {
+  const working = client.work(queue, { ttl, ...options }, (_, context) => {
     job = context;
     return handle(context);
   });
@@ -49,11 +49,13 @@ async function startJob(
 test("stops and releases locks, leaderships, registrations and their waiters, and then closes", async () => {
   const client = connect();
   let running = 0;
-  const locked = client.lock("all/lock", { ttl }, async (lock) => {
-    running++;
-    await whenAborted(lock.signal);
-    return lock.whileHeld([op.put("last/lock", "written")]);
-  });
+  const locked = client
+    .lock("all/lock", { ttl }, async (lock) => {
+      running++;
+      await whenAborted(lock.signal);
+      await lock.whileHeld([op.put("last/lock", "written")]);
+    })
+    .catch((error: unknown) => error);
   const led = client.lead(
     "all/election",
     "me",
@@ -82,7 +84,9 @@ test("stops and releases locks, leaderships, registrations and their waiters, an
     running: 2,
     isClosed: true,
   });
-  expect(await locked).toBe(true);
+  // The function has returned early, so its caller must not take the work for done.
+  expect(await locked).toBeInstanceOf(EtcdError);
+  expect(await locked).toMatchObject({ name: "AbortError", code: StatusCode.Canceled });
   expect(await waiter).toMatchObject({ name: "AbortError", code: StatusCode.Canceled });
   await Promise.all([led, candidate]);
 });
@@ -99,19 +103,32 @@ test("`await using` shuts down, while `close` leaves the keys to their TTL", asy
   expect([...(await observer.namespace("ends/").list()).keys()]).toEqual(["closed"]);
 });
 
-test("waits for the `unlock` of a lock without a function, and starts nothing new meanwhile", async () => {
+test("neither waits for a lock without a function, nor releases it", async () => {
   const client = connect();
   const lock = await client.lock("handle", { ttl });
-  const shutdowns = [client.shutdown({ graceMs: 60_000 }), client.shutdown({ graceMs: 0 })];
-  expect(lock.signal.aborted).toBe(true);
-  await expect(client.lock("other")).rejects.toMatchObject({ code: StatusCode.Canceled });
-  await expect(client.register("other", "here")).rejects.toMatchObject({ code: StatusCode.Canceled });
-  await client.lead("other", "me", () => expect.unreachable());
-  await client.work("other/", () => expect.unreachable());
-  expect(await lock.whileHeld([])).toBe(true);
-  await lock.unlock();
-  await Promise.all(shutdowns);
-  expect(await countAt("handle/")).toBe(0);
+  await client.shutdown({ graceMs: Infinity });
+  expect({ isAborted: lock.signal.aborted, keys: await countAt("handle/") }).toEqual({
+    isAborted: true,
+    keys: 1,
+  });
+});
+
+test("starts nothing new while it waits for a function, and a second call joins the first", async () => {
+  const client = connect();
+  await client
+    .lock("held", { ttl }, async (lock) => {
+      void client.shutdown({ graceMs: 60_000 });
+      void client.shutdown({ graceMs: 0 });
+      await whenAborted(lock.signal);
+      await expect(client.lock("other")).rejects.toMatchObject({ code: StatusCode.Canceled });
+      await expect(client.register("other", "here")).rejects.toMatchObject({ code: StatusCode.Canceled });
+      await client.lead("other", "me", () => expect.unreachable());
+      await client.work("other/", () => expect.unreachable());
+      expect(await lock.whileHeld([])).toBe(true);
+    })
+    .catch((error: unknown) => expect(error).toMatchObject({ name: "AbortError" }));
+  await client.shutdown();
+  expect(await countAt("held/")).toBe(0);
 });
 
 test("never releases what a function still uses, but releases the rest, and warns", async () => {
@@ -160,16 +177,91 @@ test("aborts a long job, and gives it back only when its handler has returned", 
     await client.kv.put("a", "b");
     whileAborted = await client.countJobs("long/");
   });
-  await Promise.all([client.shutdown({ graceMs: 4000 }), working]);
+  await Promise.all([client.shutdown({ graceMs: 0 }), working]);
   expect({ whileAborted, after: await observer.countJobs("long/") }).toMatchObject({
     whileAborted: { waiting: 0, running: 1 },
     after: { waiting: 1, running: 0, failed: 0 },
   });
 });
 
+test("completes a job that returns late in the grace period", async () => {
+  const client = connect();
+  const gate = new AbortController();
+  await startJob(client, "late/", () => whenAborted(gate.signal));
+  const shutdown = client.shutdown({ graceMs: 2000 });
+  setTimeout(() => gate.abort(), 1500);
+  await shutdown;
+  expect(await observer.countJobs("late/")).toMatchObject({ waiting: 0, running: 0, failed: 0 });
+});
+
+test.each([false, true])(
+  "overrides the worker's grace period (own signal aborted: %s)",
+  async (isAborted) => {
+    const client = connect();
+    const queue = `override-${isAborted}/`;
+    const stop = new AbortController();
+    let atEnd: unknown;
+    const handle = async ({ signal }: JobContext): Promise<void> => {
+      await whenAborted(signal);
+      atEnd = { reason: signal.reason.message, ...(await observer.countJobs(queue)) };
+    };
+    await startJob(client, queue, handle, { graceMs: 1, signal: stop.signal });
+    if (isAborted) stop.abort();
+    await client.shutdown({ graceMs: 300 });
+    expect(atEnd).toMatchObject({ reason: expect.stringContaining("shutting down"), running: 1 });
+  },
+);
+
+test("lets jobs keep and take locks, while the leadership is handed over at once", async () => {
+  const client = connect();
+  const gate = new AbortController();
+  let held = 0;
+  const led = client.lead("drain/election", "me", ({ signal }) => ++held && whenAborted(signal), { ttl });
+  const handle = (): Promise<void> =>
+    client.lock("drain/outer", async ({ signal }) => {
+      held++;
+      await whenAborted(gate.signal);
+      await client.lock("drain/inner", () => signal.throwIfAborted());
+    });
+  await startJob(client, "drain-jobs/", handle, { retries: 0, graceMs: Infinity });
+  await until(() => held === 2);
+  const shutdown = client.shutdown({ graceMs: 60_000 });
+  await led;
+  expect(await countAt("drain/election/")).toBe(0);
+  gate.abort();
+  await shutdown;
+  expect(await observer.countJobs("drain-jobs/")).toMatchObject({ waiting: 0, running: 0, failed: 0 });
+});
+
+test.each<[string, (client: Client, begun: AbortSignal) => Promise<unknown>]>([
+  ["lock", (client) => client.lock("cut", ({ signal }) => whenAborted(signal))],
+  ["register", (client, begun) => whenAborted(begun).then(() => client.register("cut", "here"))],
+])("a job whose `%s` it cuts short loses no attempt", async (name, use) => {
+  const client = connect();
+  const begun = new AbortController();
+  await startJob(client, `cut-${name}/`, () => use(client, begun.signal), { retries: 0 });
+  const shutdown = client.shutdown({ graceMs: 300 });
+  begun.abort();
+  await shutdown;
+  expect(await observer.countJobs(`cut-${name}/`)).toMatchObject({ waiting: 1, running: 0, failed: 0 });
+});
+
+test("a job's own error still counts during a shutdown", async () => {
+  const client = connect();
+  const gate = new AbortController();
+  const fail = (): Promise<void> => whenAborted(gate.signal).then(() => Promise.reject(new Error("own")));
+  await startJob(client, "own/", fail, { retries: 0, onFailure: () => {} });
+  const shutdown = client.shutdown();
+  gate.abort();
+  await shutdown;
+  expect(await observer.countJobs("own/")).toMatchObject({ waiting: 0, failed: 1 });
+});
+
 test("does not give back the job of a worker whose jobs must never start twice", async () => {
   const client = connect();
-  const { working } = await startJob(client, "once/", ({ signal }) => whenAborted(signal), Infinity);
+  const { working } = await startJob(client, "once/", ({ signal }) => whenAborted(signal), {
+    graceMs: Infinity,
+  });
   await Promise.all([client.shutdown({ graceMs: 200 }), working]);
   expect(await observer.countJobs("once/")).toMatchObject({ waiting: 0, running: 1 });
 });

@@ -6,6 +6,7 @@
 // ignored.
 
 import { isTooLarge } from "../../errors.js";
+import type { Shutdown } from "../../shutdown.js";
 import type { TxnOp } from "../../txn.js";
 import { timerMs } from "../../within.js";
 import { describeThrown } from "../callbacks.js";
@@ -34,6 +35,8 @@ export class JobRun<T> {
     private readonly job: ClaimedJob,
     private readonly rules: Rules<T>,
     private readonly handler: JobHandler<T>,
+    /** If given, an error that it has caused gives the job back, and costs no attempt. */
+    private readonly shutdown: Shutdown | undefined,
   ) {
     job.onLost = () =>
       this.interrupt(new DOMException("the job was canceled, or its claim was deleted", "AbortError"));
@@ -151,6 +154,7 @@ export class JobRun<T> {
     if (this.isFinished) return;
     if (outcome.type !== "failed") return outcome.type === "done" ? job.complete() : job.giveBack();
     const { error } = outcome;
+    if (this.shutdown?.hasCaused(error)) return job.giveBack();
     rules.onFailure(error, { id: job.id, attempt: this.attempt });
     if (job.attempt > rules.retries || isPermanent(error)) return job.giveUp(describeThrown(error));
     try {

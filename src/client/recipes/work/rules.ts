@@ -62,6 +62,7 @@ export interface WorkOptions<T = unknown> {
   jobTimeoutMs?: number | ((job: T) => number) | undefined;
   /**
    * How long running jobs may continue after `signal` is aborted. They are then handed to other workers.
+   * `client.shutdown` applies its own `graceMs` instead, unless this one is `Infinity`.
    * Default: 10 s.
    */
   graceMs?: number | undefined;

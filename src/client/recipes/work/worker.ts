@@ -45,9 +45,10 @@ export async function work<T>(
   const rules = rulesOf(options);
   checkFunction(handler, "the job handler");
   const worker = new Worker(client, new QueueKeys(queue), rules, handler);
-  await Shutdown.of(client).cover(options.signal, (signal) => {
+  const shutdown = Shutdown.of(client);
+  await shutdown.cover(options.signal, (signal) => {
     onAbort(signal, () => worker.stop());
-    return worker.run();
+    return worker.run().finally(shutdown.enterWorker());
   });
 }
 
@@ -200,7 +201,9 @@ class Worker<T> {
 
   private async perform(job: ClaimedJob, session: BaseSession): Promise<void> {
     if (this.isStopping) return job.giveBack();
-    const run = new JobRun(job, this.rules, this.handler);
+    // A job that is given back starts again, which an endless grace period rules out.
+    const shutdown = this.rules.graceMs === Number.POSITIVE_INFINITY ? undefined : Shutdown.of(this.client);
+    const run = new JobRun(job, this.rules, this.handler, shutdown);
     void run.slotFree.then(() => {
       this.running.delete(run);
       this.wake();
@@ -209,10 +212,7 @@ class Worker<T> {
     const stopListening = onAbort(session.ended, () =>
       run.interrupt(session.lost.reason ?? session.ended.reason),
     );
-    // A job that is given back starts again, which an endless grace period rules out.
-    const late =
-      this.rules.graceMs === Number.POSITIVE_INFINITY ? undefined : Shutdown.of(this.client).halfOver;
-    const stopAsking = onAbort(late, () => run.askToStop(late?.reason));
+    const stopAsking = onAbort(shutdown?.interrupted, () => run.askToStop(shutdown?.interrupted.reason));
     try {
       await run.perform(this.isolation);
     } catch (error) {
@@ -249,6 +249,9 @@ class Worker<T> {
   /** Lets the running jobs end, gives back those that take too long, and revokes the lease. */
   private async shutDown(): Promise<void> {
     await withDeadline(Promise.all(this.tasks), GLOBAL_TIMERS, this.rules.graceMs);
+    // The client's shutdown has its own grace period, and gives no job back while its handler runs. The tasks
+    // end at the latest when it closes the client.
+    if (Shutdown.of(this.client).begun.aborted) await Promise.all(this.tasks);
     for (const run of this.running) run.abandon();
     const deadline = performance.now() + RELEASE_MS;
     await withDeadline(Promise.all(this.tasks), GLOBAL_TIMERS, RELEASE_MS);
