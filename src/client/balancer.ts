@@ -294,7 +294,7 @@ export class Balancer implements LinkOwner {
     endpoint.spare = new Link(name, parseEndpoint(name, this.config.tls !== undefined), this.config, this);
   }
 
-  /** Puts a spare into use. The stuck link stays open for its writes, which may still succeed. */
+  /** Puts a spare into use. The stuck link stays open for its writes and transfers, which may still succeed. */
   private replace(endpoint: Endpoint, spare: Link): void {
     const stuck = endpoint.link;
     const cause = stuck?.cause ?? new CallFailure(StatusCode.Unavailable, `${endpoint.name} does not answer`);
@@ -303,7 +303,7 @@ export class Balancer implements LinkOwner {
     endpoint.spare = undefined;
     endpoint.failure = undefined;
     this.status.set(endpoint.name, "connected", undefined);
-    stuck?.retire(cause);
+    stuck?.giveWay(cause);
   }
 
   private wake({ name }: Endpoint): void {

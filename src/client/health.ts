@@ -12,6 +12,10 @@ const DEFAULT_TICK_MS = 250;
 /** etcd disconnects a client whose pings are less than 5 s apart, so this leaves a margin. */
 export const PING_AFTER_MS = 6000;
 export const DEAD_AFTER_MS = 10_000;
+/** The slowest link that the rule allows for, 64 kbit/s. */
+export const SLOW_LINK_BYTES_PER_SECOND = 8000;
+/** The longest silence that uploads can explain. The default keepalive of the transport waits as long. */
+export const UPLOAD_MAX_MS = 36_000;
 
 /** The client options that the rule depends on. */
 export interface HealthOptions {
@@ -27,8 +31,12 @@ export interface Signs {
   readonly quietTicks: number;
   /** The ticks for which the client has waited without receiving a single byte. */
   readonly silentTicks: number;
-  /** The member has reported that it cannot serve, or the client has already moved away from it. */
+  /** The sum of `bulkOf` over the requests that have no response yet. */
+  readonly bulkBytes: number;
+  /** The member has failed a call or a probe, or the client has already moved away from it. */
   readonly isAvoided: boolean;
+  /** The member itself has reported that it cannot serve. */
+  readonly isRejecting: boolean;
   /** Something else has failed, and this member has not passed a probe since. */
   readonly isDoubted: boolean;
   /** A lease renewal has waited for a third of its TTL. */
@@ -43,10 +51,14 @@ export type Alternatives = "none" | "failing" | "serving";
 export interface Verdict {
   /** Ask the member whether it serves. */
   readonly probes: boolean;
-  /** Probe the other members, and move to the first one that passes. */
+  /** Probe the other members, and send new calls to the first one that passes. */
   readonly leaves: boolean;
-  /** Open a second connection to the same address, and move to it if it passes a probe. */
+  /** Open a second connection to the same address, and send new calls to it if it passes a probe. */
   readonly redials: boolean;
+  /** Once the client has left, restart the reads, repeatable writes and streams that are in flight. */
+  readonly moves: boolean;
+  /** Also restart those whose requests have bulk. */
+  readonly movesUploads: boolean;
   /** Send an HTTP/2 ping, unless one is unacknowledged. */
   readonly pings: boolean;
   /** Close the connection. Its writes fail with an unknown outcome. */
@@ -57,19 +69,32 @@ export function tickMsOf({ silentAfterMs }: HealthOptions): number {
   return silentAfterMs === 0 ? DEFAULT_TICK_MS : silentAfterMs / TICKS_PER_TIMEOUT;
 }
 
+/**
+ * The bytes of a request that take a slow link more than a second. Small requests have none, however many are
+ * in flight, because the response to the first one arrives while the others are being sent.
+ */
+export function bulkOf(requestBytes: number): number {
+  return Math.max(0, requestBytes - SLOW_LINK_BYTES_PER_SECOND);
+}
+
 export function judge(signs: Signs, alternatives: Alternatives, options: HealthOptions): Verdict {
-  const { quietTicks, silentTicks, isAvoided, isDoubted, isOverdue, canPing } = signs;
+  const { quietTicks, silentTicks, bulkBytes, isAvoided, isRejecting, isDoubted, isOverdue, canPing } = signs;
   const { silentAfterMs, closesSilent } = options;
   const detects = silentAfterMs > 0;
   const leaves = isAvoided || (detects && quietTicks >= TICKS_PER_TIMEOUT);
   // Several endpoints that respond but cannot serve are a cluster without a quorum. Redialing would only add load.
   const mayHelp = alternatives === "none" || (alternatives === "failing" && silentTicks >= TICKS_PER_TIMEOUT);
-  const silentMs = detects && closesSilent && canPing ? silentTicks * tickMsOf(options) : 0;
+  const silentMs = silentTicks * tickMsOf(options);
+  // A member has nothing to send while a request is on its way, and a ping waits behind that request.
+  const unexplainedMs = silentMs - Math.min(UPLOAD_MAX_MS, (1000 * bulkBytes) / SLOW_LINK_BYTES_PER_SECOND);
+  const mayClose = detects && closesSilent && canPing;
   return {
     probes: isAvoided || isDoubted || (detects && quietTicks >= TICKS_PER_TIMEOUT / 2),
     leaves,
     redials: detects && (leaves || isOverdue) && mayHelp,
-    pings: silentMs >= Math.max(PING_AFTER_MS, 3 * silentAfterMs),
-    closes: silentMs >= Math.max(DEAD_AFTER_MS, 5 * silentAfterMs),
+    moves: isRejecting || silentMs >= silentAfterMs / 2,
+    movesUploads: isRejecting || unexplainedMs >= silentAfterMs / 2,
+    pings: mayClose && silentMs >= Math.max(PING_AFTER_MS, 3 * silentAfterMs),
+    closes: mayClose && unexplainedMs >= Math.max(DEAD_AFTER_MS, 5 * silentAfterMs),
   };
 }

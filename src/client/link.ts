@@ -18,7 +18,7 @@ import { StatusCode } from "#proto";
 import type { ResolvedConfig } from "./config.js";
 import type { CallMetadata } from "./credentials.js";
 import { cannotServe, isLeaderNew, isTimeout, requiresUser } from "./failure-kinds.js";
-import { type Alternatives, judge, tickMsOf, type Verdict } from "./health.js";
+import { type Alternatives, bulkOf, judge, tickMsOf, type Verdict } from "./health.js";
 import { LinkStream } from "./link-stream.js";
 import {
   CallFailure,
@@ -71,6 +71,9 @@ export class Link {
   private readonly streams = new Set<LinkStream>();
   private quietTicks = 0;
   private silentTicks = 0;
+  private bulkBytes = 0;
+  /** Why another connection has taken this one's place, if one has. */
+  private replacedFor: CallFailure | undefined;
   /** Whether a whole message has arrived since the last tick. */
   private hasMessage = false;
   /** The connection's `receivedAt` at the last tick. */
@@ -133,7 +136,7 @@ export class Link {
 
   /** Whether failing over would change anything. */
   get hasSomethingToMove(): boolean {
-    return this.state === "ready" || [...this.calls, ...this.streams].some(({ movable }) => movable);
+    return this.state === "ready" || [...this.calls, ...this.streams].some(this.dueToMove());
   }
 
   get hasOverdue(): boolean {
@@ -145,8 +148,9 @@ export class Link {
     return new Promise((resolve, reject) => {
       const { connection } = this;
       if (connection === undefined) return reject(this.notSent());
-      const call: OpenCall = { movable, reject };
+      const call: OpenCall = { movable, bulkBytes: bulkOf(request.length), reject };
       this.calls.add(call);
+      this.bulkBytes += call.bulkBytes;
       this.owner.onBusy();
       connection.unary(path, request, settings).then(
         (response) => {
@@ -181,7 +185,15 @@ export class Link {
   /** Stops accepting calls, fails the movable calls and streams, and closes once the others have finished. */
   retire(failure: CallFailure): void {
     if (this.connection === undefined) return this.close(failure);
-    this.moveAll(failure);
+    this.move(failure, ({ movable }) => movable);
+    this.drain(failure);
+  }
+
+  /** Like `retire`, but calls and streams stay for as long as the connection may be transferring them. */
+  giveWay(failure: CallFailure): void {
+    if (this.connection === undefined) return this.close(failure);
+    this.replacedFor = failure;
+    this.move(failure, this.dueToMove());
     this.drain(failure);
   }
 
@@ -236,12 +248,23 @@ export class Link {
     if (!isBusy || this.state === "draining") this.quietTicks = 0;
     // Bytes without a message are part of a large one, and the response to a probe may be queued behind it.
     else if (hasMessage || !hasBytes) this.quietTicks++;
+    if (this.replacedFor !== undefined) this.giveWay(this.replacedFor);
   }
 
   verdict(alternatives: Alternatives): Verdict {
-    const { quietTicks, silentTicks, isAvoided, isDoubted, hasOverdue: isOverdue } = this;
+    const { quietTicks, silentTicks, bulkBytes, isAvoided, isDoubted, hasOverdue: isOverdue, cause } = this;
+    const isRejecting = cause !== undefined && cannotServe(cause);
     const canPing = this.connection?.ping !== undefined;
-    const signs = { quietTicks, silentTicks, isAvoided, isDoubted, isOverdue, canPing };
+    const signs = {
+      quietTicks,
+      silentTicks,
+      bulkBytes,
+      isAvoided,
+      isRejecting,
+      isDoubted,
+      isOverdue,
+      canPing,
+    };
     return judge(signs, alternatives, this.config);
   }
 
@@ -302,10 +325,10 @@ export class Link {
       .then(() => onResult(), onResult);
   }
 
-  /** Avoids the member, and fails the movable calls and streams, so that they are retried elsewhere. */
+  /** Avoids the member, and fails the calls and streams that should be retried elsewhere. */
   failOver(): void {
     this.avoid("silent", unavailable(`${this.endpoint} does not answer`));
-    this.moveAll(unavailable(`${this.endpoint} does not serve`));
+    this.move(unavailable(`${this.endpoint} does not serve`), this.dueToMove());
   }
 
   /** Fails the streams with an overdue renewal, so that they are reopened. */
@@ -357,17 +380,22 @@ export class Link {
     return new CallFailure(StatusCode.Unavailable, this.cause?.detail ?? "not connected", true);
   }
 
-  private moveAll(failure: CallFailure): void {
+  private dueToMove(): (each: InFlight) => boolean {
+    const { moves, movesUploads } = this.verdict("none");
+    return ({ movable, bulkBytes = 0 }) => movable && (bulkBytes > 0 ? movesUploads : moves);
+  }
+
+  private move(failure: CallFailure, isDue: (each: InFlight) => boolean): void {
     for (const call of this.calls) {
-      if (!call.movable) continue;
-      this.calls.delete(call);
+      if (!isDue(call)) continue;
+      this.end(call);
       call.reject(failure);
     }
-    for (const stream of [...this.streams]) if (stream.movable) stream.fail(failure);
+    for (const stream of [...this.streams]) if (isDue(stream)) stream.fail(failure);
   }
 
   private end(call: OpenCall): void {
-    this.calls.delete(call);
+    if (this.calls.delete(call)) this.bulkBytes -= call.bulkBytes;
     this.checkIdle();
   }
 
@@ -377,8 +405,14 @@ export class Link {
   }
 }
 
-interface OpenCall {
+/** A call or a stream. */
+interface InFlight {
   readonly movable: boolean;
+  readonly bulkBytes?: number;
+}
+
+interface OpenCall extends InFlight {
+  readonly bulkBytes: number;
   readonly reject: (failure: unknown) => void;
 }
 

@@ -5,7 +5,7 @@ import { ErrNoLeader, messageBytes, rpcpb, StatusCode } from "#proto";
 import { Client } from "./client.js";
 import type { ClientConfig } from "./config.js";
 import type { EtcdError } from "./errors.js";
-import { DEAD_AFTER_MS, PING_AFTER_MS } from "./health.js";
+import { DEAD_AFTER_MS, PING_AFTER_MS, UPLOAD_MAX_MS } from "./health.js";
 import { FakeStream } from "./testkit.js";
 import { CallFailure, type CallSettings, type Connection, type StreamObserver } from "./transport.js";
 
@@ -29,6 +29,10 @@ class FakeConnection implements Connection {
 
   get receivedAt(): number {
     return this.behavior === "sending" ? performance.now() : this.received;
+  }
+
+  get isHolding(): boolean {
+    return this.held.length > 0;
   }
 
   async unary(path: string, _request: Uint8Array, { metadata }: CallSettings): Promise<Uint8Array> {
@@ -206,6 +210,55 @@ describe("with one address", () => {
   });
 });
 
+describe.each([[[1]], [[1, 2, 3]]])("an upload with the endpoints %j", (ports) => {
+  const LARGE = new Uint8Array(1_000_000);
+
+  /** Starts a call, and makes the connection that carries it look silent. */
+  async function unanswered(call: () => Promise<unknown>): Promise<[object, FakeConnection]> {
+    await start(ports);
+    setAll("silent");
+    const outcome = outcomeOf(call());
+    await vi.advanceTimersByTimeAsync(0);
+    const carrier = connections.find(({ isHolding }) => isHolding)!;
+    setAll("healthy");
+    carrier.behavior = "silent";
+    return [outcome, carrier];
+  }
+
+  test.each([false, true])("has time to cross a slow link, with repeatable: %s", async (repeatable) => {
+    const [write, carrier] = await unanswered(() => client.kv.put("a", LARGE, { repeatable }));
+    await vi.advanceTimersByTimeAsync(30_000);
+    carrier.recover();
+    await vi.advanceTimersByTimeAsync(0);
+    expect(write).toEqual({ code: StatusCode.OK, ms: 30_000 });
+  });
+
+  test.each([
+    { repeatable: false, code: StatusCode.Unavailable },
+    { repeatable: true, code: StatusCode.OK },
+  ])("to a silent member ends, with repeatable: $repeatable", async ({ repeatable, code }) => {
+    const [write] = await unanswered(() => client.kv.put("a", LARGE, { repeatable }));
+    await vi.advanceTimersByTimeAsync(UPLOAD_MAX_MS + (repeatable ? SILENT_AFTER_MS : DEAD_AFTER_MS));
+    expect(write).toMatchObject({ code });
+  });
+
+  test("does not keep reads on a silent member", async () => {
+    await unanswered(() => client.kv.put("a", LARGE));
+    const reads = ports.map(() => outcomeOf(client.kv.get("a")));
+    await vi.advanceTimersByTimeAsync(SILENT_AFTER_MS + 300);
+    expect(reads).toMatchObject(ports.map(() => ({ code: StatusCode.OK })));
+  });
+
+  test("of many small writes to a silent member gets no extra time", async () => {
+    const put = (): Promise<unknown> => client.kv.put("a", new Uint8Array(1000));
+    await start(ports);
+    setAll("silent");
+    const writes = Array.from({ length: 1000 }, () => outcomeOf(put()));
+    await vi.advanceTimersByTimeAsync(DEAD_AFTER_MS);
+    expect(writes).toMatchObject(writes.map(() => ({ code: StatusCode.Unavailable })));
+  });
+});
+
 describe("a renewal", () => {
   /** Keeps a lease of 3 s alive. Returns the connection of its stream, and then the others. */
   async function keepLease(ports: number[]): Promise<FakeConnection[]> {
@@ -241,6 +294,20 @@ describe("a renewal", () => {
     members[0].streams[0].observer.onEnd(new CallFailure(ErrNoLeader.code, ErrNoLeader.message));
     await vi.advanceTimersByTimeAsync(500);
     expect([members[index], members[3 - index]].map(renewals)).toEqual([0, 1]);
+  });
+
+  test.each([
+    { stalls: false, code: undefined },
+    { stalls: true, code: StatusCode.OK },
+  ])("behind a large response moves alone, unless that stalls: $stalls", async ({ stalls, code }) => {
+    const [first] = await keepLease([1]);
+    first.behavior = "sending";
+    const read = outcomeOf(client.kv.get("a"));
+    await vi.advanceTimersByTimeAsync(2600);
+    expect({ renewals: connections.map(renewals), read }).toEqual({ renewals: [0, 1], read: {} });
+    if (stalls) first.behavior = "silent";
+    await vi.advanceTimersByTimeAsync(SILENT_AFTER_MS);
+    expect(read.code).toBe(code);
   });
 
   test("is sent again to the only member after an election, which may have lost it", async () => {
