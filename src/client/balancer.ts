@@ -218,6 +218,7 @@ export class Balancer implements LinkOwner {
     if (endpoint.spare === link) this.replace(endpoint, link);
     else endpoint.dropSpare();
     for (const { link: other } of this.endpoints) if (other?.isStuck === true) other.failOver();
+    for (const other of this.draining) if (other.isReplaced) other.failOver();
     for (const each of this.links) each.restartOverdue();
     this.wake(endpoint);
   }
@@ -259,7 +260,8 @@ export class Balancer implements LinkOwner {
     for (const { link, probes, leaves, redials, pings, closes } of verdicts) {
       const endpoint = this.endpoints.find((each) => each.link === link);
       if (probes) link.probe();
-      if (leaves && endpoint !== undefined && link.hasSomethingToMove) this.doubtAll(link, false);
+      const isLeft = link.isReplaced || (leaves && endpoint !== undefined);
+      if (isLeft && link.hasSomethingToMove) this.doubtAll(link, false);
       if (redials && endpoint !== undefined) this.dialSpare(endpoint);
       else endpoint?.dropSpare();
       if (closes) link.abandon();

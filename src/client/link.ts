@@ -65,6 +65,8 @@ export class Link {
   connectedAt: number | undefined;
   /** Something else has failed, and the member has not passed a probe since. */
   isDoubted = false;
+  /** A spare has taken this link's place. What is still in flight here moves once the rule allows it. */
+  isReplaced = false;
   private connection: Connection | undefined;
   private readonly givenUp = new AbortController();
   private readonly calls = new Set<OpenCall>();
@@ -72,8 +74,6 @@ export class Link {
   private quietTicks = 0;
   private silentTicks = 0;
   private bulkBytes = 0;
-  /** Why another connection has taken this one's place, if one has. */
-  private replacedFor: CallFailure | undefined;
   /** Whether a whole message has arrived since the last tick. */
   private hasMessage = false;
   /** The connection's `receivedAt` at the last tick. */
@@ -192,7 +192,7 @@ export class Link {
   /** Like `retire`, but calls and streams stay for as long as the connection may be transferring them. */
   giveWay(failure: CallFailure): void {
     if (this.connection === undefined) return this.close(failure);
-    this.replacedFor = failure;
+    this.isReplaced = true;
     this.move(failure, this.dueToMove());
     this.drain(failure);
   }
@@ -245,10 +245,9 @@ export class Link {
     this.hasMessage = false;
     if (hasBytes) this.isPinged = false;
     this.silentTicks = !isBusy || hasBytes || hasMessage ? 0 : this.silentTicks + 1;
-    if (!isBusy || this.state === "draining") this.quietTicks = 0;
+    if (!isBusy || (this.state === "draining" && !this.isReplaced)) this.quietTicks = 0;
     // Bytes without a message are part of a large one, and the response to a probe may be queued behind it.
     else if (hasMessage || !hasBytes) this.quietTicks++;
-    if (this.replacedFor !== undefined) this.giveWay(this.replacedFor);
   }
 
   verdict(alternatives: Alternatives): Verdict {

@@ -310,6 +310,26 @@ describe("a renewal", () => {
     expect(read.code).toBe(code);
   });
 
+  test("leaves a watch on the old connection, which is not served if both go silent", async () => {
+    const [first] = await keepLease([1]);
+    const watcher = client.watch.create("a");
+    await vi.advanceTimersByTimeAsync(0);
+    const stream = first.streams[1];
+    stream.respond({ created: true, watchId: 0n, header: { revision: 10n } });
+    first.behavior = "sending";
+    await vi.advanceTimersByTimeAsync(2600);
+    expect({ connections: connections.length, isServed: watcher.isServed }).toEqual({
+      connections: 2,
+      isServed: true,
+    });
+    setAll("silent");
+    await vi.advanceTimersByTimeAsync(SILENT_AFTER_MS + 300);
+    expect({ isServed: watcher.isServed, canceled: stream.canceled }).toEqual({
+      isServed: false,
+      canceled: false,
+    });
+  });
+
   test("is sent again to the only member after an election, which may have lost it", async () => {
     const [only] = await keepLease([1]);
     setAll("electing");
