@@ -1,14 +1,19 @@
 // npm run suite walkthrough: types the commands of docs/production.md on Debian machines with real systemd and
 // the package of release/, and compares their output with the page. It then tries what the page only describes.
+//
+//   --short         leaves out the later changes, standbys and IPv6
+//   --only REGEXP   sets the cluster up, and then runs only the checks with such titles. Some need the preceding ones.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readdirSync } from "node:fs";
+import { copyFileSync, readdirSync } from "node:fs";
 import { request } from "node:https";
 import { join, resolve } from "node:path";
 import { json } from "node:stream/consumers";
 import { setTimeout as pause } from "node:timers/promises";
+import { parseArgs } from "node:util";
 import { eventually } from "../../support/harness.mjs";
+import { packageChecks } from "./packages.mjs";
 import { countCommands, isAsPrinted, readSections, scriptBelow } from "./page.mjs";
 import { Site } from "./site.mjs";
 
@@ -18,11 +23,23 @@ const COMMANDS_MAX = 3;
 const CHECK = /^etcdctl (doctor|get|backup list)/;
 const VOTERS = ["m1", "m2", "m3"];
 const SETUP = "etcdutl setup m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3";
-const APPLY = "sh etcd-cluster/apply.sh --package etcd-ts_*.deb";
+const APPLY = "etcdutl apply --package etcd-ts_*.deb --accept-new-hosts";
+const OWN_FILES = "cat /etc/etcd/files/jwt/key; systemctl show --value --property MemoryMax etcd";
 const CERTIFICATES = "etcdctl certificates --dir etcd-cluster/admin";
 
-const debianPackage = readdirSync(RELEASE).find((file) => file.endsWith("_amd64.deb"));
-const site = new Site(process.argv[2], process.argv[3], join(RELEASE, debianPackage));
+const { values: options, positionals } = parseArgs({
+  options: { short: { type: "boolean" }, only: { type: "string" } },
+  allowPositionals: true,
+});
+const [work, base] = positionals;
+const [debianPackage, tarball] = ["_amd64.deb", "linux-x64.tar.gz"].map((suffix) =>
+  join(
+    RELEASE,
+    readdirSync(RELEASE).find((file) => file.endsWith(suffix)),
+  ),
+);
+const site = new Site(work, base, debianPackage);
+copyFileSync(tarball, join(work, "shared/etcd.tar.gz"));
 /** What the administrator's shell has loaded. */
 let profile = "";
 /** The keys that must survive. */
@@ -47,7 +64,8 @@ async function follow({ title, destroyed, steps }) {
   assert.ok(isApplication || Math.max(...Object.values(counts)) <= COMMANDS_MAX, "too many commands");
   if (destroyed.length > 0) await writeKey(title);
   await site.destroy(destroyed);
-  for (const name of VOTERS) await site.boot(name);
+  for (const name of destroyed) run("admin", `ssh-keygen -R 10.0.0.${name.slice(1)}`);
+  await Promise.all(VOTERS.map((name) => site.boot(name)));
   for (const { machine, command, output } of steps) {
     const attempt = () => {
       const actual = run(machine, command);
@@ -128,17 +146,27 @@ function processesOf(names) {
   return names.map((name) => run(name, "systemctl show -p MainPID etcd")).join("");
 }
 
-/** @type {(name: string) => Promise<void>} */
-async function bootWithPackage(name) {
+/**
+ * Starts a machine, whose host key the administrator then learns.
+ * @type {(name: string) => Promise<void>}
+ */
+async function boot(name) {
   await site.boot(name);
-  run(name, "apt-get install -y ./etcd-ts_*.deb");
+  site.trust(name);
+}
+
+/** @returns {Promise<void>} */
+function destroyMembers() {
+  written.length = 0;
+  return site.destroy(site.names.filter((name) => name !== "admin"));
 }
 
 /** @type {Record<string, () => Promise<void>>} */
 const SAFEGUARDS = {
   async "install.sh rejects a wrong machine, other CAs, a local edit, unmounted backups and a restore of a serving member"() {
     run("admin", "etcdutl setup m1=10.0.0.1 --backups /mnt/backups/etcd --dir new");
-    run("admin", "scp -r etcd-cluster/m1 etcd-cluster/m2 root@10.0.0.1:; scp -r new/m1 root@10.0.0.1:new");
+    run("admin", "scp -r etcd-cluster/m1 etcd-cluster/m2 10.0.0.1:; scp -r new/m1 10.0.0.1:new");
+    run("m1", "mv ~cloud/{m1,m2,new} .");
     const files = () => run("m1", "sha256sum /etc/etcd/*.pem /etc/default/etcd") + processesOf(["m1"]);
     const before = files();
     assert.match(run("m1", "! sh m2/install.sh"), /does not have the address 10.0.0.2/);
@@ -172,7 +200,7 @@ const SAFEGUARDS = {
     for (const name of VOTERS)
       run(name, "systemctl stop etcd; rm -r /var/lib/etcd; journalctl --rotate --vacuum-time=1us");
     for (const name of VOTERS) await site.powerOff(name);
-    for (const name of VOTERS) await site.boot(name);
+    for (const name of VOTERS) await boot(name);
     await eventually("a member advises a restore", () =>
       VOTERS.some((name) => run(name, "journalctl -u etcd").includes("snapshot restore")),
     );
@@ -205,28 +233,44 @@ const OTHER_DEPLOYMENTS = {
     await expectCluster(VOTERS);
   },
 
-  async "a user other than root replaces a member that is down, and then adds a standby with a host name"() {
+  async "every member gets the operator's files and drop-in, and a rebuilt machine with a new host key does too"() {
+    run("admin", "cd etcd-cluster/admin; mkdir -p files/jwt; echo secret >files/jwt/key");
+    run("admin", "printf '[Service]\\nMemoryMax=1G\\n' >etcd-cluster/admin/systemd.conf");
+    assert.match(run("admin", `! ${APPLY}`), /Run etcdutl setup first/);
+    change("etcdutl setup --env ETCD_AUTH_TOKEN=jwt,sign-method=HS256,priv-key=/etc/etcd/files/jwt/key");
+    await site.destroy(["m3"]);
+    await site.boot("m3");
+    const [, remedy] = /"(ssh-keygen -R .*?)"/.exec(run("admin", `! ${APPLY}`));
+    change(remedy);
+    for (const name of VOTERS) assert.equal(run(name, OWN_FILES), `secret\n${2 ** 30}\n`);
+    await expectCluster(VOTERS);
+  },
+
+  async "another user replaces a member that is down, and then adds a standby with a host name, where only root can log in"() {
     await site.boot("m4");
     for (const name of ["m1", "m2", "m4"])
       run(
         name,
-        `useradd -m -p '*' ops; cp -r .ssh ~ops; chown -R ops ~ops; echo 'ops ALL=NOPASSWD: ALL' >/etc/sudoers.d/ops`,
+        `useradd -m -p '*' ops; cp -r ~cloud/.ssh ~ops; chown -R ops ~ops; echo 'ops ALL=NOPASSWD: ALL' >/etc/sudoers.d/ops`,
       );
     await site.destroy(["m3"]);
     assert.match(run("admin", `! ${APPLY}`), /Error: m3 .*--remove/);
     const replace = "etcdutl setup m1=10.0.0.1 m2=10.0.0.2 m4=10.0.0.4 --remove m3";
     assert.match(change(replace, "--user ops"), /10.0.0.3 cannot be reached/);
-    await site.boot("s1");
+    await boot("s1");
+    site.prepare("s1");
+    run("s1", "userdel cloud");
     change("etcdutl setup --standby s1=s1.example");
     await expectCluster(["m1", "m2", "m4"]);
   },
 
-  async "the cluster switches to the standby and shrinks to it, and goes back by the printed steps"() {
+  async "the cluster switches to the standby and shrinks to it, and goes back by the script of 0.9.0's guide"() {
     change("etcdutl setup s1=s1.example --standby m1=10.0.0.1 --remove m2,m4");
     await expectCluster(["s1"]);
     run("m2", "! systemctl is-enabled etcd && test -f /var/lib/etcd/default.removed-*/member/snap/db");
-    await bootWithPackage("m3");
-    for (const [, line] of run("admin", `${SETUP} --remove s1`).matchAll(/^ {2}(.*)/gm)) run("admin", line);
+    await boot("m3");
+    run("m3", "systemctl stop first-boot; apt-get install -y ./etcd-ts_*.deb");
+    run("admin", `${SETUP} --remove s1; sh etcd-cluster/apply.sh`);
     await expectCluster(VOTERS);
   },
 
@@ -238,16 +282,16 @@ const OTHER_DEPLOYMENTS = {
     change(`${CERTIFICATES} authority --finish; etcdutl setup`);
     await expectCluster(VOTERS);
     run("admin", `! ${withOldCertificate}`);
+    run("admin", "diff -r {lost,etcd-cluster}/admin/files; diff {lost,etcd-cluster}/admin/systemd.conf");
   },
 
   async "one member and a standby run on IPv6, and the member moves with its disk"() {
-    await site.destroy([...VOTERS, "m4", "s1"]);
-    for (const name of ["m1", "s1"]) await site.boot(name);
+    await destroyMembers();
+    for (const name of ["m1", "s1"]) await boot(name);
     // The kernel prefers this second address as the source of connections.
     site.ip("s1", "address add fd00::100:5/64 dev eth0 nodad");
     site.ip("s1", "route add fd00::1 dev eth0 src fd00::100:5");
     run("m1", "mkdir /mnt/backups/six");
-    written.length = 0;
     change(
       "mv etcd-cluster former; etcdutl setup m1=fd00::1 --standby s1=fd00::5 --backups /mnt/backups/six",
     );
@@ -280,7 +324,7 @@ const OTHER_DEPLOYMENTS = {
   async "the only member moves again before its move is complete, and the cluster grows at the same time"() {
     site.ip("m1", "address add fd00::13/64 dev eth0 nodad");
     site.ip("m1", "address delete fd00::12/64 dev eth0");
-    for (const name of ["m2", "m3"]) await site.boot(name);
+    for (const name of ["m2", "m3"]) await boot(name);
     const others = "m2=fd00::2 m3=fd00::3 --standby s1=fd00::5";
     change(`etcdutl setup m1=fd00::13 ${others}`, "resume m1=fd00::13");
     run("m1", "systemctl stop etcd");
@@ -296,25 +340,47 @@ const OTHER_DEPLOYMENTS = {
     run("admin", ". etcd-cluster/admin/etcdctl.env");
     await expectCluster(VOTERS);
   },
+
+  async "the tarball installs a cluster of which one member is behind NAT, and one shares its machine with a load balancer"() {
+    await destroyMembers();
+    for (const name of VOTERS) await site.boot(name);
+    for (const name of ["admin", ...VOTERS]) site.translate(name, "198.51.100.2", "10.0.0.2");
+    site.ip("m1", "address add 10.0.0.50/24 dev eth0");
+    const listener = '$s = IO::Socket::INET->new(LocalAddr => "10.0.0.50:2379", Listen => 1) or die; sleep';
+    run("m1", `systemd-run --unit balancer perl -MIO::Socket -e '${listener}'`);
+    const members = "m1=10.0.0.1,10.0.0.50 m2=198.51.100.2,10.0.0.2 m3=10.0.0.3";
+    run("admin", "rm .ssh/known_hosts; mkdir /mnt/backups/nat");
+    run("admin", `rm -r etcd-cluster; etcdutl setup ${members} --backups /mnt/backups/nat`);
+    run("admin", "etcdutl apply --package /mnt/backups/etcd.tar.gz --accept-new-hosts");
+    run("admin", ". etcd-cluster/admin/etcdctl.env");
+    await expectCluster(VOTERS);
+    run("m1", "systemctl is-active balancer");
+    const before = processesOf(VOTERS);
+    run("admin", "etcdutl apply --package /mnt/backups/etcd.tar.gz");
+    assert.equal(processesOf(VOTERS), before);
+  },
 };
 
 try {
-  await bootWithPackage("admin");
+  await site.boot("admin");
+  run("admin", "systemctl stop first-boot; apt-get install -y ./etcd-ts_*.deb");
   const sections = readSections();
   assert.deepEqual(
     sections.map(({ destroyed }) => destroyed.length),
     [0, 0, 0, 0, 1, 2, 3],
   );
-  for (const section of sections) await follow(section);
+  const followed = options.only === undefined ? sections : sections.slice(0, 1);
+  for (const section of followed) await follow(section);
   const checks = Object.entries({
+    ...packageChecks(site, run, join(work, "shared")),
     ...SAFEGUARDS,
-    ...(process.argv.includes("--short") ? {} : OTHER_DEPLOYMENTS),
-  });
+    ...(options.short ? {} : OTHER_DEPLOYMENTS),
+  }).filter(([title]) => new RegExp(options.only ?? "").test(title));
   for (const [title, check] of checks) {
     await check();
     console.log(`ok ${title}`);
   }
-  console.log(`${sections.length + checks.length} passed, 0 failed`);
+  console.log(`${followed.length + checks.length} passed, 0 failed`);
 } catch (error) {
   for (const name of site.names)
     console.log(`--- ${name}\n${site.run(name, "journalctl -u etcd -o cat -n 20").output}`);

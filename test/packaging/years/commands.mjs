@@ -7,7 +7,9 @@ import { membersOf } from "./plan.mjs";
  * @typedef {import("./plan.mjs").Cluster} Cluster
  */
 
-export const APPLY = "sh etcd-cluster/apply.sh";
+export const APPLY = "etcdutl apply";
+/** The script of 0.9.0 ignores the user of ~/.ssh/config. */
+const RELEASED_APPLY = "sh etcd-cluster/apply.sh --user cloud";
 /** Stands for the commands that the preceding `setup` of 0.8.0 has printed. */
 export const PRINTED = "the printed commands";
 const SETUP = "etcdutl setup";
@@ -31,7 +33,9 @@ const removedBy = ({ before, after }) =>
 /** @type {(cluster: Cluster) => string[]} */
 export function firstCommands(cluster) {
   const setup = `${setupOf(cluster)} --backups /mnt/backups/etcd`;
-  return [setup, cluster.release === "released" ? PRINTED : `${APPLY} --package ${packageOf("current")}`];
+  if (cluster.release === "0.8.0") return [setup, PRINTED];
+  const apply = cluster.release === "0.9.0" ? RELEASED_APPLY : `${APPLY} --accept-new-hosts`;
+  return [setup, `${apply} --package ${packageOf(cluster.release)}`];
 }
 
 /**
@@ -40,7 +44,7 @@ export function firstCommands(cluster) {
  */
 export function roundsOf(change) {
   const { kind, after } = change;
-  const install = `${APPLY} --package ${packageOf(after.release)}`;
+  const install = `${APPLY} --package ${packageOf(after.release)} --accept-new-hosts`;
   const removed = removedBy(change).map(({ name }) => name);
   switch (kind) {
     case "shrink":
@@ -58,8 +62,7 @@ export function roundsOf(change) {
     case "upgrade":
       return [[`dpkg -i ${packageOf("current")}`, SETUP, install]];
     case "rebuilt machine":
-      // The directory of 0.8.0 has no script yet.
-      return [after.release === "released" ? [SETUP, install] : [install]];
+      return [[`ssh-keygen -R ${change.member.address}`, install]];
     default:
       return [[setupOf(after) + (removed.length > 0 ? ` --remove ${removed}` : ""), install]];
   }

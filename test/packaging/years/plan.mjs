@@ -10,7 +10,7 @@ import { SeededRandom } from "../../../dist/base/index.js";
  * @typedef {object} Cluster
  * @property {Member[]} voters all at one site
  * @property {Member | undefined} standby at the other site
- * @property {"released" | "current"} release what the members run
+ * @property {"0.8.0" | "0.9.0" | "current"} release what the members run
  * @property {number} quotaBytes the setting that the year changes
  * @property {Record<string, string>} addresses the newest address of each machine
  *
@@ -36,6 +36,8 @@ const DEFAULT_QUOTA_BYTES = 2 * 2 ** 30;
 const FIRST_NEW_ADDRESS = 101;
 const SIZES = [1, 3, 5];
 const ROUNDS_MAX = 3;
+/** Modulo 8. The other odd seeds begin with 0.9.0. Each release has a year with an early and one with a late upgrade. */
+const SEEDS_OF_0_8 = [3, 5];
 const CHANGES_BEFORE_LATE_UPGRADE = 3;
 
 /** @type {(cluster: Cluster) => Member[]} */
@@ -45,7 +47,7 @@ export const membersOf = ({ voters, standby }) => (standby === undefined ? voter
  * Patroni gets stuck on such a standby, so the script insists on an upgrade.
  * @type {(cluster: Cluster) => boolean}
  */
-export const hasOldStandby = ({ release, standby }) => release === "released" && standby !== undefined;
+export const hasOldStandby = ({ release, standby }) => release === "0.8.0" && standby !== undefined;
 
 /** @type {(member: Member) => string} */
 const siteOf = ({ machine }) => machine[0];
@@ -58,7 +60,7 @@ const toleratesFailure = ({ voters }) => voters.length >= 3;
 
 /** @type {(cluster: Cluster, site: string) => boolean} */
 const canSwitchTo = ({ standby, release }, site) =>
-  release === "current" && standby !== undefined && siteOf(standby) === site;
+  release !== "0.8.0" && standby !== undefined && siteOf(standby) === site;
 
 /**
  * The weight of each kind of change in a cluster, which is 0 where it cannot be made, and what it changes.
@@ -95,7 +97,7 @@ export const KINDS = {
   renewal: { weight: () => 2, draw: () => ({}) },
   "CA rotation": { weight: () => 1, draw: () => ({}) },
   upgrade: {
-    weight: ({ release }) => (release === "released" ? 30 : 0),
+    weight: ({ release }) => (release === "current" ? 0 : 30),
     draw: () => ({ release: "current" }),
   },
   "rebuilt machine": {
@@ -103,7 +105,7 @@ export const KINDS = {
     draw: (cluster, random) => ({ member: pick(random, membersOf(cluster)) }),
   },
   standby: {
-    weight: ({ standby, release }) => (standby === undefined && release === "current" ? 4 : 0),
+    weight: ({ standby, release }) => (standby === undefined && release !== "0.8.0" ? 4 : 0),
     draw: (cluster, random) => {
       const [standby] = newMembers(cluster, siteOf(cluster.voters[0]) === "a" ? "b" : "a", 1, random);
       return { standby };
@@ -116,14 +118,15 @@ export const KINDS = {
 /**
  * @param {number} seed
  * @param {{ count: number, kinds?: readonly string[], script?: readonly string[] }} options `kinds` limits the
- *   changes that are drawn, and `script` prescribes them. Either starts the year with three members of the last release.
+ *   changes that are drawn, and `script` prescribes them. Either starts the year with three members of a release.
  * @returns {{ first: Cluster, changes: Change[] }}
  */
 export function planYear(seed, { count, kinds, script }) {
   const random = new SeededRandom(seed);
   const isFree = kinds === undefined && script === undefined;
   const addresses = Object.fromEntries(Object.entries(NUMBERS).map(([name, n]) => [name, `10.0.0.${n}`]));
-  const release = isFree && seed % 2 === 0 ? "current" : "released";
+  const released = kinds !== undefined || SEEDS_OF_0_8.includes(seed % 8) ? "0.8.0" : "0.9.0";
+  const release = isFree && seed % 2 === 0 ? "current" : released;
   const first = { voters: [], standby: undefined, release, quotaBytes: DEFAULT_QUOTA_BYTES, addresses };
   first.voters = newMembers(first, "a", 3, random);
   const isUpgradeLate = isFree && seed % 4 === 3;

@@ -1,14 +1,15 @@
 // Provides what the machines of all years share: Debian's root file system, Node, Patroni, and the packages of the
-// last release and of this checkout. What does not depend on the checkout is kept in .cache/years.
+// last two releases and of this checkout. What does not depend on the checkout is kept in .cache/years.
 //
 // The packages have the real unit and maintainer scripts. Instead of the single executable, which takes a minute to
 // build and seconds to install, they have the bundles that it contains. The walkthrough tests that executable.
 
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
-import { join, relative } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
-import { RELEASE_BEFORE } from "../../../scripts/last-release.mjs";
+import { LAST_RELEASE, RELEASE_BEFORE } from "../../../scripts/last-release.mjs";
+import { copyLibatomic, lookBeside } from "../../../scripts/release/libatomic.mjs";
 import { buildRelease, ROOT } from "../../compatibility/releases/checkout.ts";
 
 /** Debian's Patroni asks for the member list before it logs in, so it cannot discover members under RBAC. */
@@ -17,7 +18,7 @@ const CACHE = join(ROOT, ".cache/years");
 
 /**
  * @typedef {{ build: string, path: string }} Package `build` is what its members report
- * @typedef {{ debian: string, layer: string, patroni: string, released: Package, current: Package }} Supplies
+ * @typedef {{ debian: string, layer: string, patroni: string, packages: Record<string, Package> }} Supplies
  */
 
 /**
@@ -25,28 +26,27 @@ const CACHE = join(ROOT, ".cache/years");
  * @returns {Promise<Supplies>}
  */
 export async function prepareSupplies(work) {
-  const debian = process.env.DEBIAN_ROOT ?? (await cached("debian", installDebian));
+  const debian = process.env.DEBIAN_ROOT ?? (await cached("debian-with-sudo", installDebian));
   const patroni = join(work, "patroni");
   fs.cpSync(await cached(`patroni-${PATRONI}`, installPatroni), patroni, { recursive: true });
   const layer = join(work, "layer");
   writeLayer(layer);
 
-  const released = await cached(`${RELEASE_BEFORE.commit}-${process.version}`, (directory) => {
-    const checkout = join(work, "checkout");
-    buildRelease(RELEASE_BEFORE.commit, checkout, RELEASE_BEFORE.build);
-    run(process.execPath, join(checkout, "scripts/precompile.mjs"));
-    return writePackage(checkout, RELEASE_BEFORE.build, directory);
-  });
+  const packages = {};
+  for (const { commit, version, build } of [LAST_RELEASE, RELEASE_BEFORE]) {
+    const released = await cached(`${commit}-${process.version}`, (directory) => {
+      const checkout = join(work, commit);
+      buildRelease(commit, checkout, build);
+      run(process.execPath, join(checkout, "scripts/precompile.mjs"));
+      return writePackage(checkout, build, directory);
+    });
+    packages[version] = { build, path: packageIn(released) };
+  }
   const build = fs.readFileSync(join(ROOT, "dist/.built"), "utf8");
   const current = join(work, "current");
   await writePackage(ROOT, build, current);
-  return {
-    debian,
-    layer,
-    patroni,
-    released: { build: RELEASE_BEFORE.build, path: packageIn(released) },
-    current: { build, path: packageIn(current) },
-  };
+  packages.current = { build, path: packageIn(current) };
+  return { debian, layer, patroni, packages };
 }
 
 /** @type {(program: string, ...args: string[]) => string} */
@@ -72,7 +72,7 @@ async function cached(name, create) {
 
 /** @type {(directory: string) => void} */
 function installDebian(directory) {
-  const options = ["--variant=minbase", "--include=libatomic1,systemd,openssh-server"];
+  const options = ["--variant=minbase", "--include=libatomic1,systemd,openssh-server,sudo"];
   run("unshare", "--mount", "debootstrap", ...options, "bookworm", directory);
 }
 
@@ -93,15 +93,18 @@ function installPatroni(directory) {
  * @type {(layer: string) => void}
  */
 function writeLayer(layer) {
-  fs.cpSync(process.execPath, join(layer, "usr/bin/node"), { dereference: true });
-  // SSH's default key exchange and APT's package lists take more CPU time than the commands that use them.
-  for (const name of ["ssh", "apt"]) fs.mkdirSync(join(layer, "etc", name), { recursive: true });
+  const node = join(layer, "opt/node/node");
+  fs.cpSync(process.execPath, node, { dereference: true });
+  fs.renameSync(lookBeside(node), node);
+  copyLibatomic(process.arch, dirname(node));
+  for (const name of ["etc/ssh", "usr/bin"]) fs.mkdirSync(join(layer, name), { recursive: true });
+  fs.symlinkSync("/opt/node/node", join(layer, "usr/bin/node"));
+  // SSH's default key exchange takes more CPU time than the commands that use it.
   fs.writeFileSync(join(layer, "etc/ssh/ssh_config"), "KexAlgorithms curve25519-sha256\n");
-  fs.writeFileSync(join(layer, "etc/apt/sources.list"), "");
   const { packages } = JSON.parse(fs.readFileSync(join(ROOT, "package-lock.json"), "utf8"));
   for (const [path, { dev }] of Object.entries(packages))
     if (path !== "" && !dev && fs.existsSync(join(ROOT, path)))
-      fs.cpSync(join(ROOT, path), join(layer, "usr/lib", path), { recursive: true, dereference: true });
+      fs.cpSync(join(ROOT, path), join(layer, "usr", path), { recursive: true, dereference: true });
 }
 
 /** @type {(checkout: string, build: string, directory: string) => Promise<void>} */

@@ -47,9 +47,9 @@ const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
 mkdirSync(work);
 execFileSync("mount", ["-t", "tmpfs", "-o", "mode=755", "tmpfs", work]);
 const options = { numbers: NUMBERS, layers: [supplies.layer] };
-const site = new Site(work, supplies.debian, supplies.current.path, options);
-for (const release of ["released", "current"])
-  copyFileSync(supplies[release].path, join(work, "shared", `${release}.deb`));
+const site = new Site(work, supplies.debian, supplies.packages.current.path, options);
+for (const [release, { path }] of Object.entries(supplies.packages))
+  copyFileSync(path, join(work, "shared", `${release}.deb`));
 const administrator = new Administrator(site, log);
 const applications = new Applications(work);
 /** What the members served after the last change. @type {import("node:crypto").X509Certificate[]} */
@@ -68,15 +68,18 @@ function setAddress({ machine, address }) {
 }
 
 /**
- * Starts the machines that do not run yet.
- * @type {(cluster: Cluster, needsPackage: boolean) => Promise<void>}
+ * Starts the machines that do not run yet. The tools of a release need them prepared by hand.
+ * @type {(cluster: Cluster, tools: Cluster["release"]) => Promise<void>}
  */
-async function provideMachines(cluster, needsPackage) {
+async function provideMachines(cluster, tools) {
   const missing = membersOf(cluster).filter(({ machine }) => !site.names.includes(machine));
   await Promise.all(missing.map(({ machine }) => site.boot(machine)));
   for (const member of missing) {
     setAddress(member);
-    if (needsPackage) run(member.machine, `dpkg -i ${packageOf("released")}`);
+    if (tools === "current") continue;
+    site.prepare(member.machine);
+    site.trust(member.machine, [member.address]);
+    if (tools === "0.8.0") run(member.machine, `dpkg -i ${packageOf(tools)}`);
   }
 }
 
@@ -98,7 +101,7 @@ async function changeMachines({ kind, member, after }) {
     logJournal(member.machine);
     await site.destroy([member.machine]);
   }
-  await provideMachines(after, isReleasedSteps);
+  await provideMachines(after, isReleasedSteps ? "0.8.0" : "current");
 }
 
 /** @type {(...clusters: Cluster[]) => string[]} */
@@ -129,7 +132,7 @@ async function expectCluster(cluster) {
   const credentials = checks.rootCredentials(applications.directory);
   await checks.expectMembers(cluster, credentials);
   await checks.expectWrites(cluster, credentials, applications.acknowledged);
-  await checks.expectBuildAndSetting(cluster, supplies[cluster.release].build);
+  await checks.expectBuildAndSetting(cluster, supplies.packages[cluster.release].build);
   checks.expectServices(cluster, site);
   certificates = await checks.expectCertificates(cluster, site);
 }
@@ -138,14 +141,17 @@ async function expectCluster(cluster) {
 async function beginYear() {
   const start = Date.now();
   await site.boot("admin");
+  site.prepare("admin");
   run("admin", `dpkg -i ${packageOf(first.release)}`);
-  await provideMachines(first, first.release === "released");
+  await provideMachines(first, first.release);
   await administrator.type(firstCommands(first));
   await administrator.run(`${ENROLMENT}\n${HAND_OVER}`);
   await applications.start(endpointsOf(first));
   await untilWritten(endpointsOf(first), []);
   await eventually("all members have started", () => expectCluster(first));
-  print(`${describe(first)} run ${supplies[first.release].build} after ${seconds(Date.now() - start)}`);
+  print(
+    `${describe(first)} run ${supplies.packages[first.release].build} after ${seconds(Date.now() - start)}`,
+  );
 }
 
 /**
@@ -155,14 +161,14 @@ async function beginYear() {
 async function live(change) {
   const { kind, before, after } = change;
   // To make another change before the upgrade, the administrator needs today's tools.
-  if (!isReleasedSteps && before.release === "released" && (kind !== "upgrade" || hasOldStandby(before)))
+  if (!isReleasedSteps && before.release !== "current" && (kind !== "upgrade" || hasOldStandby(before)))
     run("admin", `dpkg -i ${packageOf("current")}`);
   if (hasOldStandby(before)) {
     assert.match(await administrator.run(`etcdutl setup && ! ${APPLY} 2>&1`), /this standby runs a release/);
     const { name, address } = before.standby;
     const check = (release) =>
       administrator.run(`${APPLY} --package ${packageOf(release)} check ${name}=${address} 2>&1`);
-    assert.match(await check("released"), /Warning: with this package/);
+    assert.match(await check("0.8.0"), /Warning: with this package/);
     assert.doesNotMatch(await check("current"), /Warning: with this package/);
   }
   const former = { certificates, credentials: checks.rootCredentials(applications.directory) };
