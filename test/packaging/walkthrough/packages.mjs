@@ -78,6 +78,8 @@ export function packageChecks(site, runOn, shared) {
       assert.deepEqual([unit("MainPID"), run("cat /etc/etcd/outdated.pid").trim()], [pid, pid]);
       assert.equal(run("find /usr/local -name 'etcd*'"), "");
       await change(SETUP);
+      run("ln -s /bin/true /usr/local/bin/etcd");
+      run(`${INSTALL} etcd-ts_*.deb; rm /usr/local/bin/etcd`);
       assert.match(run(`! ${INSTALL} /mnt/backups/etcd.tar.gz`), /has the Debian package/);
     },
 

@@ -21,6 +21,7 @@ describe.runIf(process.platform === "linux")("install.sh", () => {
     root = fs.mkdtempSync(join(tmpdir(), "etcd-install-"));
     const programs = {
       id: "echo 0",
+      etcd: "",
       etcdutl: "",
       ip: "",
       sync: "",

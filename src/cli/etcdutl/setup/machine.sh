@@ -14,6 +14,8 @@ NAT_DROP_IN=/etc/systemd/system/etcd.service.d/etcdutl-nat.conf
 # The secure_path of sudo may lack directories in which systemd finds the programs.
 case :$PATH: in *:/usr/local/bin:*) ;; *) PATH=/usr/local/bin:$PATH ;; esac
 PATH=$PATH:/usr/sbin:/sbin
+# The unit of the Debian package starts /usr/bin/etcd, whatever an earlier installation has left in /usr/local/bin.
+if [ -d /usr/share/etcd-ts ] && [ "$(command -v etcd)" = /usr/local/bin/etcd ]; then PATH=/usr/bin:$PATH; fi
 
 fail() { echo "Error: $*" >&2; exit 1; }
 setting() { [ ! -f "$2" ] || tr -d "\r\"'" <"$2" | sed -n "s/[[:space:]]*$//; s/^[[:space:]]*$1 *= *//p" | tail -n 1; }
