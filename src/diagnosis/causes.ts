@@ -73,7 +73,7 @@ const SECTION = {
   lostQuorum: "docs/recovery.md#lost-quorum",
   monitoring: "docs/monitoring.md#metrics-and-alerts",
   newMember: "docs/cluster-operations.md#adding-a-member",
-  newAddress: "docs/cluster-operations.md#changing-the-address-by-hand",
+  newAddress: "docs/by-hand.md#changing-the-address-by-hand",
   noSpace: "docs/troubleshooting.md#database-space-exceeded",
   partitions: "docs/troubleshooting.md#network-partitions",
   peerCa: "docs/security.md#adding-a-peer-ca",

@@ -42,7 +42,11 @@ test.each<[string, Deployment, MemberFacts[]]>([
 
 test.each<[Deployment, RegExp, string]>([
   ["helm", /m1 has 9000.* --set survivor=POD/, "docs/helm-recovery.md#lost-quorum"],
-  ["setup", /etcdutl recover --config-file \/etc\/default\/etcd.*apply\.sh/, "docs/recovery.md#lost-quorum"],
+  [
+    "setup",
+    /etcdutl recover --config-file \/etc\/default\/etcd.*etcdutl apply/,
+    "docs/recovery.md#lost-quorum",
+  ],
   ["manual", /etcdutl recover --config-file SETTINGS/, "docs/recovery.md#lost-quorum"],
 ])("a lost quorum has the procedure of the deployment %s", (kind, remedy, guide) => {
   const survivor = member(1, { ...reports(kind), ...LEADERLESS, ...missing(2, 3) });

@@ -6,7 +6,7 @@ import { AUTO_JOIN_REMEDIES } from "./auto-join.js";
 import { type Remedies, settingRemedies } from "./remedies.js";
 
 const AS_ADMINISTRATOR = "on the administrator's machine";
-const APPLY = "sh etcd-cluster/apply.sh";
+const APPLY = "etcdutl apply";
 const APPLY_PACKAGE = `${APPLY} --package FILE.deb`;
 const ROTATE = `rotate the CA ${AS_ADMINISTRATOR}. After each step of etcdctl certificates, run etcdutl setup and ${APPLY}`;
 
