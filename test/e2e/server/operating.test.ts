@@ -28,6 +28,7 @@ const PAGES = [
   "overload",
   "sharing",
   "cluster-operations",
+  "by-hand",
   "monitoring",
   "troubleshooting",
   "tuning",
@@ -171,7 +172,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
 
     await run(settings, "etcdctl put greeting late");
     await Promise.all([...members.values()].map((member) => member.end()));
-    const restored = await run(next("Restoring a backup").replace(/--at \S+/, "backup.db"));
+    const restored = await run(next("Restoring by hand").replace(/--at \S+/, "backup.db"));
     const [printed] = /etcdutl snapshot restore .* --config-file/.exec(restored)!;
     for (const n of [2, 3]) await runOn(n, `${printed} /etc/default/etcd`);
     await start([1, 2, 3], cluster);
@@ -186,7 +187,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
 
     await members.get(3)!.end("SIGKILL");
     const lost = await idOf("m3");
-    const replace = next("Replacing a member").replace(/(?<=member remove )\w+/, lost);
+    const replace = next("Replacing by hand").replace(/(?<=member remove )\w+/, lost);
     const [list, remove, add] = replace.split("\n").slice(-3);
     await run(FIRST, list, remove);
     // Members count as healthy once they have been connected for five seconds.
@@ -196,7 +197,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     await start([4], own.replace("etcd ", `env ${variables} etcd `));
     const id = await idOf("m4");
 
-    await run(FIRST, next("Changing a member's address").replace(/(?<=member update )\w+/, id));
+    await run(FIRST, next("Changing the address by hand").replace(/(?<=member update )\w+/, id));
     await members.get(4)!.end();
     renameSync(join(root, "m4"), join(root, "m5"));
     await start([5], own.replace("etcd ", "etcd --name m4 "));
@@ -282,7 +283,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     await run(settings, next("Authentication and RBAC"));
     expect(await run(settings, "etcdctl put /app/a 1")).toBe("OK\n");
 
-    for (const step of [...next("CA rotation").split("\n"), next("Expiring and expired certificates")]) {
+    for (const step of [...next("Rotating by hand").split("\n"), next("Renewing by hand")]) {
       await run(step);
       await eventually(`the members trust each other after ${step}`, () =>
         run(settings, "etcdctl --user root:PASSWORD endpoint health"),
@@ -353,7 +354,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
       .replace("/var/lib/etcd", "$&/default --auto-join");
     const cluster = `${plain} --backup-dir /backup --backup-continuous \\\n${next("TLS and mTLS")}`;
     const settings = next("TLS and mTLS").replaceAll("=client.", "=root.");
-    const [prepare, upgrade] = [next("Rolling upgrade"), next("Rolling upgrade")];
+    const [prepare, upgrade] = [next("Rolling upgrade"), next("Upgrading by hand")];
     const hasArchived = async (timeMs: number): Promise<boolean> => {
       await run(settings, "etcdctl put tick tock");
       const times = (await run("etcdctl backup list /backup --spans")).match(/[\d-]{10}T[\d:.]+Z/g) ?? [];
@@ -390,8 +391,8 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     await expect(run(settings, "systemctl() { exit 0; }", upgrade)).rejects.toThrow("unhealthy cluster");
 
     await Promise.all([...members.values()].map((member) => member.end()));
-    await run(`TIME=${beforeMistake.toISOString()}`, next("Restoring a backup"));
-    const [moveAway, check] = [next("Restoring a backup"), next("Restoring a backup")];
+    await run(`TIME=${beforeMistake.toISOString()}`, next("Restoring by hand"));
+    const [moveAway, check] = [next("Restoring by hand"), next("Restoring by hand")];
     for (const n of [2, 3]) await runOn(n, moveAway);
     await start([1, 2, 3], cluster);
     const isWhole = /^(.* is healthy.*\n){3}greeting\nhello\n$/;
@@ -409,9 +410,8 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
   }, 600_000);
 
   test("the commands for a takeover at the standby and for a full database work with mTLS", async () => {
-    const guide = resolve(import.meta.dirname, "../../../docs/standby.md");
-    const [add, standby] = scriptsOf(guide, "Adding a standby by hand", 2);
-    const [recover, check] = scriptsOf(guide, "Taking over by hand", 2);
+    const [add, standby] = [next("Adding a standby by hand"), next("Adding a standby by hand")];
+    const [recover, check] = [next("Taking over by hand"), next("Taking over by hand")];
     await run(next("TLS and mTLS"), "etcdctl certificates member s1 10.0.0.2");
     const flags = `--quota-backend-bytes 2000000 \\\n${next("TLS and mTLS")}`;
     const settings = next("TLS and mTLS");
@@ -458,7 +458,14 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
       "etcdctl user add root:pw",
       "etcdctl auth enable",
     );
-    await run(admin, next("Adding a tenant"), "ETCDCTL_USER=shop:pw etcdctl put /shop/1 goods");
+    await run(
+      admin,
+      "etcdctl role add shop",
+      "etcdctl role grant-permission shop --prefix readwrite /shop/",
+      "etcdctl user add shop:pw",
+      "etcdctl user grant-role shop shop",
+      "ETCDCTL_USER=shop:pw etcdctl put /shop/1 goods",
+    );
     expect(await run(admin, next("When a prefix is full"))).toMatch(/400 MB.*may now use 1.0 GB/s);
 
     const [save, restore, ...member] = next("Moving a tenant out").split("\n");
@@ -481,7 +488,8 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
   });
 
   test("every block of commands was run", () => {
-    expect(BLOCKS.filter((block) => !taken.has(block))).toEqual([]);
+    // standby.test.ts runs the switch between two sites.
+    expect(BLOCKS.filter((block) => !taken.has(block) && block.heading !== "Switching by hand")).toEqual([]);
   });
 
   test("the inline commands exist, with their flags", async () => {

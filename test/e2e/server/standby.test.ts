@@ -1,4 +1,5 @@
-// Runs the commands of docs/standby.md as they are printed. The main site has one voter, and clients log in.
+// Runs the commands for a standby in docs/standby.md and by-hand.md as they are printed. The main site has one
+// voter, and clients log in.
 
 import { execFile } from "node:child_process";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
@@ -15,11 +16,12 @@ import { eventually, freePort, have, newMember, ownBin } from "../../support/ind
 import { runOurs } from "../cli/in-process.js";
 
 const GUIDE = resolve(import.meta.dirname, "../../../docs/standby.md");
-const [ADD, START] = scriptsOf(GUIDE, "Adding a standby by hand", 2);
+const BY_HAND = resolve(import.meta.dirname, "../../../docs/by-hand.md");
+const [ADD, START] = scriptsOf(BY_HAND, "Adding a standby by hand", 2);
 const [DOCTOR] = scriptsOf(GUIDE, "Monitoring the lag", 1);
 const [REHEARSE] = scriptsOf(GUIDE, "Rehearsing the takeover", 1);
-const [RECOVER, CHECK] = scriptsOf(GUIDE, "Taking over by hand", 2);
-const [PROMOTE, REMOVE] = scriptsOf(GUIDE, "Switching by hand", 2);
+const [RECOVER, CHECK] = scriptsOf(BY_HAND, "Taking over by hand", 2);
+const [PROMOTE, REMOVE] = scriptsOf(BY_HAND, "Switching by hand", 2);
 const PATH = `${ownBin()}:${process.env.PATH}`;
 
 interface Standby {

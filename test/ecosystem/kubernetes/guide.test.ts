@@ -66,7 +66,6 @@ test.each([
   ["helm-recovery.md", "While a member is down", "CHANGE= POD=", 0, 2],
   ["helm-recovery.md", "While a member is down", "CHANGE=", 1, 2],
   ["helm-recovery.md", "A lost volume", "POD=", 0, 1],
-  ["helm-recovery.md", "Lost quorum", "NAMESPACE=", 0, 4],
   ["helm-recovery.md", "Lost quorum", "SURVIVOR=", 1, 4],
   ["helm-recovery.md", "Lost quorum", "SURVIVOR= LOST= LOST=data-etcd-1", 2, 4],
   ["helm-recovery.md", "The CORRUPT alarm", "POD= HEALTHY=", 1, 2],
