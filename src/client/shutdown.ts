@@ -25,6 +25,8 @@ const SHUTDOWN_OPTIONS: OptionNames<ShutdownOptions> = { graceMs: true };
 const GRACE_MS = 5000;
 /** The time that a function has to react to its signal, even if the grace period is over. */
 const STOP_MS_MIN = 2000;
+/** The same for the holder of a lock without a function. It is shorter, because some holders never unlock. */
+const UNLOCK_MS = 500;
 
 const SHUTDOWNS = sharedByCopies("shutdowns", () => new WeakMap<object, Shutdown>());
 
@@ -73,6 +75,11 @@ export class Shutdown {
   /** Makes a shutdown wait, for a limited time, until the returned function is called. */
   enter(): () => void {
     return pendingIn(this.recipes);
+  }
+
+  /** Makes a shutdown wait briefly for the holder of a lock to begin its release. */
+  awaitUnlock(isUnlocking: Promise<void>): void {
+    void withDeadline(isUnlocking, GLOBAL_TIMERS, UNLOCK_MS).then(this.enter());
   }
 
   /** Makes a shutdown wait for a release even after its grace period. The release must have its own deadline. */

@@ -9,7 +9,7 @@ import { type BytesLike, checkFunction, mustBe, secondsOf } from "../check.js";
 import { canceled, EtcdError } from "../errors.js";
 import { checkOptions, type OptionNames } from "../options.js";
 import { Shutdown } from "../shutdown.js";
-import { onAbort, within } from "../within.js";
+import { onAbort, whenAborted, within } from "../within.js";
 import { guarded } from "./callbacks.js";
 import { type Claim, ClaimGoneError, prefixOf, recipeError } from "./claim.js";
 import { tryToWin, type Won, win } from "./contest.js";
@@ -224,15 +224,20 @@ export async function acquire(
 /** The lock's signal is aborted by its loss, and by a shutdown. */
 function lockOf(session: BaseSession, { claim, header }: Won): Lock {
   const hold = new Hold(session, claim, "the lock");
-  const { interrupted } = Shutdown.of(session.client);
-  const over = new AbortController();
-  const stopListening = onAbort(interrupted, () => over.abort(canceled(interrupted)));
+  const shutdown = Shutdown.of(session.client);
+  const { interrupted } = shutdown;
+  const [over, unlocking] = [new AbortController(), new AbortController()];
+  const stopListening = onAbort(interrupted, () => {
+    shutdown.awaitUnlock(whenAborted(unlocking.signal));
+    over.abort(canceled(interrupted));
+  });
   onAbort(hold.signal, () => {
     stopListening();
     over.abort(hold.signal.reason);
   });
   const release = (): Promise<void> => {
     stopListening();
+    unlocking.abort();
     return hold.release();
   };
   return new Lock(claim, header, over.signal, release, session);
@@ -275,7 +280,10 @@ export async function lead(
   checkHoldOptions(options, "lead");
   checkFunction(work, "work");
   const { ttl, onRetry } = options;
-  await Shutdown.of(client).cover(options.signal, (signal) =>
+  const shutdown = Shutdown.of(client);
+  // A job that calls this while it drains must not count as done.
+  if (shutdown.begun.aborted) throw canceled(shutdown.begun);
+  await shutdown.cover(options.signal, (signal) =>
     leadInTerms(client, name, value, work, { ttl, onRetry, signal }),
   );
 }

@@ -1,6 +1,7 @@
 // Tests `client.shutdown`: what it stops, what it hands over, and what it must leave to the TTL.
 
 import { once } from "node:events";
+import { setImmediate } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { Client, EtcdError, type JobContext, op, StatusCode, type WorkOptions } from "#client";
 import { until } from "#testing";
@@ -103,7 +104,16 @@ test("`await using` shuts down, while `close` leaves the keys to their TTL", asy
   expect([...(await observer.namespace("ends/").list()).keys()]).toEqual(["closed"]);
 });
 
-test("neither waits for a lock without a function, nor releases it", async () => {
+test("hands over a lock without a function if its holder unlocks at the signal", async () => {
+  const client = connect();
+  const lock = await client.lock("obedient", { ttl });
+  const unlocked = whenAborted(lock.signal).then(() => setImmediate().then(() => lock.unlock()));
+  await client.shutdown();
+  await unlocked;
+  expect(await countAt("obedient/")).toBe(0);
+});
+
+test("ends beside a lock that is never unlocked, and does not release it", async () => {
   const client = connect();
   const lock = await client.lock("handle", { ttl });
   await client.shutdown({ graceMs: Infinity });
@@ -122,7 +132,7 @@ test("starts nothing new while it waits for a function, and a second call joins 
       await whenAborted(lock.signal);
       await expect(client.lock("other")).rejects.toMatchObject({ code: StatusCode.Canceled });
       await expect(client.register("other", "here")).rejects.toMatchObject({ code: StatusCode.Canceled });
-      await client.lead("other", "me", () => expect.unreachable());
+      await expect(client.lead("other", "me", () => {})).rejects.toMatchObject({ code: StatusCode.Canceled });
       await client.work("other/", () => expect.unreachable());
       expect(await lock.whileHeld([])).toBe(true);
     })
@@ -236,6 +246,7 @@ test("lets jobs keep and take locks, while the leadership is handed over at once
 test.each<[string, (client: Client, begun: AbortSignal) => Promise<unknown>]>([
   ["lock", (client) => client.lock("cut", ({ signal }) => whenAborted(signal))],
   ["register", (client, begun) => whenAborted(begun).then(() => client.register("cut", "here"))],
+  ["lead", (client, begun) => whenAborted(begun).then(() => client.lead("cut", "me", () => {}))],
 ])("a job whose `%s` it cuts short loses no attempt", async (name, use) => {
   const client = connect();
   const begun = new AbortController();
