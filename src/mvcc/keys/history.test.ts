@@ -11,7 +11,7 @@ test("a long history grows in blocks of at most 256 KiB, and frees all of them",
   const memory = new Slabs();
   const history = new KeyHistory(memory);
   const revision = Object.assign(new KeyRevision(), { created: 1 });
-  const count = 40_000;
+  const count = 100_000;
   let list = 0;
   let largestGrowth = 0;
   for (let main = 1; main <= count; main++) {
@@ -42,8 +42,25 @@ test.each([130, 520, 2100])(
   },
 );
 
+test.each([100, 130, 500, 3000].flatMap((period) => [0, period].map((kept) => ({ period, kept }))))(
+  "keys that are compacted every $period revisions, except for $kept, never reserve much more than twice their size",
+  ({ period, kept }) => {
+    const memory = new Slabs();
+    const history = new KeyHistory(memory);
+    const lists = new Array<number>(10).fill(0);
+    const revision = Object.assign(new KeyRevision(), { created: 1 });
+    for (let main = 1; main <= 12 * period; main++) {
+      revision.main = revision.version = main;
+      for (const [i, list] of lists.entries()) lists[i] = history.push(list, revision);
+      if (main % period !== 0) continue;
+      for (const [i, list] of lists.entries()) lists[i] = history.dropBefore(list, main - kept);
+    }
+    expect(memory.bytesReserved / lists.length).toBeLessThan(2.1 * (period + kept) * CELL_BYTES);
+  },
+);
+
 /** The number of revisions in the largest block that replaces a smaller one. */
-const BLOCK_CELLS = 126;
+const BLOCK_CELLS = 62;
 
 /** The history of a key that changes at each revision from 11 on. It was created at 5, and has version 3. */
 class Life {
@@ -144,8 +161,8 @@ test.each([
 );
 
 test.each([
-  ["inside the older block keeps both", "p", -3, 2048 + 4096],
-  ["at a tombstone that ends the older block frees that", "d", 0, 4096],
+  ["inside the older block keeps both", "p", -3, 1024 + 1024],
+  ["at a tombstone that ends the older block frees that", "d", 0, 1024],
   ["at the start of the newer block frees the older one", "p", 1, 256],
 ])("with two blocks, a compaction %s", (_title, lastOfOlder, offset, bytes) => {
   const life = new Life(`${"p".repeat(BLOCK_CELLS - 1)}${lastOfOlder}pppdpppppp`);
@@ -154,7 +171,7 @@ test.each([
   expect(life.memory.bytesUsed).toBe(bytes);
 });
 
-test.each([100, 126, 127, 380, 381, 1000])(
+test.each([61, 62, 63, 124, 125, 1000])(
   "a chain of blocks keeps each revision through compactions every %i",
   (every) => {
     const changes = "ppppppdppp".repeat(every).slice(0, every);

@@ -1,9 +1,9 @@
 // Stores the older revisions of a key, that is, all except the newest one, which is in the key's own block.
 // They form a linked list of blocks, newest block first. Within a block each revision is a cell, in ascending
-// order. A small block is replaced by one of twice its size. From 2 KiB on, the larger one is added at the head
-// instead, up to 16 Ki cells, because keys that grow in step could never reuse the blocks that they have outgrown.
-// An append is amortized O(1), even for a key with a million revisions. A lookup follows the list and does a binary
-// search in one block.
+// order. A small block is replaced by one of twice its size. From 1 KiB on, a block is added at the head
+// instead, because keys that grow in step could never reuse the blocks that they have outgrown. Its size follows the
+// cells in use, up to 16 Ki cells, so a million revisions take about a hundred blocks. A lookup follows the list and
+// does a binary search in one block.
 //
 //   unit     content
 //   0        u32 ref of the next older block, or 0      u32 capacity in cells
@@ -21,7 +21,7 @@
 import { offsetOf, type Slab, type Slabs } from "../slabs.js";
 
 const HEADER_UNITS = 4;
-const REPLACED_UNITS_MAX = 1 << 7;
+const CHAINED_UNITS_MIN = 1 << 7;
 const BLOCK_UNITS_MAX = 1 << 15;
 const NOT_HERE = 0xffffffff;
 
@@ -148,8 +148,22 @@ export class KeyHistory {
     if (slab.u32[at * 2 + 3] < capacity) return block;
     const units = capacity * 2 + HEADER_UNITS;
     if (first > capacity / 2) return this.move(block, units);
-    if (units <= REPLACED_UNITS_MAX) return this.move(block, nextUnits(units));
-    return this.createBlock(Math.min(nextUnits(units), BLOCK_UNITS_MAX), block);
+    if (units < CHAINED_UNITS_MIN) return this.move(block, nextUnits(units));
+    return this.createBlock(this.chainedUnits(block), block);
+  }
+
+  /** Returns the size of a list's next block: at most a quarter of its cells, in few sizes, so that blocks are reused. */
+  private chainedUnits(list: number): number {
+    let cells = 0;
+    for (let block = list; block !== 0; ) {
+      const { u32 } = this.memory.slabOf(block);
+      const at = offsetOf(block);
+      cells += u32[at * 2 + 3] - u32[at * 2 + 2];
+      block = u32[at * 2];
+    }
+    let units = CHAINED_UNITS_MIN;
+    while (units < BLOCK_UNITS_MAX && units * 4 <= (cells * 2) / 4) units *= 4;
+    return units;
   }
 
   /** Moves the cells to a smaller block if at most a quarter of this one is in use. */
