@@ -5,10 +5,11 @@
 // A value of the wrong type is rejected with the file, line, cause and remedy. Unknown keys are ignored as in
 // etcd, but reported, because they may be misspelt settings.
 
-import { parseBytes, parseDuration, ValueError } from "#base";
+import { parseDuration, ValueError } from "#base";
 import { ConfigError } from "#embed";
 import { clampToNumber, type FlagValue, type FlagValues, parseValue, tidyList } from "../flags/index.js";
 import type { EtcdFlag } from "./flag-row.js";
+import { digitsRemedy } from "./flag-values.js";
 import { ETCD_FLAGS } from "./flags.js";
 import { type ReadFile, readYamlFile, type YamlEntry } from "./yaml-file.js";
 
@@ -168,13 +169,7 @@ export class ConfigFile {
 
 function integerRemedy(flag: EtcdFlag, value: unknown): string {
   if (typeof value !== "string") return "write a number in that range";
-  if (/^\s*[-+]?\d+\s*$/.test(value)) return "write it without quotes";
-  try {
-    if (flag.name.endsWith("-bytes")) return `write it in bytes, as ${Math.round(parseBytes(value))}`;
-  } catch (error) {
-    if (!(error instanceof ValueError)) throw error;
-  }
-  return "write only digits, without a unit or separators";
+  return /^\s*[-+]?\d+\s*$/.test(value) ? "write it without quotes" : digitsRemedy(flag.name, value);
 }
 
 /** Converts a duration such as "5s" to a number of units. Any other value is returned as it is. */

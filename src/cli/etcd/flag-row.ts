@@ -73,6 +73,10 @@ function flagOf(group: string, row: Row, setting: string | undefined): EtcdFlag 
   return {
     ...syntax,
     ...(kind === "word" ? { parse: values.anyCase(...(extras.values ?? [])) } : {}),
+    // etcd's own flags keep its errors.
+    ...(kind === "uint" && extras.isNew && name.endsWith("-bytes")
+      ? { parse: values.explainedUint(name) }
+      : {}),
     ...extras,
     name,
     group,

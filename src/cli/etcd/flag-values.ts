@@ -1,10 +1,18 @@
 // Parsers for the `etcd` flags whose values have a syntax of their own: URL lists, CORS origins, log outputs,
-// log levels and feature gates. flag-row.ts assigns them to the kinds of settings.
+// log levels, sizes and feature gates. flag-row.ts assigns them to the kinds of settings.
 
-import { type LogLevel, ValueError } from "#base";
+import { type LogLevel, parseBytes, ValueError } from "#base";
 import { ALL_GATES, ConfigError, parseMemberUrls } from "#config";
 import { JOURNAL } from "#observability";
-import { type FlagValue, parseBool, parsed, splitList, tidyList } from "../flags/index.js";
+import {
+  clampToNumber,
+  type FlagValue,
+  parseBool,
+  parsed,
+  parseUint,
+  splitList,
+  tidyList,
+} from "../flags/index.js";
 
 export function parseUrls(text: string): FlagValue {
   try {
@@ -81,4 +89,26 @@ export function readGates(value: FlagValue): Record<string, boolean> {
     gates[gate] = parsed(text, parseBool, rejection);
   }
   return gates;
+}
+
+/** Returns a parser for an unsigned integer, whose error says what to write. */
+export function explainedUint(name: string): (text: string) => FlagValue {
+  return (text) => {
+    try {
+      return clampToNumber(parseUint(text, 0));
+    } catch (error) {
+      if (!(error instanceof ValueError) || error.message.endsWith("value out of range")) throw error;
+      throw new ValueError(`parse error: ${digitsRemedy(name, text)}`);
+    }
+  };
+}
+
+/** Says what to write instead of `text`, which is no integer, for the flag of this name. */
+export function digitsRemedy(name: string, text: string): string {
+  try {
+    if (name.endsWith("-bytes")) return `write it in bytes, as ${Math.round(parseBytes(text))}`;
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+  }
+  return "write only digits, without a unit or separators";
 }

@@ -61,6 +61,10 @@ test("a variable with a Windows line ending is accepted", () => {
 describe("the error names the value:", () => {
   test.each([
     ["--max-txn-ops=1__0", 'invalid value "1__0" for flag -max-txn-ops: parse error'],
+    [
+      "--memory-limit-bytes=512Mi",
+      'invalid value "512Mi" for flag -memory-limit-bytes: parse error: write it in bytes, as 536870912',
+    ],
     ["--max-txn-ops=0128", 'invalid value "0128" for flag -max-txn-ops: parse error'],
     [
       "--name=M\udcfcller",

@@ -7,6 +7,7 @@ import { concatBytes, DiskError, errorCode, SeededRandom, UNSYNCED_BYTES_MAX } f
 import { openDescriptors } from "#testing";
 import { BboltBackend } from "../backend/bbolt-backend.js";
 import { readBack } from "../bbolt/read-back.js";
+import { ScratchMemory } from "../bbolt/scratch-memory.js";
 import { writeSnapshot } from "../bbolt/snapshot.js";
 import { IS_LINUX, replaceBuiltin } from "../testkit.js";
 import { writeLong } from "./long-write.js";
@@ -227,12 +228,14 @@ test.skipIf(!hasDirect)(
   },
 );
 
-test("a file is too large for the page cache beyond the memory of the machine or of its container", () => {
+test("a file is too large for the page cache beyond the memory of the machine, its container or a stated limit", () => {
   replaceBuiltin("node:os", { totalmem: () => 2000 });
   const container = vi.spyOn(process, "constrainedMemory").mockReturnValue(3000);
   expect([2000, 2001].map(exceedsMemory)).toEqual([false, true]);
   container.mockReturnValue(1000);
   expect([1000, 1001].map(exceedsMemory)).toEqual([false, true]);
+  vi.spyOn(ScratchMemory, "limitBytes", "get").mockReturnValue(500);
+  expect([500, 501].map(exceedsMemory)).toEqual([false, true]);
 });
 
 test.each([
