@@ -382,9 +382,9 @@ export const CAUSES = {
   })),
   EtcdMemoryPressure: cause<"level">("memory", "warning", SECTION.memory, ({ level }) => ({
     cause: `the member's memory use is at the level "${level}"`,
-    risk: "it rejects large requests and clients that keep growing, and is killed if its memory use reaches the limit",
+    risk: "it may reject large requests and clients that keep growing, and is killed if its memory use reaches the limit",
     remedy:
-      "restart the client that leaks connections, watchers or leases, or raise the memory limit of all members",
+      "restart the client that leaks connections, watchers or leases, or raise the memory limit of all members. If keys or their history have shrunk, restart the members one at a time",
     command: "etcdctl top --clients",
   })),
   EtcdMemberLags: cause<"behind">("lag", "warning", SECTION.slowMembers, ({ behind }) => ({

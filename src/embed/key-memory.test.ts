@@ -15,8 +15,10 @@ async function start(heapFill: number) {
   const etcd = await Etcd.start(settings, { memory: true, memoryLimit });
   onTestFinished(() => etcd.stop());
   const { memory, state } = (etcd as unknown as { server: Server }).server;
-  const { get } = Object.getOwnPropertyDescriptor(Object.getPrototypeOf(state.store), "indexBytes")!;
-  Object.defineProperty(state.store, "indexBytes", { get: () => 10_000 * get!.call(state.store) });
+  for (const name of ["indexBytes", "freedIndexBytes"]) {
+    const { get } = Object.getOwnPropertyDescriptor(Object.getPrototypeOf(state.store), name)!;
+    Object.defineProperty(state.store, name, { get: () => 10_000 * get!.call(state.store) });
+  }
   const metric = async (name: string): Promise<number> => {
     await new Promise<void>((resolve) => memory.afterSample(resolve));
     const text = await (await fetch(`http://127.0.0.1:${etcd.clientPort()}/metrics`)).text();
@@ -30,7 +32,7 @@ test.each([
   { cause: "old revisions", keys: 10, rounds: 80, heapFill: 0, level: 0 },
   { cause: "new keys beside a leak", keys: 120, rounds: 1, heapFill: 0.9, level: 3 },
 ])(
-  "$cause are reported but not rejected, and a cleanup ends the report",
+  "$cause are reported but not rejected, also while the index holds their memory after a cleanup",
   async ({ keys, rounds, heapFill, level }) => {
     const { client, metric, warn } = await start(heapFill);
     const { kv } = client;
@@ -46,7 +48,7 @@ test.each([
     await kv.txn({ success: [op.put("newer", ""), op.put(keyOf(0), "updated")] });
 
     await kv.compact((await kv.delete("k", { prefix: true })).header.revision, { physical: true });
-    expect(await metric("keys_ratio")).toBeLessThan(0.1);
+    expect(await metric("keys_ratio")).toBeGreaterThan(1);
   },
 );
 

@@ -403,14 +403,16 @@ test("the warning counts the keys of leases, and is repeated after growth or a c
 
 test.each([
   { after: "updates", indexMib: 35, freedMib: 35, isReported: true },
-  { after: "a compaction", indexMib: 2, freedMib: 68, isReported: false },
+  { after: "a compaction", indexMib: 2, freedMib: 68, isReported: true },
+  { after: "a restart", indexMib: 2, freedMib: 0, isReported: false },
 ])(
-  "after $after, the memory that the index has freed is reported: $isReported",
+  "after $after, the memory that the index holds is reported, with a higher limit: $isReported",
   ({ indexMib, freedMib, isReported }) => {
-    const { store, gauge, clock } = guarded();
+    const { store, gauge, clock, warnings } = guarded();
     Object.assign(store, { indexBytes: indexMib * MIB, freedIndexBytes: freedMib * MIB });
     clock.advance(10_000);
     expect(gauge.keysRatio >= KEYS_WARNING_RATIO).toBe(isReported);
+    expect(warnings.some((text) => /keys are filling.*376 MiB.*restart/.test(text))).toBe(isReported);
   },
 );
 

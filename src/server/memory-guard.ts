@@ -140,10 +140,9 @@ export class MemoryGuard {
   /** Nothing rejects a key, so the operator has to hear of them long before they fill the memory. */
   private reportKeys(): void {
     const { gauge, leases, store } = this.member;
-    const keyBytes = store.indexBytes + leases.keyBytes;
-    // Growing histories leave behind at most their own size. More was freed by deletes, and awaits new keys.
-    const outgrownBytes = Math.min(store.freedIndexBytes, store.indexBytes);
-    gauge.keysRatio = keysRatio(keyBytes + outgrownBytes, this.limitBytes);
+    // The index holds the blocks that it has freed until a restart.
+    const keyBytes = store.indexBytes + store.freedIndexBytes + leases.keyBytes;
+    gauge.keysRatio = keysRatio(keyBytes, this.limitBytes);
     this.warnings.onKeys(
       { keys: store.keyCount, keyBytes, ratio: gauge.keysRatio },
       this.limitBytes,

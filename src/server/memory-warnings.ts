@@ -23,7 +23,7 @@ export function keysRatio(keyBytes: number, limitBytes: number): number {
 
 interface KeyMemory {
   readonly keys: number;
-  /** The memory of the keys and their old revisions, and its `keysRatio`. */
+  /** The memory of the keys and their old revisions, including what they have freed, and its `keysRatio`. */
   readonly keyBytes: number;
   readonly ratio: number;
 }
@@ -62,7 +62,7 @@ export class MemoryWarnings {
       "limit-bytes": limitBytes,
       keys,
       "key-bytes": keyBytes,
-      remedy: `${raise}, or compact and delete keys in small ranges, with compactions in between`,
+      remedy: `${raise}, or compact, delete keys in small ranges with compactions in between, and restart the member`,
     });
   }
 

@@ -144,9 +144,6 @@ func cleanUp() {
 		}
 	}
 	c.compact()
-	for end := time.Now().Add(callTimeout); keysRatio() >= 0.1; time.Sleep(100 * time.Millisecond) {
-		require(time.Now().Before(end), "the alert about the keys has not ended")
-	}
 }
 
 // compact makes a new revision, and discards all before it.

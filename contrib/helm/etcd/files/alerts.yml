@@ -482,8 +482,8 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the member''s memory use is at the level "{{ if ge $value 3.0 }}critical{{ else }}full{{ end }}"'
-          risk: it rejects large requests and clients that keep growing, and is killed if its memory use reaches the limit
-          remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}restart the client that leaks connections, watchers or leases, or raise the memory limit of all members. To raise the limit, run helm upgrade RELEASE CHART --reuse-values --set resources.limits.memory=SIZE{{ else }}restart the client that leaks connections, watchers or leases, or raise the memory limit of all members{{ end }}'
+          risk: it may reject large requests and clients that keep growing, and is killed if its memory use reaches the limit
+          remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}restart the client that leaks connections, watchers or leases, or raise the memory limit of all members. If keys or their history have shrunk, restart the members one at a time. To raise the limit, run helm upgrade RELEASE CHART --reuse-values --set resources.limits.memory=SIZE{{ else }}restart the client that leaks connections, watchers or leases, or raise the memory limit of all members. If keys or their history have shrunk, restart the members one at a time{{ end }}'
           command: etcdctl top --clients
           guide: docs/tuning.md#as-memory-fills
       - alert: EtcdMemberLags
