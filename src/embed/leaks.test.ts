@@ -5,6 +5,7 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { fromBinary } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { utf8 } from "#base";
+import { HELD_BYTES, LEVELS, LIGHT_COUNTS, STREAMS_GUARANTEED } from "#fairness";
 import { messageBytes, rpcpb } from "#proto";
 import { type CallOptions, type ClientConnection, dial } from "#rpc";
 import type { Server } from "#server";
@@ -198,6 +199,40 @@ test("a leak of watchers behind a proxy stops only the stream that leaks", async
   await expect.poll(() => server.memory.pressure.level, SOON).toBe("tight");
   expect(await watch(proxy, 4000)).toEqual([]);
 });
+
+const RENEW = messageBytes(rpcpb.LeaseKeepAliveRequestSchema, { ID: 1n });
+
+test.each([
+  { method: "Watch/Watch", request: CREATE, level: "full", fill: 0.8, light: LIGHT_COUNTS.streams },
+  { method: "Lease/LeaseKeepAlive", request: RENEW, level: "full", fill: 0.8, light: LIGHT_COUNTS.streams },
+  { method: "Lease/LeaseKeepAlive", request: RENEW, level: "critical", fill: 0.9, light: STREAMS_GUARANTEED },
+] as const)(
+  "at the level $level, a leak of $method streams behind a proxy stops only the caller that leaks",
+  async ({ method, request, level, fill, light }) => {
+    const { server, memory, open, ledger, warn } = await start();
+    const proxy = await open();
+    const served = async (address: string, count: number): Promise<number> => {
+      const one = (): Promise<boolean> =>
+        new Promise((resolve, reject) => {
+          const observer = { onMessage: () => resolve(true), onEnd: () => resolve(false) };
+          const options: CallOptions = { metadata: [["x-forwarded-for", address]] };
+          Promise.resolve(proxy.stream(`/etcdserverpb.${method}`, observer, options))
+            .then((call) => call.send(request))
+            .catch(reject);
+        });
+      return (await Promise.all(Array.from({ length: count }, one))).filter(Boolean).length;
+    };
+    const growth = Math.ceil(LEVELS[level].growthBytes / HELD_BYTES.streams);
+    expect(await served("10.0.0.1", growth + 1)).toBe(growth + 1);
+    memory.fill = fill;
+    await expect.poll(() => server.memory.pressure.level, SOON).toBe(level);
+    expect(await served("10.0.0.1", growth + 1)).toBe(growth);
+    expect(await served("10.0.0.2", light + 1)).toBe(light);
+    expect(warn.mock.calls.filter(([text]) => text.includes("holds too much"))).toHaveLength(1);
+    proxy.destroy("the client has restarted");
+    await expect.poll(() => ledger.heldBy("address=127.0.0.1").streams, SOON).toBe(0);
+  },
+);
 
 test("a leak of leases behind a proxy stops only the caller that leaks", async () => {
   const { server, memory, open } = await start();

@@ -15,8 +15,9 @@ export interface ClientLimit {
   readonly bytesPerSecond: number;
 }
 
-const HELD_KINDS = ["connections", "watchers", "leases"] as const;
-export type HeldKind = (typeof HELD_KINDS)[number];
+const CAPPED_KINDS = ["connections", "watchers", "leases"] as const;
+/** Streams are those of Watch and LeaseKeepAlive. They have no cap. */
+export type HeldKind = (typeof CAPPED_KINDS)[number] | "streams";
 /** How many of each kind a client may hold on one member. */
 export type Caps = Readonly<Partial<Record<HeldKind, number>>>;
 
@@ -119,7 +120,7 @@ export function parseLimit(text: string): ClientLimit & { readonly caps: Caps | 
     bytesPerSecond: parseBytes(fields.get("bytes") ?? "0"),
   };
   let caps: Caps | undefined;
-  for (const kind of HELD_KINDS) {
+  for (const kind of CAPPED_KINDS) {
     if (!fields.has(kind)) continue;
     const count = Number(fields.get(kind));
     if (!Number.isSafeInteger(count) || count < 1)

@@ -1,11 +1,11 @@
-// Counts what each client holds until it lets go: connections, watchers and leases. It decides whether a client
-// may add one. During a shortage of memory, what matters is not how much a client holds, but how much it has added
-// since the shortage began. So a large but steady client goes on, and one that leaks is stopped.
+// Counts what each client holds until it lets go: connections, watchers, leases and streams. It decides whether a
+// client may add one. During a shortage of memory, what matters is not how much a client holds, but how much it has
+// added since the shortage began. So a large but steady client goes on, and one that leaks is stopped.
 
 import { assert } from "#base";
 import { ClientTable } from "./account.js";
 import type { Caps, HeldKind } from "./client-limit.js";
-import { DESCRIPTORS_RESERVED, HELD_BYTES, LIGHT_COUNTS } from "./limits.js";
+import { DESCRIPTORS_RESERVED, HELD_BYTES, LIGHT_COUNTS, STREAMS_GUARANTEED } from "./limits.js";
 import type { MemoryGauge } from "./memory-gauge.js";
 import { LEVELS, rejectionLevel } from "./pressure.js";
 
@@ -17,13 +17,14 @@ class Tally {
   connections = 0;
   watchers = 0;
   leases = 0;
-  readonly bytes = { connections: 0, watchers: 0, leases: 0 };
+  streams = 0;
+  readonly bytes = { connections: 0, watchers: 0, leases: 0, streams: 0 };
   /** The shortage in which this row was last used, and what the client held when that began. */
   fullSinceMs: number | undefined = undefined;
   readonly bytesBefore = { ...this.bytes };
 
   get isIdle(): boolean {
-    return this.connections + this.watchers + this.leases === 0;
+    return this.connections + this.watchers + this.leases + this.streams === 0;
   }
 }
 
@@ -44,8 +45,8 @@ export class Ledger {
   constructor(private readonly memory: Pick<MemoryGauge, "pressure">) {}
 
   heldBy(client: string): Readonly<Record<HeldKind, number>> {
-    const { connections, watchers, leases } = this.clients.rowOf(client);
-    return { connections, watchers, leases };
+    const { connections, watchers, leases, streams } = this.clients.rowOf(client);
+    return { connections, watchers, leases, streams };
   }
 
   /** @param count negative for what is given back, as is `bytes` */
@@ -58,13 +59,14 @@ export class Ledger {
 
   /**
    * Returns why the client may not add one of this kind, or undefined if it may.
-   * @param besideCount how many the application that asks has already: the watchers of its stream, or the leases of
-   *   its connection. Applications that share a user, an address or a proxy differ only in that.
+   * @param besideCount how many the application that asks has already: the watchers of its stream, or the leases or
+   *   streams of its connection. Applications that share a user, an address or a proxy differ only in that.
    */
   scarcity(consumer: Consumer, kind: HeldKind, besideCount = 0): Scarcity | undefined {
     const row = this.rowOf(consumer);
     if (row[kind] >= (consumer.caps[kind] ?? Number.POSITIVE_INFINITY)) return "cap";
     if (kind === "connections" && this.lacksDescriptors(row.connections, 1)) return "file descriptors";
+    if (kind === "streams" && besideCount < STREAMS_GUARANTEED) return undefined;
     const level = rejectionLevel(this.memory.pressure);
     if (level === undefined || row.bytes[kind] - row.bytesBefore[kind] < LEVELS[level].growthBytes)
       return undefined;

@@ -118,9 +118,11 @@ export function costOf(bytes: number): number {
 }
 
 /** The approximate memory of what a client holds. A connection takes more with TLS, and less without. */
-export const HELD_BYTES = { connections: 20 * 1024, watchers: 640, leases: 512 } as const;
+export const HELD_BYTES = { connections: 20 * 1024, watchers: 640, leases: 512, streams: 3 * 1024 } as const;
 /** What a light application has on one stream or connection. It has few leases, because they outlive a connection. */
-export const LIGHT_COUNTS = { connections: 0, watchers: 100, leases: 16 } as const;
+export const LIGHT_COUNTS = { connections: 0, watchers: 100, leases: 16, streams: 100 } as const;
+/** The streams that an application gets at every level, because its leases would expire without one. */
+export const STREAMS_GUARANTEED = 4;
 /** The file descriptors for light clients, beyond those that etcd gives to connections, and at most a quarter of all. */
 export const DESCRIPTORS_RESERVED = 64;
 /** The connections that stay open beyond a client's limit, so that their calls can get an error. */

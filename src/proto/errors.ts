@@ -241,7 +241,7 @@ export function prefixQuotaExceeded(prefix: string, used: string, limit: string)
   return row("PrefixQuotaExceeded", ResourceExhausted, `${cause}. Delete keys and wait for a compaction, or raise the limit with "etcdctl quota set"`);
 }
 
-/** The error for a client that may not add a connection, a watcher or a lease. */
+/** The error for a client that may not add a connection, a watcher, a lease or a stream. */
 export function tooMuchHeld(client: string, held: Readonly<Record<string, number>>, cause: string): RpcError {
   const counts = Object.entries(held).map(([kind, count]) => `${kind}=${count}`);
   const fault = `etcdserver: client ${client} holds too much (${counts.join(", ")}): ${cause}`;

@@ -166,8 +166,6 @@ export const SHORTAGE_LOG_INTERVAL_MS = 60_000;
 
 /** What a response takes in a stream's queue even if it is shared: two pointers, in rings that grow by doubling. */
 export const WATCH_QUEUE_SLOT_BYTES = 32;
-/** The approximate memory of a watch stream, without its watchers. */
-export const WATCH_STREAM_BYTES = 3 * 1024;
 /** The requests of a watch stream that may wait at its client's cap, and how often they are tried again. */
 export const WATCH_DELAY_COST_MAX = 16 * 1024 * 1024;
 export const WATCH_DELAY_POLL_MS = 50;

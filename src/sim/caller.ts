@@ -146,7 +146,7 @@ class Attempt {
       },
     });
     this.stream = stream;
-    stream.observer = services.lease.keepAlive(stream);
+    stream.observer = services.lease.keepAlive(stream)!;
     stream.observer.onMessage?.(message);
     if (life.server?.replica.isLeader === false) renewUnknownLease(services, this.caller.parts.recorder);
     scribble(message);
@@ -270,7 +270,7 @@ function renewUnknownLease(services: Services, recorder: Recorder): void {
   };
   const ignore = (): void => {};
   const call = { cancelled: false, send, end: ignore, fail: ignore };
-  const observer = services.lease.keepAlive(call);
+  const observer = services.lease.keepAlive(call)!;
   observer.onMessage?.(encodeRequest(op));
   observer.onHalfClose?.();
 }

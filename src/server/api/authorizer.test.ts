@@ -191,7 +191,7 @@ test("a watcher gets no event from after the loss of its permission, however lar
     },
     fail: () => {},
   };
-  const watch = life.server.services.watch.open(client);
+  const watch = life.server.services.watch.open(client)!;
   const request = { requestUnion: { case: "createRequest", value: { ...range, prevKv: true } } } as const;
   watch.onMessage?.(messageBytes(rpcpb.WatchRequestSchema, request));
   expect(responses).toMatchObject([{ created: true, canceled: false }]);

@@ -196,11 +196,16 @@ export class LeaseService {
     this.responder.reply(call);
   }
 
-  keepAlive(asked: Unauthorized<StreamCall>): CallObserver {
+  keepAlive(asked: Unauthorized<StreamCall>): CallObserver | undefined {
     const call = authorizedEach(asked);
+    const rejection = this.resources.streamRejection(call);
+    if (rejection !== undefined) return void failWith(call, rejection);
+    this.resources.countStream(call, 1);
     const forget = (failed: boolean): void => {
       this.leaderGuard.remove(stream);
-      if (this.streams.delete(stream) && failed) this.failures++;
+      if (!this.streams.delete(stream)) return;
+      this.resources.countStream(call, -1);
+      if (failed) this.failures++;
     };
     const stream = new KeepAliveStream(call, this.renewals, this.batcher, this.responder, forget);
     this.streams.add(stream);

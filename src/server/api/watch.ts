@@ -79,8 +79,11 @@ export class WatchService {
     hub.beforeDelivery = () => this.checkAgain();
   }
 
-  open(asked: Unauthorized<SharingCall>): CallObserver {
+  open(asked: Unauthorized<SharingCall>): CallObserver | undefined {
     const call = authorizedEach(asked);
+    const rejection = this.resources.streamRejection(call);
+    if (rejection !== undefined) return void failWith(call, rejection);
+    this.resources.countStream(call, 1);
     const session = new WatchSession(call, this.hub, this);
     this.sessions.add(session);
     if (metadataOf(call).requiresLeader) this.leaderGuard.add(session);
@@ -94,6 +97,7 @@ export class WatchService {
 
   forget(session: WatchSession): void {
     this.sessions.delete(session);
+    this.resources.countStream(session.call, -1);
     this.leaderGuard.remove(session);
   }
 

@@ -17,7 +17,10 @@ import {
   targetOf,
 } from "#fairness";
 import { type RpcError, tooMuchHeld } from "#proto";
+import type { Caller } from "../api/call.js";
+import { metadataOf } from "../api/client-metadata.js";
 import { SHORTAGE_LOG_INTERVAL_MS } from "../limits.js";
+import { sessionOf } from "./session.js";
 
 const NO_CAPS: Caps = {};
 
@@ -41,7 +44,7 @@ export class ClientResources {
     this.ledger = new Ledger(memory);
     this.tracker = new ConnectionTracker(this.ledger);
     const log = (): LimitedLog => new LimitedLog(logger, clock);
-    this.logs = { connections: log(), watchers: log(), leases: log() };
+    this.logs = { connections: log(), watchers: log(), leases: log(), streams: log() };
     for (const limit of (config.clientLimits ?? []).map(parseLimit)) {
       const target = targetOf(limit);
       if (limit.caps !== undefined) this.caps.set(target, { ...this.caps.get(target), ...limit.caps });
@@ -59,6 +62,24 @@ export class ClientResources {
   rejection(consumer: Consumer, kind: HeldKind, besideCount: number): RpcError | undefined {
     const scarcity = this.ledger.scarcity(consumer, kind, besideCount);
     return scarcity && this.report(consumer, kind, scarcity);
+  }
+
+  /** Returns an error if the caller may not open another Watch or LeaseKeepAlive stream. */
+  streamRejection(call: Caller): RpcError | undefined {
+    const session = sessionOf(call);
+    const count = session?.streams.get(metadataOf(call).forwardedFor) ?? 0;
+    return session && this.rejection(session.consumer, "streams", count);
+  }
+
+  /** Counts such a stream as opened or closed. */
+  countStream(call: Caller, change: 1 | -1): void {
+    const session = sessionOf(call);
+    if (session === undefined) return;
+    const { forwardedFor } = metadataOf(call);
+    const count = (session.streams.get(forwardedFor) ?? 0) + change;
+    if (count > 0) session.streams.set(forwardedFor, count);
+    else session.streams.delete(forwardedFor);
+    this.ledger.add(session.consumer, "streams", change);
   }
 
   report({ caps, client }: Consumer, kind: HeldKind, scarcity: Scarcity): RpcError {

@@ -47,6 +47,8 @@ export class Session implements Account {
   isAdmitted = false;
   /** Those that have leases, by the address that a proxy reports for the caller. */
   readonly grantees = new Map<string, Grantee>();
+  /** The number of open Watch and LeaseKeepAlive streams, by the same address. */
+  readonly streams = new Map<string, number>();
   private readonly meters: Meter[] = [];
   private nextReplaced = 0;
 

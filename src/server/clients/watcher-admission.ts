@@ -6,7 +6,7 @@ import { type Clock, copyBytes } from "#base";
 import { type Consumer, costOf, HELD_BYTES } from "#fairness";
 import type { WatchStream } from "#mvcc";
 import type { RpcError } from "#proto";
-import { WATCH_DELAY_COST_MAX, WATCH_DELAY_POLL_MS, WATCH_STREAM_BYTES } from "../limits.js";
+import { WATCH_DELAY_COST_MAX, WATCH_DELAY_POLL_MS } from "../limits.js";
 import type { ClientResources } from "./resources.js";
 
 interface Owner {
@@ -46,7 +46,7 @@ export class WatcherAdmission {
     const count = this.owner.isClosed ? 0 : this.owner.stream.watchers.size;
     if (count === this.count) return;
     // The index of the watchers has a second copy of each key.
-    const bytes = count && WATCH_STREAM_BYTES + count * (HELD_BYTES.watchers + 2 * Math.ceil(this.keyBytes));
+    const bytes = count * (HELD_BYTES.watchers + 2 * Math.ceil(this.keyBytes));
     this.resources.ledger.add(this.consumer, "watchers", count - this.count, bytes - this.bytes);
     this.count = count;
     this.bytes = bytes;

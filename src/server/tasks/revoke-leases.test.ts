@@ -81,7 +81,7 @@ function renew(life: Life): Promise<void> {
       end: () => undefined,
       fail: (_code, text) => reject(new Error(text)),
     };
-    const stream = life.server.services.lease.keepAlive(call);
+    const stream = life.server.services.lease.keepAlive(call)!;
     stream.onMessage?.(messageBytes(rpcpb.LeaseKeepAliveRequestSchema, { ID }));
   });
 }

@@ -23,6 +23,12 @@ const LEAKED_KEY_BYTES = 500;
 /** About as many of the shortest requests as a stream's flow-control window takes, and how long none is read. */
 const UNREAD_REJECTIONS = 90_000;
 const UNREAD_MS = 3000;
+const REJECTED_STREAMS = 10_000;
+const WATCH_HEADERS = {
+  ":method": "POST",
+  ":path": "/etcdserverpb.Watch/Watch",
+  "content-type": "application/grpc",
+};
 
 const times = (count, work) => Promise.all(Array.from({ length: count }, (_, i) => work(i)));
 
@@ -167,12 +173,7 @@ export class Floods {
     this.awaited = "its rejections";
     const session = connectHttp2(`http://127.0.0.1:${this.port}`, { maxSessionMemory: 1000 });
     this.sockets.push(session);
-    const headers = {
-      ":method": "POST",
-      ":path": "/etcdserverpb.Watch/Watch",
-      "content-type": "application/grpc",
-    };
-    const stream = session.request(headers);
+    const stream = session.request(WATCH_HEADERS);
     session.on("error", (error) => stream.destroy(error));
     const responses = this.watchResponses(stream);
     let sent = 0;
@@ -188,6 +189,31 @@ export class Floods {
     send(Array.from({ length: UNREAD_REJECTIONS }, () => String(sent++ % 10)));
     await sleep(UNREAD_MS / this.scale);
     await readAll();
+    this.awaited = undefined;
+  }
+
+  /** Each watcher has its own stream, as with jetcd. The client ignores its rejections. */
+  async leakedStreams() {
+    this.awaited = "its rejections";
+    const session = connectHttp2(`http://127.0.0.1:${this.port}`, { maxSessionMemory: 1000 });
+    this.sockets.push(session);
+    // Each stream gets the error too.
+    session.on("error", () => {});
+    const isServed = () =>
+      new Promise((resolve, reject) => {
+        const stream = session.request(WATCH_HEADERS).on("error", reject);
+        stream.on("data", () => resolve(true)).on("end", () => resolve(false));
+        stream.write(createRequest(String(this.served).padEnd(LEAKED_KEY_BYTES, "k")));
+      });
+    await times(200, async () => {
+      while (this.failedAttempts < REJECTED_STREAMS) {
+        if (await isServed()) this.served++;
+        else this.failedAttempts++;
+      }
+    }).catch((error) => {
+      // At the last level, the member disconnects the client. It must have rejected streams before that.
+      if (this.failedAttempts === 0) throw error;
+    });
     this.awaited = undefined;
   }
 

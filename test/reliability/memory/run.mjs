@@ -20,6 +20,7 @@ const FLOODS = [
   "keptValues",
   "largeResponses",
   "leakedWatchers",
+  "leakedStreams",
   "statedLimit",
 ];
 

@@ -73,7 +73,7 @@ async function judge(trial, member, cgroup, port) {
   if (fault !== undefined) faults.push(fault);
   if (lacks() !== undefined) faults.push(`the flood has not got ${lacks()}`);
   if (cgroup.oomKills > 0) faults.push("OOM kill");
-  if (flood === "leakedWatchers") faults.push(...leakFaults(peak.anonymous / trial.limitBytes, member));
+  if (flood.startsWith("leaked")) faults.push(...leakFaults(peak.anonymous / trial.limitBytes, member));
   const counts = `${floods.served} calls served, ${floods.failedAttempts} attempts failed`;
   const verdict = faults.length === 0 ? "ok" : `FAILED (${faults.join("; ")})`;
   const sockets = peak.sockets > 0 ? ` and ${mib(peak.sockets)} of socket buffers` : "";
