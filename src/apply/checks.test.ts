@@ -61,6 +61,34 @@ const SITUATIONS: Record<keyof Checks, Situation> = {
       return outcome;
     },
   },
+  isNamedRight: {
+    harm: "undone",
+    error: /b is the address of b, and not of c/,
+    machines: "a b c",
+    async play(simulation, directory) {
+      const steps = singleStep("remove", [{ name: "c", host: "b", isStandby: false }]);
+      const outcome = await simulation.apply(directory, { steps });
+      const { clusters, harms } = simulation.site;
+      if (clusters[0].members.length < 3) harms.push({ kind: "undone", cause: "removal" });
+      return outcome;
+    },
+  },
+  isNoCopy: {
+    harm: "data",
+    error: /copy of the data of c, which still runs/,
+    machines: "a b c",
+    async play(simulation, directory, at) {
+      const { site } = simulation;
+      site.clone(at("c"), "d");
+      const outcome = await simulation.apply(directory.setup({ machines: "a b c=d" }));
+      if (site.clusters[0].members[2].peerUrls[0] !== "https://c:2380")
+        site.harms.push({
+          kind: "data",
+          cause: "the copy lacks the writes that its member has acknowledged",
+        });
+      return outcome;
+    },
+  },
   oneCluster: {
     harm: "data",
     error: /two clusters/,

@@ -5,7 +5,7 @@
 import type { Member } from "#client";
 import { size } from "#text";
 import { clientUrlAt, hostOf, isDown, isOfCluster, nameOf, quorumsIn } from "./facts.js";
-import { includes } from "./history.js";
+import { undoneBy } from "./history.js";
 import { BRIEF_MS, DOUBT_MS } from "./limits.js";
 import type { MachineState } from "./ports.js";
 import { fail, type MemberTurn, type Objection, type Turn, wait } from "./turn.js";
@@ -23,16 +23,34 @@ function noOtherRun({ goal, facts }: Turn): Verdict {
   return undefined;
 }
 
-/** Before anything: the directory has every change that the machines have. */
+/** Before anything: the directory undoes no change that it does not know. */
 function isCurrentCopy({ goal, facts }: Turn): Verdict {
-  for (const { name, host } of goal.overwrites ? [] : goal.places) {
-    const machine = facts.machineAt(host);
-    if (machine?.stamp === undefined || !isOfCluster(machine, goal.token)) continue;
-    if (!includes(goal.history, machine.stamp))
+  for (const { host } of goal.overwrites ? [] : goal.places) {
+    const stamp = facts.stampAt(host, goal);
+    const [undone] = stamp === undefined ? [] : undoneBy(goal.history, stamp);
+    if (undone !== undefined)
       return wait(
-        `this is an outdated copy of the directory. ${name} has a change by ${machine.stamp.author}, which the plan above would undo. Get the current directory, including admin/history, and repeat your change there. If you mean to undo that change, add --overwrite`,
+        `this is an outdated copy of the directory. It lacks a change of ${undone} that the machines have since the run of ${stamp?.author}. Get the current directory, and repeat your change there. If you mean to undo that change, add --overwrite`,
         { patienceMs: 0, isAboutAll: true },
       );
+  }
+  return undefined;
+}
+
+/** Before a removal that the operator has typed: the name and the address mean the same machine. */
+function isNamedRight({ goal, facts }: Turn): Verdict {
+  const [{ name: step, places }, ...further] = goal.steps;
+  if (further.length > 0 || (step !== "remove" && step !== "drop")) return undefined;
+  for (const { name, host } of places) {
+    const machine = facts.machineAt(host);
+    const installed =
+      machine && isOfCluster(machine, goal.token) ? machine.variables["ETCD_NAME"] : undefined;
+    const owner = facts.memberAt(host)?.name || installed;
+    if (owner !== undefined && owner !== name)
+      return wait(`${host} is the address of ${owner}, and not of ${name}. Correct the command`, {
+        patienceMs: 0,
+        isAboutAll: true,
+      });
   }
   return undefined;
 }
@@ -65,8 +83,29 @@ function notForeign({ goal, machine }: MemberTurn): Verdict {
   );
 }
 
+/** Before a member moves: it does not run on another machine, of whose disk this one is a copy. */
+function isNoCopy({ goal, facts, machine, place }: MemberTurn): Verdict {
+  const mover = facts.moverTo(place, goal.token);
+  if (mover === undefined) return undefined;
+  const host = hostOf(mover.peerUrls[0]);
+  const [former, probe] = [facts.machineAt(host), facts.probeOf(mover)];
+  const respondsThere = hostOf(probe?.url ?? "") === host && !(machine.isRunning && machine.hasAddress);
+  // A machine that has both addresses shows the same lock at both.
+  const runsThere =
+    former !== undefined &&
+    former.holder?.session !== machine.holder?.session &&
+    !isDown(former) &&
+    isOfCluster(former, goal.token) &&
+    former.variables["ETCD_NAME"] === mover.name;
+  if (!respondsThere && !runsThere) return undefined;
+  return wait(
+    `this machine has a copy of the data of ${nameOf(mover)}, which still runs at ${host}. To make it a new member, run "systemctl disable --now etcd" on ${place.host}, move its data directory away, and run the command again`,
+    { patienceMs: DOUBT_MS },
+  );
+}
+
 /** Before any change: the database fits a new space quota. Otherwise the first member would stop all writes. */
-function fitsQuota({ facts, machine, place }: MemberTurn): Verdict {
+function fitsQuota({ goal, facts, machine, place }: MemberTurn): Verdict {
   const [quota, old] = [place, machine].map(({ variables }) => Number(variables["ETCD_QUOTA_BACKEND_BYTES"]));
   const member = facts.memberAt(place.host);
   const probe = member && facts.probeOf(member);
@@ -77,7 +116,7 @@ function fitsQuota({ facts, machine, place }: MemberTurn): Verdict {
   )
     return undefined;
   return fail(
-    `its database has ${size(probe.dbBytes)}, so a space quota of ${size(quota)} would stop all writes. ETCD_QUOTA_BACKEND_BYTES is in bytes: correct it with "etcdutl setup --env". No member was changed`,
+    `its database has ${size(probe.dbBytes)}, so a space quota of ${size(quota)} would stop all writes. ETCD_QUOTA_BACKEND_BYTES is in bytes: correct it with "${goal.setupCommand} --env". No member was changed`,
   );
 }
 
@@ -172,11 +211,11 @@ function isStopped({ goal, facts }: Turn): Verdict {
 }
 
 /** Before the next member's turn: the last restart of this one has not stopped writes. */
-function stillWrites({ facts, machine, goal, place }: MemberTurn, member: Member): Verdict {
+function stillWrites({ facts, machine, place }: MemberTurn, member: Member): Verdict {
   const fault = machine.isOnTrial ? facts.writeFaultOf(member) : undefined;
   if (fault === undefined) return undefined;
   return wait(
-    `writes fail since its update, because ${fault}. No further member was changed. Go back to the previous settings or package, and run "${goal.command}" again. If only the alarm is left then, run "etcdctl alarm disarm"`,
+    `writes fail since its update, because ${fault}. No further member was changed. To go back, apply the previous settings or package. If only the alarm is left then, run "etcdctl alarm disarm"`,
     { patienceMs: BRIEF_MS, logAt: place.host },
   );
 }
@@ -184,8 +223,10 @@ function stillWrites({ facts, machine, goal, place }: MemberTurn, member: Member
 export const CHECKS = {
   noOtherRun,
   isCurrentCopy,
+  isNamedRight,
   oneCluster,
   notForeign,
+  isNoCopy,
   fitsQuota,
   keepsData,
   othersHealthy,

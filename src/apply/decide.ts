@@ -2,7 +2,8 @@
 // This file has what applies to every turn: the machines must be observed and locked, and most steps need a quorum.
 
 import { CHECKS, type Checks } from "./checks.js";
-import { hasStarted, isDown, isOfCluster, nameOf } from "./facts.js";
+import { hasStarted, isDown, nameOf } from "./facts.js";
+import { differences } from "./history.js";
 import { BRIEF_MS } from "./limits.js";
 import { change, drop, join, remove, standby } from "./membership.js";
 import { awaitReload, bootstrap, certificates, check, restore, resume, trust } from "./preparation.js";
@@ -14,7 +15,6 @@ import {
   DONE,
   fail,
   here,
-  kindOf,
   type MemberTurn,
   type Turn,
   wait,
@@ -45,17 +45,16 @@ const RULES: Readonly<Record<StepName, Rule<Turn>>> = {
 /** The steps that are also for machines that leave, and so have no directory. */
 export const STEPS_FOR_ANY_MACHINE: readonly StepName[] = ["vacant", "rbac", "drop", "remove", "finish"];
 
-/** These change nothing that another copy of the directory could undo. */
-const HARMLESS = ["network", "check", "trial"];
-
 /** @param checks only the simulation replaces these */
 export function decide(turn: Turn, checks: Checks = CHECKS): Decision {
-  const obstacle = reach(turn) ?? lock(turn, checks) ?? checks.isCurrentCopy(turn) ?? checks.oneCluster(turn);
-  if (obstacle !== undefined) return obstacle;
-  const decision = RULES[turn.step](turn, checks);
-  if (decision.kind !== "act" || decision.actions.every((one) => HARMLESS.includes(kindOf(one))))
-    return decision;
-  return act(decision.news, ...stamps(turn, decision.actions), ...decision.actions);
+  return (
+    reach(turn) ??
+    lock(turn, checks) ??
+    checks.isCurrentCopy(turn) ??
+    checks.isNamedRight(turn) ??
+    checks.oneCluster(turn) ??
+    RULES[turn.step](turn, checks)
+  );
 }
 
 /**
@@ -80,7 +79,9 @@ function reach({ goal, facts, done }: Turn): Decision | undefined {
     const machine = facts.machines.get(host);
     const member = facts.memberAt(host);
     const mayBeGone = machine?.state === "unknown" && machine.isSilent && !(member && facts.probeOf(member));
-    const remedy = mayBeGone ? `. If the machine is gone for good, run: etcdutl setup --remove ${name}` : "";
+    const remedy = mayBeGone
+      ? `. If the machine is gone for good, run: ${goal.setupCommand} --remove ${name}`
+      : "";
     return `${name} (${host}): ${machine?.state === "unknown" ? machine.reason : ""}${remedy}`;
   });
   return wait(reasons.join("\n"), { patienceMs: 0, isAboutAll: true });
@@ -101,17 +102,16 @@ function lock(turn: Turn, checks: Checks): Decision | undefined {
   );
 }
 
-/** Before its first change, a run records its revision on the cluster's machines. */
-function stamps({ goal, facts, place }: Turn, actions: readonly Action[]): Action[] {
-  const isInstalling = actions.some((one) => ["install", "restore"].includes(kindOf(one)));
-  const revision = goal.history[goal.history.length - 1];
-  return goal.places.flatMap(({ host }) => {
-    const machine = facts.machineAt(host);
-    if (machine === undefined || machine.stamp?.id === revision.id) return [];
-    if (!isOfCluster(machine, goal.token) && !(isInstalling && host === place.host)) return [];
-    const operation = { kind: "stamp", stamp: { ...revision, author: goal.author } } as const;
-    // A machine may be leaving because its disk has failed.
-    return { on: "machine", host, operation, isOptional: !goal.wanted.some((one) => one.host === host) };
+/** Only a run that succeeds stamps the machines, so that the state before a failed one can be applied again. */
+function stamps({ goal, facts }: Turn): Action[] {
+  const operation = {
+    kind: "stamp",
+    stamp: { ...goal.history, token: goal.token, author: goal.author },
+  } as const;
+  return goal.wanted.flatMap(({ host }) => {
+    const stamp = facts.stampAt(host, goal);
+    const isCurrent = stamp !== undefined && differences(stamp, goal.history).length === 0;
+    return isCurrent || facts.machineAt(host) === undefined ? [] : { on: "machine", host, operation };
   });
 }
 
@@ -158,7 +158,7 @@ function withoutQuorum({ goal, facts }: Turn): Decision {
 }
 
 function rbac(turn: Turn): Decision {
-  return turn.goal.isNew && !turn.done.includes("rbac")
+  return turn.facts.isNew(turn.goal) && !turn.done.includes("rbac")
     ? change(turn, "enabling RBAC", { kind: "rbac" })
     : DONE;
 }
@@ -179,8 +179,10 @@ function finish(turn: Turn): Decision {
   if (outage) return wait(`it is not healthy: ${outage}. ${again}`, { logAt: place.host });
   if (place.host !== goal.steps.at(-1)?.places.at(-1)?.host) return DONE;
 
-  if (!done.includes("directory")) return awaitReload(turn) ?? act(undefined, { on: "directory" });
   const faulty = facts.members.find((one) => facts.writeFaultOf(one) !== undefined);
+  const records = faulty === undefined ? stamps(turn) : [];
+  if (!done.includes("directory")) records.push({ on: "directory" });
+  if (records.length > 0) return awaitReload(turn) ?? act(undefined, ...records);
   if (faulty !== undefined) {
     const problem = `the machines are up to date, but writes fail because of ${nameOf(faulty)}: ${facts.writeFaultOf(faulty)}. "etcdctl doctor" names the remedy`;
     return wait(problem, { patienceMs: BRIEF_MS, isAboutAll: true });

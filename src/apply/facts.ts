@@ -4,7 +4,7 @@ import { bracketed, splitAddresses, splitUrl } from "#base";
 import type { Member } from "#client";
 import { size } from "#text";
 import { CA_FILES, type Goal, isReadAtStart, ownCertificates, SETTINGS_FILE, type Wanted } from "./goal.js";
-import type { MachineState, Probe, Responding, Serving, Unknown, Variables } from "./ports.js";
+import type { MachineState, Probe, Responding, Serving, Stamp, Unknown, Variables } from "./ports.js";
 import { IN_TRANSIT } from "./staging.js";
 import type { Place } from "./steps.js";
 
@@ -46,6 +46,16 @@ export class Facts {
   machineAt(host: string): MachineState | undefined {
     const machine = this.machines.get(host);
     return machine?.state === "known" ? machine : undefined;
+  }
+
+  stampAt(host: string, { token }: Goal): Stamp | undefined {
+    const stamp = this.machineAt(host)?.stamp;
+    return stamp?.token === token ? stamp : undefined;
+  }
+
+  /** Whether the cluster has never been complete, so that it may be bootstrapped. A copy may predate the first run. */
+  isNew(goal: Goal): boolean {
+    return goal.isNew && goal.places.every(({ host }) => this.stampAt(host, goal) === undefined);
   }
 
   /** Goes by the ID in the response, because a URL may lead to another member, as that of a load balancer does. */

@@ -1,6 +1,6 @@
 // What a run is meant to achieve. It is read from the setup directory once, and does not change during the run.
 
-import type { Files, Revision, Variables } from "./ports.js";
+import type { Files, History, Variables } from "./ports.js";
 import type { Place, Step } from "./steps.js";
 
 export const SETTINGS_FILE = "etcd.env";
@@ -19,10 +19,9 @@ export interface Goal {
   readonly places: readonly Place[];
   /** The cluster's --initial-cluster-token, by which its machines are recognized. */
   readonly token: string;
-  /** Whether the cluster has never been complete, so that it may be bootstrapped. */
+  /** Whether the directory knows of no run that has finished. The machines may: see `Facts.isNew`. */
   readonly isNew: boolean;
-  /** The revisions of the directory. The last one is its present state. */
-  readonly history: readonly Revision[];
+  readonly history: History;
   /** Whether the operator has accepted that this directory replaces changes that it does not know. */
   readonly overwrites: boolean;
   readonly hasPackage: boolean;
@@ -32,6 +31,8 @@ export interface Goal {
   readonly restoreArgs: readonly string[];
   /** The command that repeats this run, without a step, for the remedies. */
   readonly command: string;
+  /** The same for `etcdutl setup` on this directory. */
+  readonly setupCommand: string;
 }
 
 /** A member's own certificates and keys. */

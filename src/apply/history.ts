@@ -1,33 +1,70 @@
-// Tells an outdated copy of the setup directory from the current one. The directory lists its revisions, and each
-// machine has a stamp with the revision that was last applied. A directory that lacks that revision would undo it.
+// Tells an outdated copy of the setup directory from the current one, as a three-way merge does. The directory records
+// in which revision each setting and file was last changed, and a run that finishes stamps the machines with that record.
+// A copy may differ from the stamp only in what it has changed in revisions that the stamp does not know.
 //
 // A revision's ID depends only on its content and its predecessor. Two copies that make the same changes therefore
 // agree, and a change that was taken back is not mistaken for the state before it. Certificates are left out,
 // because install.sh rejects outdated ones by itself.
 
 import { createHash } from "node:crypto";
-import { isReadAtStart } from "./goal.js";
-import type { Files, Revision } from "./ports.js";
+import { isReadAtStart, SETTINGS_FILE, type Wanted } from "./goal.js";
+import type { History } from "./ports.js";
 
-const DIGITS = 24;
+const DIGITS = 16;
+/** The checksum of an item that has been removed. */
+const ABSENT = "0";
 
-/** Returns the history, with a further revision unless the last one has these members' files. */
-export function withRevision(
-  history: readonly Revision[],
-  members: readonly { readonly name: string; readonly files: Files }[],
-): readonly Revision[] {
-  const entries = members.flatMap(({ name, files }) =>
-    [...files].flatMap(([file, text]) => (isReadAtStart(file) ? `${digest(text)} ${name}/${file}` : [])),
-  );
-  const content = digest(entries.sort().join("\n"));
-  const last = history.at(-1);
-  if (last?.content === content) return history;
-  return [...history, { id: digest(`${last?.id ?? ""} ${content}`), content }];
+export const NO_HISTORY: History = { revisions: [], items: new Map() };
+
+/** Returns the history, with a further revision unless the last one has these members' settings and files. */
+export function withRevision(history: History, members: readonly Wanted[]): History {
+  const checksums = new Map([...history.items.keys()].map((item) => [item, ABSENT]));
+  for (const { name, files, variables } of members) {
+    const own = [...files].filter(([file]) => isReadAtStart(file) && file !== SETTINGS_FILE);
+    for (const [key, text] of [...Object.entries(variables), ...own])
+      checksums.set(encodeURI(`${name}/${key}`), digest(text));
+  }
+  const changes = [...checksums].filter(([item, checksum]) => checksum !== checksumIn(history, item)).sort();
+  if (changes.length === 0) return history;
+  const revision = digest(`${history.revisions.at(-1) ?? ""} ${changes.join(" ")}`);
+  const changed = changes.map(([item, checksum]) => [item, { checksum, revision }] as const);
+  return { revisions: [...history.revisions, revision], items: new Map([...history.items, ...changed]) };
 }
 
-/** Whether a directory with this history includes the changes up to `applied`, or has the same result. */
-export function includes(history: readonly Revision[], applied: Revision): boolean {
-  return history.at(-1)?.content === applied.content || history.some(({ id }) => id === applied.id);
+/** Returns the items in which two directories differ. */
+export function differences(one: History, other: History): string[] {
+  const all = new Set([...one.items.keys(), ...other.items.keys()]);
+  return [...all].filter((item) => checksumIn(one, item) !== checksumIn(other, item));
+}
+
+/**
+ * Returns the items of `applied` that a copy would undo although it has not changed them. Without a common revision,
+ * as after `rebuild-setup`, nothing shows which of the two has changed an item.
+ */
+export function undoneBy(copy: History, applied: History): string[] {
+  if (copy.revisions[0] !== applied.revisions[0]) return [];
+  return differences(copy, applied).filter((item) => {
+    const revision = copy.items.get(item)?.revision;
+    return revision === undefined || applied.revisions.includes(revision);
+  });
+}
+
+export function formatHistory({ revisions, items }: History): string {
+  const lines = [...items].map(([item, { checksum, revision }]) => `item ${item} ${checksum} ${revision}\n`);
+  return [...revisions.map((id) => `revision ${id}\n`), ...lines].join("");
+}
+
+/** Skips all other lines, such as the markers of a merge conflict. */
+export function parseHistory(text: string): History {
+  const items = [...text.matchAll(/^item (\S+) (\w+) (\w+)\s*$/gm)];
+  return {
+    revisions: [...text.matchAll(/^revision (\w+)\s*$/gm)].map(([, id]) => id),
+    items: new Map(items.map(([, item, checksum, revision]) => [item, { checksum, revision }])),
+  };
+}
+
+function checksumIn({ items }: History, item: string): string {
+  return items.get(item)?.checksum ?? ABSENT;
 }
 
 function digest(text: string): string {

@@ -4,7 +4,7 @@
 export { ClientCluster } from "./client-cluster.js";
 export { STEPS_FOR_ANY_MACHINE } from "./decide.js";
 export { CA_FILES, type Goal, ownCertificates, SETTINGS_FILE, type Wanted } from "./goal.js";
-export { withRevision } from "./history.js";
+export { differences, formatHistory, parseHistory, withRevision } from "./history.js";
 export * from "./ports.js";
 export { Run, RunFailed } from "./run.js";
 export { withoutStaging } from "./staging.js";

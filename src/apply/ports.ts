@@ -56,16 +56,18 @@ export interface Cluster {
   enableRbac(via: string): Promise<void>;
 }
 
-/** One state of the setup directory. See history.ts. */
-export interface Revision {
-  /** Depends on all earlier revisions too. */
-  readonly id: string;
-  /** The checksum of the members' settings and files. */
-  readonly content: string;
+/** What a setup directory has, and since when. See history.ts. */
+export interface History {
+  /** The IDs, oldest first. */
+  readonly revisions: readonly string[];
+  /** Each member's variables and own files, such as "m1/ETCD_NAME", with the revision of their last change. */
+  readonly items: ReadonlyMap<string, { readonly checksum: string; readonly revision: string }>;
 }
 
-/** The revision that the last run has applied, or has begun to apply. */
-export interface Stamp extends Revision {
+/** The directory of the last run that has finished. */
+export interface Stamp extends History {
+  /** Identifies the cluster, because a machine may have belonged to another one. */
+  readonly token: string;
   /** Who started that run, and when. */
   readonly author: string;
 }

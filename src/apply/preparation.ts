@@ -20,6 +20,8 @@ import {
 
 export function check(turn: MemberTurn, checks: Checks): Decision {
   const { machine, place, done } = turn;
+  const objection = checks.isNoCopy(turn);
+  if (objection !== undefined) return objection;
   // install.sh needs programs that run. A machine that is in use otherwise keeps its package until its update.
   const isUnused = !machine.isRunning && !machine.isEnabled;
   const installation = machine.release === undefined || isUnused ? installPackage(turn) : undefined;
@@ -91,7 +93,7 @@ export function bootstrap(turn: MemberTurn, checks: Checks): Decision {
   const { machine, goal, facts, done } = turn;
   if (facts.quorum !== undefined || done.includes("install")) return DONE;
   const hasBegun = machine.hasData && isOfCluster(machine, goal.token);
-  return goal.isNew && !hasBegun ? start(turn) : resume(turn, checks);
+  return facts.isNew(goal) && !hasBegun ? start(turn) : resume(turn, checks);
 }
 
 /** Without a quorum, this starts a member that has data. One that the operator has disabled stays fenced. */

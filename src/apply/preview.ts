@@ -1,6 +1,6 @@
 // Describes what a run would change on each machine. It shows settings, but no secret and no file's content.
 
-import { withoutPassword, withoutPasswords, withoutUrlPassword } from "#config";
+import { withoutPassword, withoutPasswords } from "#config";
 import {
   changedCertificates,
   changedFiles,
@@ -13,10 +13,14 @@ import {
 } from "./facts.js";
 import { type Goal, SETTINGS_FILE, type Wanted } from "./goal.js";
 import type { MachineState, Variables } from "./ports.js";
+import { widenedCas } from "./staging.js";
 import type { Place } from "./steps.js";
 
 /** Names that suggest a secret, beyond those that the log hides. A variable that names a file has none. */
 const SECRET_NAME = /^(?!ETCD_AUTH_TOKEN|.*_FILE$).*(TOKEN|KEY|CREDENTIAL|HEADERS)(_|$)/i;
+const POSSIBLE_REMOVAL = "remove its member from the cluster, if it has one";
+/** The URL of a proxy needs no scheme. */
+const URL_PASSWORD = /^((?:[^:]*:\/\/)?[^/:]*):(?!\/\/).*@/s;
 
 export function describePlan(goal: Goal, facts: Facts): string {
   const named = new Set(goal.steps.flatMap(({ places }) => places.map(({ host }) => host)));
@@ -33,9 +37,17 @@ export function describePlan(goal: Goal, facts: Facts): string {
   ];
   const isWhole = goal.steps.some(({ name }) => name === "repair") && goal.steps.length > 1;
   const title = isWhole ? "Plan:" : `Plan, of which only the step "${goal.steps.at(-1)?.name}" is taken:`;
-  const note =
-    facts.quorum || goal.isNew ? "" : "No quorum responds, so changes of the membership are not shown.\n";
-  return `${title}\n${sections.join("")}${note}\n`;
+  return `${title}\n${sections.join("")}${noteOn(goal, facts)}\n`;
+}
+
+function noteOn(goal: Goal, facts: Facts): string {
+  if (facts.quorum !== undefined || facts.isNew(goal)) return "";
+  const lacksCas = goal.wanted.some((one) => {
+    const machine = facts.machineAt(one.host);
+    return machine && !isDown(machine) && widenedCas(machine, one).size > 0;
+  });
+  const cause = lacksCas ? "The members do not trust the new CAs yet" : "No quorum responds";
+  return `${cause}, so the present members are not known.\n`;
 }
 
 function section({ name, host }: Place, lines: readonly string[]): string {
@@ -77,8 +89,10 @@ function settingChanges(old: Variables, next: Variables): string[] {
 
 function shown(name: string, value: string): string {
   if (SECRET_NAME.test(name)) return "***";
+  const words = withoutPasswords(withoutPassword(name, value).split(" "));
   // DAEMON_ARGS is a command line.
-  const text = withoutPasswords(withoutPassword(name, value).split(" ")).map(withoutUrlPassword).join(" ");
+  const parts = name === "DAEMON_ARGS" ? words : [words.join(" ")];
+  const text = parts.map((part) => part.replace(URL_PASSWORD, "$1:***@")).join(" ");
   return /\p{Cc}/u.test(text) ? JSON.stringify(text) : text;
 }
 
@@ -90,7 +104,12 @@ function memberChanges(machine: MachineState, wanted: Wanted, goal: Goal, facts:
       ? ["restart the member"]
       : [];
   const addition = `add it to the cluster as a ${wanted.isStandby ? "standby" : "voter"}`;
-  if (facts.quorum === undefined) return goal.isNew && wanted.isStandby ? [addition] : restart;
+  if (facts.quorum === undefined) {
+    if (facts.isNew(goal)) return wanted.isStandby ? [addition] : restart;
+    if (!machine.hasData) return [POSSIBLE_REMOVAL, addition];
+    const wasVoter = machine.variables["ETCD_INITIAL_CLUSTER_STATE"] !== "existing";
+    return wanted.isStandby && wasVoter ? [POSSIBLE_REMOVAL, "move its data aside", addition] : restart;
+  }
   const mover = facts.moverTo(wanted, goal.token);
   const member = mover ?? facts.memberAt(wanted.host);
   const setAside = machine.hasData ? ["move its data aside"] : [];
@@ -109,8 +128,10 @@ function memberChanges(machine: MachineState, wanted: Wanted, goal: Goal, facts:
 function removalOf({ host }: Place, goal: Goal, facts: Facts): string[] {
   const [member, machine] = [facts.memberAt(host), facts.machineAt(host)];
   const successor = member && goal.wanted.find((one) => facts.moverTo(one, goal.token) === member);
-  if (successor) return [`its member moves to ${successor.host}`];
-  const removal = member ? ["remove its member from the cluster"] : [];
+  // The single step "remove" does not look for a successor.
+  if (successor && goal.steps[0].name !== "remove") return [`its member moves to ${successor.host}`];
+  const isUnknown = facts.quorum === undefined && !facts.isNew(goal);
+  const removal = member ? ["remove its member from the cluster"] : isUnknown ? [POSSIBLE_REMOVAL] : [];
   if (machine === undefined) return [...removal, "leave the machine as it is, because it cannot be reached"];
   const isRetired = isOfCluster(machine, goal.token) && installedHost(machine) === host;
   return [...removal, ...(isRetired ? ["stop and disable etcd, and move its data aside"] : [])];

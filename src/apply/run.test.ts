@@ -1,6 +1,7 @@
 // What an operator sees of a run, on the model: its plan, its errors, and the way back after a failure.
 
 import { beforeEach, expect, test } from "vitest";
+import { NO_HISTORY } from "./history.js";
 import { singleStep } from "./steps.js";
 import { type Change, Directory } from "./testing/administrator.js";
 import { type Outcome, RELEASE, type RunOptions, Simulation } from "./testing/simulation.js";
@@ -43,6 +44,8 @@ test("a dry run changes nothing, and a real run prints the same plan first", asy
     API_TOKEN: "new",
     DAEMON_ARGS: "--discovery-password new --log-format console",
     HTTPS_PROXY: "http://me:new@proxy",
+    HTTP_PROXY: "me:new one@proxy:3128",
+    NO_PROXY: "a:80,b",
   };
   const requests = new Set<string>();
   const onRequest = (_: number, what: string): void => void requests.add(what);
@@ -157,21 +160,84 @@ test("a sole member gets new settings although its client port does not respond"
   await expectApplied({ env: { SETTING: "1" } }, { onRequest });
 });
 
-test.each([
-  ["a later change", ["1", "2"], ["1"], false],
-  ["another change", ["1"], ["2"], false],
-  ["the reversal of its last change", ["1", ""], ["1"], false],
-  ["nothing", ["1"], ["1", "2"], true],
-  ["only the way to the same settings", ["1", "2"], ["2"], true],
+const set = (SETTING: string, more: Change["env"] = {}): Change => ({ env: { SETTING, ...more } });
+
+test.each<[string, Change[], Change[], boolean]>([
+  ["a later change", [set("1"), set("2")], [set("1")], false],
+  ["a change of another setting", [set("1")], [{ env: { OTHER: "1" } }], false],
+  ["the reversal of its last change", [set("1"), set("")], [set("1")], false],
+  ["a new member", [{ machines: "a b (s)" }], [set("1")], false],
+  ["a new member, while it adds another", [{ machines: "a b (s)" }], [{ machines: "a c (s)" }], false],
+  ["the removal of a standby", [{ machines: "a" }], [], false],
+  ["nothing", [set("1")], [set("1"), set("2")], true],
+  ["only the way to the same settings", [set("1"), set("2")], [set("2")], true],
+  ["only the record of a pipeline's last run", [set("1")], [set("1", { OTHER: "1" })], true],
+  ["only a value that it replaces", [set("1")], [set("2")], true],
 ])("a copy of the directory that lacks %s is judged by that", async (_, applied, own, isAccepted) => {
-  await install("a");
+  await install("a (s)");
   const copy = directory.copy();
-  for (const SETTING of applied) await expectApplied({ env: { SETTING } });
-  for (const SETTING of own) copy.setup({ env: { SETTING } });
+  for (const change of applied) await expectApplied(change, { release: RELEASE });
+  for (const change of own) copy.setup(change);
   directory = copy;
-  for (const isDryRun of [true, false])
-    expect((await apply({}, { isDryRun })).result).toBe(isAccepted ? "finished" : "failed");
-  await expectApplied({}, { overwrites: true });
+  const error = isAccepted ? "" : expect.stringContaining("outdated copy");
+  for (const isDryRun of [true, false]) expect(await apply({}, { isDryRun })).toMatchObject({ error });
+  expect(await apply({}, { overwrites: true, release: RELEASE })).toMatchObject({ result: "finished" });
+});
+
+test.each([BAD_SETTING, ALARM_SETTING])(
+  "after a failed change to %s, the previous copy can be applied",
+  async (name) => {
+    await install("a b c");
+    const previous = directory.copy();
+    expect((await apply({ env: { [name]: "1" } })).result).toBe("failed");
+    directory = previous;
+    await expectApplied();
+  },
+);
+
+test("a directory that is rebuilt without a lost machine is accepted, and its plan names the removal", async () => {
+  await install("a b c");
+  await expectApplied(set("1"));
+  simulation.site.powerOff(at("c"));
+  directory.history = NO_HISTORY;
+  // Until the members trust its CAs, they reject the administrator.
+  for (const host of "ab") at(host).isVisible = false;
+  const { output } = await apply({ machines: "a b", cas: ["first", "second"] }, { isDryRun: true });
+  expect(output).toMatch(/c \(c\):\n +remove its member.*do not trust the new CAs/s);
+  for (const host of "ab") at(host).isVisible = true;
+  await expectApplied();
+});
+
+test("a copy from before the first run neither enables RBAC again nor bootstraps", async () => {
+  const committed = directory.setup({ machines: "a b c" }).copy();
+  await install("a b c");
+  const { clusters, boxes } = simulation.site;
+  clusters[0].hasRbac = false;
+  directory = committed.copy();
+  expect({ ...(await apply()), hasRbac: clusters[0].hasRbac }).toMatchObject({ error: "", hasRbac: false });
+  for (const box of boxes) {
+    box.process = undefined;
+    box.disks.clear();
+  }
+  directory = committed.copy();
+  expect({ ...(await apply()), clusters: clusters.length }).toMatchObject({ result: "failed", clusters: 1 });
+});
+
+test("the stamp of a machine's former cluster does not keep a new one from starting", async () => {
+  simulation.site.addBox("a").stamp = { ...NO_HISTORY, token: "former", author: "someone" };
+  await expectApplied({ machines: "a" }, { release: RELEASE });
+});
+
+test("a copy of a member's machine gets no advice to remove that member, and joins without its data", async () => {
+  await install("a b c");
+  const copy = simulation.site.clone(at("c"), "d");
+  const { error } = await apply({ machines: "a b c d" });
+  expect(error).toContain("copy of the data of c");
+  expect(error).not.toContain("remove");
+  const steps = singleStep("remove", [directory.wanted[2]]);
+  expect((await apply({}, { steps, isDryRun: true })).output).toContain("remove its member");
+  copy.disks.clear();
+  await expectApplied();
 });
 
 test("a run that has changed nothing does not make the other copies outdated", async () => {

@@ -81,7 +81,10 @@ export class Run {
     const progress = { done: ["network"], waitedMs: 0, sinceInstallMs: Number.POSITIVE_INFINITY };
     const turn = { ...progress, step, place: places[0], goal, facts };
     const decision = decide(turn, { ...CHECKS, noOtherRun: () => undefined });
-    const objection = decision.kind === "wait" && decision.isAboutAll ? decision : CHECKS.isCurrentCopy(turn);
+    const objection =
+      decision.kind === "wait" && decision.isAboutAll
+        ? decision
+        : (CHECKS.isCurrentCopy(turn) ?? CHECKS.isNamedRight(turn));
     if (objection !== undefined) throw new RunFailed(objection.problem);
     const other = CHECKS.noOtherRun(turn);
     if (other !== undefined) this.world.warn(other.problem);
@@ -153,10 +156,8 @@ export class Run {
             hostIn(action),
           );
         const objection = await this.attempt(action);
-        if (objection === undefined) kinds.add(kind);
-        else if ("isOptional" in action && action.isOptional)
-          this.world.warn(`${action.host}: ${objection.problem}`);
-        else return objection;
+        if (objection !== undefined) return objection;
+        kinds.add(kind);
         if (kind === "install" || kind === "certificates") this.installedAtMs = this.world.nowMs();
       }
       return undefined;

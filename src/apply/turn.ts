@@ -12,13 +12,7 @@ export type ClusterChange =
   | { readonly kind: "rbac" };
 
 export type Action =
-  /** If an optional operation fails, the run warns and continues. */
-  | {
-      readonly on: "machine";
-      readonly host: string;
-      readonly operation: Operation;
-      readonly isOptional?: boolean;
-    }
+  | { readonly on: "machine"; readonly host: string; readonly operation: Operation }
   | { readonly on: "cluster"; readonly via: string; readonly change: ClusterChange }
   /** Tries again to reach a machine. */
   | { readonly on: "network"; readonly host: string }

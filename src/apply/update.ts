@@ -69,7 +69,7 @@ export function update(turn: MemberTurn, checks: Checks): Decision {
 
 function mayRestart(turn: MemberTurn, member: Member, checks: Checks): Decision | undefined {
   const { facts, machine } = turn;
-  const objection = checks.keepsData(turn);
+  const objection = checks.isNoCopy(turn) ?? checks.keepsData(turn);
   if (objection !== undefined || member.isLearner || !machine.isRunning || !machine.hasAddress)
     return objection;
   if (!machine.isActive) return checks.quorumRemains(turn, member, false);

@@ -1,8 +1,8 @@
 // An administrator with a copy of the setup directory, which is a model of what `etcdutl setup` writes.
 
 import { CA_FILES, type Goal, ownCertificates, SETTINGS_FILE, type Wanted } from "../goal.js";
-import { withRevision } from "../history.js";
-import type { Revision, Variables } from "../ports.js";
+import { NO_HISTORY, withRevision } from "../history.js";
+import type { History, Variables } from "../ports.js";
 import { afterStart, contactsOf, type Earlier, type Place, planSteps, type Step } from "../steps.js";
 import { variablesOf } from "./site.js";
 
@@ -19,7 +19,7 @@ export interface Change {
 
 export class Directory {
   wanted: readonly Wanted[] = [];
-  history: readonly Revision[] = [];
+  history: History = NO_HISTORY;
   /** The content of admin/unfinished.json. */
   record: Earlier | undefined;
   private state: Required<Change> = { machines: "", env: {}, cas: ["first"] };
@@ -57,6 +57,7 @@ export class Directory {
       author: "someone",
       restoreArgs: [],
       command: "etcdutl apply",
+      setupCommand: "etcdutl setup",
     };
   }
 

@@ -96,6 +96,13 @@ export class Site {
     return this.boxes[this.boxes.length - 1];
   }
 
+  /** Adds a machine that is made from a disk image of another one. */
+  clone({ release, files, stamp, disks }: Box, host: string): Box {
+    const box = Object.assign(this.addBox(host), { release, files, stamp });
+    for (const [directory, data] of disks) box.disks.set(directory, data);
+    return box;
+  }
+
   newMember(peerUrls: readonly string[], isLearner: boolean): Member {
     return { id: ++this.lastId, name: "", peerUrls: [...peerUrls], clientUrls: [], isLearner };
   }

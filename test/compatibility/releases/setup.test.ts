@@ -57,7 +57,10 @@ describe.each(["091711aa", "4c2e4226"])("the directory of release %s", (release)
     ).toEqual(NAMES);
     expect(before.wanted[0].files.get("install.sh")).toBe(installScript("m1"));
     await setup([...VOTERS, "m4=10.0.0.4", "m5=10.0.0.5"]);
-    expect(new Description(join(folder, "setup")).history).toEqual([...before.history, expect.anything()]);
+    expect(new Description(join(folder, "setup")).history.revisions).toEqual([
+      ...before.history.revisions,
+      expect.anything(),
+    ]);
   });
 
   test("makes a member connect from its new address, because its machine may still have the old one", async () => {

@@ -4,6 +4,7 @@
 import { spawnSync } from "node:child_process";
 import {
   appendFileSync,
+  cpSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -14,6 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { shellWord } from "#text";
 import { runEtcdutl } from "../run.js";
 // Loading the commands on demand would count towards the timeout of the first test.
 import "../setup/command.js";
@@ -116,8 +118,9 @@ test.each([
 test.each([
   ["", "--"],
   ["--user a --dry-run --timeout 5", "--user a --dry-run --timeout 5 --"],
-  ["--package p restore m1=a --at T --user x", "--package p -- restore m1=a --at T --user x"],
-  ["--user", "-- --user"],
+  ["--package p restore m1=a --at T --user x", "--package p --user x -- restore m1=a --at T"],
+  ["--timeout=30 --help", "--timeout=30 --help --"],
+  ["restore m1=a --dry-run -- --history h", "--dry-run -- restore m1=a --history h"],
 ])("apply.sh passes %j on as %j", (given, passed) => {
   standIn("etcdutl", 'printf "%s\\n" "$@"');
   const { stdout } = spawnSync("sh", [path("apply.sh"), ...given.split(" ").filter(Boolean)], {
@@ -135,7 +138,7 @@ test.each<[string, () => void]>([
     "admin/ca.pem is newer",
     () => {
       appendFileSync(path("admin/ca.pem"), "\n");
-      utimesSync(path("m1/ca.pem"), 0, 0);
+      utimesSync(path("admin/ca.pem"), 0, 0);
     },
   ],
   [
@@ -151,9 +154,36 @@ test.each<[string, () => void]>([
   expect(logins).toThrow("ENOENT");
 });
 
+test.each<[string, () => void, string]>([
+  ["changed", () => writeFileSync(path("admin/files/crl.pem"), "new"), "is newer"],
+  ["deleted", () => rmSync(path("admin/files/crl.pem")), "has been deleted"],
+  ["edited for one member", () => writeFileSync(path("m1/files/crl.pem"), "own"), "No route"],
+  ["added for one member", () => writeFileSync(path("m1/files/key"), "own"), "No route"],
+])("a file that is %s after setup is judged by its content", async (_, change, message) => {
+  mkdirSync(path("admin/files"));
+  writeFileSync(path("admin/files/crl.pem"), "old");
+  await run("setup", "");
+  change();
+  utimesSync(path("m1/files/crl.pem"), 2e9, 2e9);
+  const { err } = await run("apply", "");
+  expect(err).toContain(message);
+  expect(err).toContain(`etcdutl setup --dir ${shellWord(path(""))}`);
+});
+
+test("a backup of a member's directory is no member, unlike a member with such a name", async () => {
+  cpSync(path("m1"), path("m1.bak"), { recursive: true });
+  expect(await run("setup", "m1=127.0.0.1 m1.b=127.0.0.2")).toMatchObject({ code: 0 });
+  expect(new Description(path("")).wanted).toMatchObject([{ name: "m1" }, { name: "m1.b" }]);
+});
+
+test("apply.sh rejects a flag without its value", () => {
+  standIn("etcdutl", "");
+  expect(spawnSync("sh", [path("apply.sh"), "--user"]).status).toBe(2);
+});
+
 test("the history keeps the state that setup has found, and a dry run writes none", async () => {
   rmSync(path("admin/history"));
-  const [found] = new Description(path("")).history;
+  const [found] = new Description(path("")).history.revisions;
   await run("apply", "--dry-run");
   expect(() => readFileSync(path("admin/history"))).toThrow("ENOENT");
   await run("setup", "--env ETCD_LOG_LEVEL=warn");
@@ -161,7 +191,7 @@ test("the history keeps the state that setup has found, and a dry run writes non
     path("admin/history"),
     `\ufeff${readFileSync(path("admin/history"), "utf8").replaceAll("\n", "\r\n")}`,
   );
-  expect(new Description(path("")).history).toEqual([found, expect.anything()]);
+  expect(new Description(path("")).history.revisions).toEqual([found, expect.anything()]);
 });
 
 test("a change of the directory during a run keeps the record of what is unfinished", async () => {

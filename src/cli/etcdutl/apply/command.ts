@@ -23,7 +23,7 @@ import { shellWord } from "#text";
 import type { CommandBody } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import type { Context } from "../context.js";
-import { applyCommand, DEFAULT_DIRECTORY } from "../setup/apply-script.js";
+import { commandFor, DEFAULT_DIRECTORY } from "../setup/apply-script.js";
 import { Description } from "./description.js";
 import type { PackageFile } from "./inspection.js";
 import { localUser } from "./login.js";
@@ -133,7 +133,12 @@ function goalOf({ args, flags }: Context, description: Description): Goal {
   const places = all
     .filter(({ host }, i) => all.findIndex((one) => one.host === host) === i)
     .map((place) => wanted.find(({ host }) => host === place.host) ?? place);
-  const user = flags.text("user") === "" ? "" : ` --user ${shellWord(flags.text("user"))}`;
+  const repeated = [
+    ...["package", "user"].flatMap((name) =>
+      flags.text(name) ? `--${name} ${shellWord(flags.text(name))}` : [],
+    ),
+    ...(flags.bool("accept-new-hosts") ? ["--accept-new-hosts"] : []),
+  ];
   return {
     steps,
     wanted,
@@ -147,7 +152,8 @@ function goalOf({ args, flags }: Context, description: Description): Goal {
     restoreArgs: isRestore
       ? [...args.slice(2), ...given.flatMap((name) => [`--${name}`, flags.text(name)])]
       : [],
-    command: applyCommand(flags.text("dir")) + user,
+    command: [commandFor("apply", flags.text("dir")), ...repeated].join(" "),
+    setupCommand: description.setupCommand,
   };
 }
 

@@ -6,9 +6,12 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs
 import { join } from "node:path";
 import {
   CA_FILES,
+  differences,
   type Earlier,
   type Files,
-  type Revision,
+  formatHistory,
+  type History,
+  parseHistory,
   SETTINGS_FILE,
   type Wanted,
   withRevision,
@@ -17,10 +20,12 @@ import { badArgs, ExitCode, ExitError, splitAddresses } from "#base";
 import { writeFiles } from "#ca";
 import type { TlsOptions } from "#client";
 import { environmentFile } from "../../etcdctl/takeover/unit-syntax.js";
-import { earlierOf, placesIn, UNFINISHED } from "../setup/earlier.js";
+import { commandFor } from "../setup/apply-script.js";
+import { earlierOf, placesIn, UNFINISHED, withoutBackups } from "../setup/earlier.js";
 import { certificateFiles, installScript } from "../setup/install-script.js";
 import { isOwnFile, readOwnFiles, systemdText } from "../setup/own-files.js";
 
+const CHECKSUMS = "admin/setup.sha256";
 const HISTORY = "admin/history";
 const HISTORY_HEADER =
   "# The revisions of this directory, by which etcdutl apply recognizes an outdated copy.\n";
@@ -28,20 +33,22 @@ const HISTORY_HEADER =
 export class Description {
   /** In the order of the list of members. */
   readonly wanted: readonly Wanted[];
-  readonly history: readonly Revision[];
+  readonly history: History;
+  readonly setupCommand: string;
   private readonly record: string | undefined;
   private readonly settings: ReadonlyMap<string, string>;
 
   /** @param earlierHistory replaces the saved one */
   constructor(
     private readonly root: string,
-    earlierHistory?: readonly Revision[],
+    earlierHistory?: History,
   ) {
+    this.setupCommand = commandFor("setup", root);
     const names = existsSync(root)
       ? readdirSync(root).filter((name) => this.has(`${name}/${SETTINGS_FILE}`))
       : [];
-    this.settings = new Map(
-      names.sort().map((name) => [name, systemdText(this.read(`${name}/${SETTINGS_FILE}`))]),
+    this.settings = withoutBackups(
+      new Map(names.sort().map((name) => [name, systemdText(this.read(`${name}/${SETTINGS_FILE}`))])),
     );
     this.record = this.has(UNFINISHED) ? new TextDecoder().decode(this.read(UNFINISHED)) : undefined;
     const wanted = placesIn(this.settings).map((place) => {
@@ -52,14 +59,7 @@ export class Description {
     const listed = wanted.filter(({ isStandby }) => !isStandby).flatMap(listedIn);
     const rank = ({ name }: Wanted): number => (listed.includes(name) ? listed.indexOf(name) : listed.length);
     this.wanted = wanted.sort((a, b) => rank(a) - rank(b));
-    const lines = this.has(HISTORY)
-      ? [
-          ...this.read(HISTORY)
-            .toString()
-            .matchAll(/^(\w+) (\w+)\s*$/gm),
-        ]
-      : [];
-    const known = earlierHistory ?? lines.map(([, id, content]) => ({ id, content }));
+    const known = earlierHistory ?? parseHistory(this.has(HISTORY) ? this.read(HISTORY).toString() : "");
     this.history = wanted.length === 0 ? known : withRevision(known, wanted);
   }
 
@@ -67,18 +67,18 @@ export class Description {
   earlier(): Earlier {
     if (this.wanted.length === 0)
       throw badArgs(
-        `${this.root} has no member's settings. Run "etcdutl setup" first, or name its directory with --dir`,
+        `${this.root} has no member's settings. Run "${this.setupCommand}" first, or name its directory with --dir`,
       );
     for (const name of new Set([...this.settings.keys(), ...this.wanted.flatMap(listedIn)])) {
       const member = this.wanted.find((one) => one.name === name);
       const missing = member && certificateFiles(name).find((file) => !member.files.has(file));
       if (member === undefined || missing !== undefined)
         throw failure(
-          `${join(this.root, name, missing ?? SETTINGS_FILE)} is missing or incomplete. Run "etcdutl setup" first`,
+          `${join(this.root, name, missing ?? SETTINGS_FILE)} is missing or incomplete. Run "${this.setupCommand}" first`,
         );
       if (!member.files.get("install.sh")?.includes("--check"))
         throw failure(
-          `${join(this.root, name, "install.sh")} is an edited script of 0.8.0. Delete it, and run "etcdutl setup"`,
+          `${join(this.root, name, "install.sh")} is an edited script of 0.8.0. Delete it, and run "${this.setupCommand}"`,
         );
     }
     return this.record === undefined
@@ -86,19 +86,21 @@ export class Description {
       : earlierOf(this.settings, this.record);
   }
 
-  /** @throws ExitError if "admin" has a newer version of a file that `etcdutl setup` copies to this member */
+  /** @throws ExitError if a file that `etcdutl setup` copies from "admin" to this member has changed since */
   requireDistributed({ name, files }: Wanted): void {
     const certificates = [...CA_FILES, `${name}.pem`].filter((file) => this.has(`admin/${file}`));
     const sources = readOwnFiles(join(this.root, "admin"));
     for (const file of certificates) sources.set(file, this.read(`admin/${file}`));
+    const remedy = `Run ${this.setupCommand} first`;
     for (const [file, bytes] of sources) {
-      const [source, copy] = [`admin/${file}`, `${name}/${file}`];
-      const timeOf = (one: string): number => statSync(join(this.root, one)).mtimeMs;
-      if (!files.has(file) || (bytes.toString("latin1") !== files.get(file) && timeOf(source) > timeOf(copy)))
-        throw failure(
-          `${source} is newer than ${copy}. Run etcdutl setup first. If you have edited ${copy}, update it yourself`,
-        );
+      const text = bytes.toString("latin1");
+      // A copy that differs from what setup has last seen in "admin" is the operator's edit.
+      if (!files.has(file) || (text !== files.get(file) && !this.isRecorded(`${name}/${file}`, text)))
+        throw failure(`admin/${file} is newer than ${name}/${file}. ${remedy}`);
     }
+    for (const [file, text] of files)
+      if (isOwnFile(file) && !sources.has(file) && this.isRecorded(`${name}/${file}`, text))
+        throw failure(`admin/${file} has been deleted, but ${name} still has its copy. ${remedy}`);
   }
 
   get tls(): TlsOptions {
@@ -117,18 +119,15 @@ export class Description {
   }
 
   async saveHistory(): Promise<void> {
-    const text = HISTORY_HEADER + this.history.map(({ id, content }) => `${id} ${content}\n`).join("");
-    if (this.history.length === 0 || (this.has(HISTORY) && this.read(HISTORY).toString() === text)) return;
+    const text = HISTORY_HEADER + formatHistory(this.history);
+    if (this.wanted.length === 0 || (this.has(HISTORY) && this.read(HISTORY).toString() === text)) return;
     await writeFiles([{ path: join(this.root, HISTORY), text, isSecret: true }]);
   }
 
   /** @throws ExitError if the directory has changed since it was read */
   complete(): void {
     const now = new Description(this.root);
-    if (
-      now.history.at(-1)?.content !== this.history.at(-1)?.content ||
-      (now.record ?? this.record) !== this.record
-    )
+    if (differences(now.history, this.history).length > 0 || (now.record ?? this.record) !== this.record)
       throw failure("the directory has changed during this run. Run the command again");
     rmSync(join(this.root, UNFINISHED), { force: true });
   }
@@ -149,9 +148,13 @@ export class Description {
 
   private isEdited(name: string, files: Files): boolean {
     const script = files.get("install.sh");
-    if (script === undefined) return false;
-    const line = `${createHash("sha256").update(script, "latin1").digest("hex")}  ${name}/install.sh`;
-    return !this.has("admin/setup.sha256") || !this.read("admin/setup.sha256").includes(line);
+    return script !== undefined && !this.isRecorded(`${name}/install.sh`, script);
+  }
+
+  /** Whether the last `etcdutl setup` has derived this text for a member's file. */
+  private isRecorded(file: string, text: string): boolean {
+    const line = `${createHash("sha256").update(text, "latin1").digest("hex")}  ${file}`;
+    return this.has(CHECKSUMS) && this.read(CHECKSUMS).toString().split(/\r?\n/).includes(line);
   }
 
   private has(file: string): boolean {

@@ -1,6 +1,6 @@
 // Parses what the operation `inspect` of operations.sh prints. Each line is a word, which may be followed by a value.
 
-import { type MachineState, OperationFailed, SETTINGS_FILE } from "#apply";
+import { type MachineState, OperationFailed, parseHistory, SETTINGS_FILE } from "#apply";
 
 /** The file of --package. */
 export interface PackageFile {
@@ -29,7 +29,7 @@ export function parseInspection(output: string, packageFile: PackageFile | undef
   if (!has("end") || !/^\d+$/.test(pid)) throw new OperationFailed("systemd does not respond");
   const [session, author = "an operation that an interrupted run has left, or a script of 0.9.0"] =
     all("holder");
-  const [, id, content, stamper] = /^(\w+) (\w+) (.*)$/.exec(all("stamp")[0] ?? "") ?? [];
+  const [[token], [stamper]] = ["stamp token", "stamp author"].map(all);
   const release = all("release").at(0);
 
   const [[archive = ""], [debian], [offered]] = ["archive", "debian", "offered"].map(all);
@@ -39,7 +39,8 @@ export function parseInspection(output: string, packageFile: PackageFile | undef
   const isNeeded = packageFile !== undefined && (!isInstalled || release === undefined);
   return {
     holder: session === undefined ? undefined : { session, author },
-    stamp: id === undefined ? undefined : { id, content, author: stamper },
+    stamp:
+      token === undefined ? undefined : { ...parseHistory(all("stamp").join("\n")), token, author: stamper },
     isOnTrial: has("trial"),
     isFromSetup: has("setup"),
     hasData: has("data") || has("new-data"),

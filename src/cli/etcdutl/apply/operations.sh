@@ -53,7 +53,7 @@ log() { journalctl --unit etcd --lines 10 --output cat --no-pager; }
 
 stamp() {
   install -d /etc/etcd
-  (umask 077; echo "$*" >$STAMP.part)
+  (umask 077; printf '%s' "$1" >$STAMP.part)
   sync $STAMP.part
   mv $STAMP.part $STAMP
 }

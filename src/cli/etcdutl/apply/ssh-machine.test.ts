@@ -76,7 +76,8 @@ describe.runIf(have("mount"))("a machine", () => {
     write("etc/etcd/files/copied by hand", "");
     write("etc/etcd/installed.sha256", `${"0".repeat(64)}  /etc/etcd/files/my key\n`);
     const machine = await connect();
-    const stamp = { id: "1", content: "2", author: "a * b" };
+    const items = new Map([["m1/files/it's", { checksum: "3", revision: "2" }]]);
+    const stamp = { revisions: ["1", "2"], items, token: "t", author: "a * b\\n" };
     await machine.perform({ kind: "stamp", stamp });
     await machine.perform({ kind: "trial", isOn: true });
     const state = await stateOf(machine);
@@ -113,7 +114,7 @@ describe.runIf(have("mount"))("a machine", () => {
     const output: string[] = [];
     const machine = await connect("someone", (text) => void output.push(text));
     const large = "\xff\0\n".repeat(400_000);
-    const script = `cd "$(dirname "$0")"; printf '[%s]' "$@"; rm -rf ${root}/copy; cp -r . ${root}/copy`;
+    const script = `cd "$(dirname "$0")"; printf '[%s]' "$@"; printf 'Start m1: systemctl start etcd'; rm -rf ${root}/copy; cp -r . ${root}/copy`;
     await machine.perform({
       kind: "check",
       files: new Map([
@@ -127,7 +128,7 @@ describe.runIf(have("mount"))("a machine", () => {
     ]);
     await machine.perform({ kind: "restore", files: next, args: ["a b", "'\n$c"] });
     expect({ output, files: fs.readdirSync(join(root, "copy/files")) }).toEqual({
-      output: ["[--restore][a b]['\n$c]"],
+      output: ["[--restore][a b]['\n$c]This command now starts m1."],
       files: ["it's $large"],
     });
     expect(fs.readFileSync(join(root, "copy/files/it's $large"), "latin1") === large).toBe(true);

@@ -4,6 +4,7 @@ import { createHash, randomBytes } from "node:crypto";
 import {
   CA_FILES,
   type Files,
+  formatHistory,
   type Machine,
   type MachineState,
   type Operation,
@@ -113,8 +114,9 @@ export class SshMachine implements Machine {
       case "lock":
         return void (await this.run(`lock ${this.sessionId} ${quoted(author)}`, () => true));
       case "stamp": {
-        const { id, content, author } = operation.stamp;
-        return void (await this.run(`stamp ${id} ${content} ${quoted(author)}`));
+        const { stamp } = operation;
+        const text = `token ${stamp.token}\nauthor ${stamp.author}\n${formatHistory(stamp)}`;
+        return void (await this.run(`stamp ${quoted(text)}`));
       }
       case "trial":
         return void (await this.run(operation.isOn ? "begin_trial" : "end_trial"));
@@ -129,10 +131,11 @@ export class SshMachine implements Machine {
       }
       case "install":
         return void (await this.install(operation.files, []));
-      case "restore":
-        return this.options.print(
-          (await this.install(operation.files, ["--restore", ...operation.args])).toString(),
-        );
+      case "restore": {
+        const output = (await this.install(operation.files, ["--restore", ...operation.args])).toString();
+        const step = `Start ${name}: systemctl start etcd`;
+        return this.options.print(output.replace(step, `This command now starts ${name}.`));
+      }
       case "start":
         return void (await this.run(
           `start ${Math.min(START_SECONDS, seconds)}`,

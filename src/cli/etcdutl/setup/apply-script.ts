@@ -7,6 +7,7 @@ export { default as APPLY_WRAPPER } from "./apply.sh.js";
 export const APPLY_SCRIPT = "apply.sh";
 export const DEFAULT_DIRECTORY = "etcd-cluster";
 
-export function applyCommand(directory: string): string {
-  return `etcdutl apply${directory === DEFAULT_DIRECTORY ? "" : ` --dir ${shellWord(directory)}`}`;
+/** Returns a command as the operator must type it for this directory. */
+export function commandFor(name: "apply" | "setup", directory: string): string {
+  return `etcdutl ${name}${directory === DEFAULT_DIRECTORY ? "" : ` --dir ${shellWord(directory)}`}`;
 }

@@ -7,17 +7,25 @@ etcdutl apply --help >/dev/null 2>&1 || {
   exit 1
 }
 
-# Whatever follows the flags is the step, including the flags of a restore.
-left=$#
-while [ "$left" -gt 0 ]; do
-  case $left$1 in
-  1--package | 1--user | 1--timeout) break ;;
-  *--package | *--user | *--timeout) set -- "$@" "$1"; shift; left=$((left - 1)) ;;
-  *--dry-run | *--overwrite | *--accept-new-hosts) ;;
-  *) break ;;
+# Succeeds for a flag of "etcdutl apply" and for its value. All else is the step, including the flags of a restore.
+open_flag=
+is_own() {
+  [ -z "$open_flag" ] || { open_flag=; return 0; }
+  case $1 in
+  --package | --user | --timeout) open_flag=$1 ;;
+  *) case ${1%%=*} in --package | --user | --timeout | --dry-run | --overwrite | --accept-new-hosts | --help | -h) ;; *) return 1 ;; esac ;;
   esac
-  set -- "$@" "$1"; shift; left=$((left - 1))
+}
+
+left=$#
+for word; do
+  if is_own "$word"; then set -- "$@" "$word"; fi
 done
+[ -z "$open_flag" ] || { echo "Error: $open_flag needs a value" >&2; exit 2; }
 set -- "$@" --
-while [ "$left" -gt 0 ]; do set -- "$@" "$1"; shift; left=$((left - 1)); done
+while [ "$left" -gt 0 ]; do
+  is_own "$1" || [ "$1" = -- ] || set -- "$@" "$1"
+  shift
+  left=$((left - 1))
+done
 exec etcdutl apply --dir "$(dirname "$0")" "$@"

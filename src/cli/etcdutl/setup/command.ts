@@ -9,7 +9,7 @@ import type { CommandBody } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import { Description } from "../apply/description.js";
 import type { Context } from "../context.js";
-import { APPLY_SCRIPT, APPLY_WRAPPER, applyCommand, DEFAULT_DIRECTORY } from "./apply-script.js";
+import { APPLY_SCRIPT, APPLY_WRAPPER, commandFor, DEFAULT_DIRECTORY } from "./apply-script.js";
 import { SetupDirectory } from "./directory.js";
 import { earlierOf, placesIn, requireFreeAddresses, UNFINISHED } from "./earlier.js";
 import { warnOfReplacedValues } from "./repeated-variables.js";
@@ -69,7 +69,7 @@ async function setup({ args, flags, streams }: Context): Promise<undefined> {
   const wanted = request.machines.map(({ name, hosts: [host], isStandby }) => ({ name, host, isStandby }));
   directory.requireAllNamed(request.machines, removed);
   requireRemovable(removed, wanted, (name) => directory.knows(name) || isNamedIn(earlier, name));
-  requireFreeAddresses(earlier, wanted);
+  requireFreeAddresses(earlier, wanted, commandFor("apply", flags.text("dir")));
   const members = planMembers(request, settings, warn);
   for (const { name, variables } of members) {
     // A member may keep a part of its earlier value, such as the feature gate for its source address.
@@ -93,7 +93,7 @@ async function setup({ args, flags, streams }: Context): Promise<undefined> {
     changed.length === 0
       ? "The files of all machines are up to date."
       : `Wrote ${shellWord(directory.path(""))}. Keep it secret and back it up, because it has the keys of the CAs.`;
-  streams.out(`${summary}\nTo apply it, run:\n  ${applyCommand(flags.text("dir"))}\n`);
+  streams.out(`${summary}\nTo apply it, run:\n  ${commandFor("apply", flags.text("dir"))}\n`);
 }
 
 function requireRemovable(

@@ -21,7 +21,7 @@ import {
 } from "#ca";
 import { allOrNothing } from "#storage";
 import { shellWord } from "#text";
-import { UNFINISHED } from "./earlier.js";
+import { UNFINISHED, withoutBackups } from "./earlier.js";
 import { certificateFiles, installScript } from "./install-script.js";
 import { isOwnFile, readOwnFiles, systemdText } from "./own-files.js";
 import type { Machine } from "./request.js";
@@ -57,7 +57,7 @@ export class SetupDirectory {
       throw badArgs(
         `${this.path("admin/ca.pem")} is missing, and ${names[0]} would reject new CAs: put the directory back, or use another --dir`,
       );
-    return new Map(names.map((name) => [name, systemdText(this.read(`${name}/etcd.env`))]));
+    return withoutBackups(new Map(names.map((name) => [name, systemdText(this.read(`${name}/etcd.env`))])));
   }
 
   readUnfinished(): string | undefined {

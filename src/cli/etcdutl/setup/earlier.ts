@@ -8,6 +8,13 @@ import { hostOfUrl, isOfStandby, peerUrlsIn } from "./settings.js";
 
 export const UNFINISHED = "admin/unfinished.json";
 
+/** Leaves out a backup such as "m1.bak", whose settings name the member beside it. */
+export function withoutBackups(settings: ReadonlyMap<string, string>): Map<string, string> {
+  const isBackup = (name: string, owner = ""): boolean =>
+    settings.has(owner) && name.startsWith(owner) && /^[^a-z0-9]/i.test(name.slice(owner.length));
+  return new Map([...settings].filter(([name, text]) => !isBackup(name, environmentFile(text)["ETCD_NAME"])));
+}
+
 /** @param settings the text of the settings files, by the member's name */
 export function placesIn(settings: ReadonlyMap<string, string>): Place[] {
   return [...settings].flatMap(([name, text]) => {
@@ -50,12 +57,12 @@ function isPlace({ name, host, isStandby }: Place): boolean {
 }
 
 /** @throws ExitError if a member would take the address of another that has not left it yet */
-export function requireFreeAddresses({ applied }: Earlier, wanted: readonly Place[]): void {
+export function requireFreeAddresses({ applied }: Earlier, wanted: readonly Place[], apply: string): void {
   for (const { name, host } of wanted) {
     const holder = applied.find((one) => one.host === host && one.name !== name);
     if (holder !== undefined)
       throw badArgs(
-        `${host} is the address of ${holder.name}. First move or remove ${holder.name} and run etcdutl apply, and then give ${name} that address`,
+        `${host} is the address of ${holder.name}. First move or remove ${holder.name} and run ${apply}, and then give ${name} that address`,
       );
   }
 }

@@ -122,7 +122,7 @@ elif [ "$(setting ETCD_INITIAL_CLUSTER_TOKEN $SETTINGS)" != "$(setting ETCD_INIT
     fail "this machine is $owner of another cluster, whose clients these CAs would lock out. If you have lost that cluster's directory, see \"A lost directory\" in production.md"
 elif [ "$owner" != "$NAME" ]; then
   ! has_data $SETTINGS ||
-    fail "this is another member's machine, with the data of $owner. To take $owner out of the cluster, run: etcdutl apply remove $owner=$(host_in ETCD_INITIAL_ADVERTISE_PEER_URLS $SETTINGS)"
+    fail "this is another member's machine, with the data of $owner. Check the address of $NAME. If $owner has left the cluster, or if this machine is a copy, run \"systemctl disable --now etcd\" on it, and move $(data_dir $SETTINGS) away"
 fi
 
 # Succeeds if this machine has had the file, and has replaced it since. The checksums are in order of installation.

@@ -5,6 +5,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { differences } from "#apply";
 import { Description } from "../apply/description.js";
 import { runEtcdutl } from "../run.js";
 import "./command.js";
@@ -44,8 +45,7 @@ test("the rebuilt directory describes the same cluster, and trusts the old and t
   const joining = { ...m3, files: new Map(m3.files).set("etcd.env", staged) };
   await writeRebuilt(rebuilt, [m1, m2, joining, s1], expect.unreachable);
   expect(await etcdutl("setup", rebuilt)).toEqual({ code: 0, err: "" });
-  const contentOf = (directory: string): unknown => new Description(directory).history.at(-1)?.content;
-  expect(contentOf(rebuilt)).toBe(contentOf(lost));
+  expect(differences(new Description(rebuilt).history, new Description(lost).history)).toEqual([]);
   expect(fs.readdirSync(join(rebuilt, "admin/files"))).toEqual(["of-admin"]);
   for (const file of ["m1/ca.pem", "m1/ca.peer.pem"])
     expect(read(rebuilt, file)).toContain(read(lost, file).trim());

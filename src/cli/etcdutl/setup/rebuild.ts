@@ -14,7 +14,7 @@ import { flag } from "../../flags/index.js";
 import type { Login } from "../apply/login.js";
 import { SshMachine } from "../apply/ssh-machine.js";
 import type { Context } from "../context.js";
-import { DEFAULT_DIRECTORY } from "./apply-script.js";
+import { commandFor, DEFAULT_DIRECTORY } from "./apply-script.js";
 import { isOwnFile } from "./own-files.js";
 import { type Machine, namedMachines } from "./request.js";
 
@@ -55,10 +55,9 @@ async function rebuildSetup({ args, flags, streams }: Context): Promise<undefine
   const members: Installed[] = [];
   for (const machine of machines) members.push(await read(machine, login, streams.err));
   await writeRebuilt(root, members, warn);
-  const dir = root === DEFAULT_DIRECTORY ? "" : ` --dir ${shellWord(root)}`;
   streams.out(`Wrote ${shellWord(root)}, with new CAs. Give every client admin/ca.pem, which has the old and the new CA,
 before you apply this directory. To complete it, run:
-  etcdutl setup${dir}
+  ${commandFor("setup", root)}
 `);
 }
 
