@@ -12,10 +12,8 @@ const DEFAULT_TICK_MS = 250;
 /** etcd disconnects a client whose pings are less than 5 s apart, so this leaves a margin. */
 export const PING_AFTER_MS = 6000;
 export const DEAD_AFTER_MS = 10_000;
-/** The slowest link that the rule allows for, 64 kbit/s. */
-export const SLOW_LINK_BYTES_PER_SECOND = 8000;
-/** The longest silence that uploads can explain. The default keepalive of the transport waits as long. */
-export const UPLOAD_MAX_MS = 36_000;
+/** Marks grow further apart in a long upload, so a gap may be this many times as long as an earlier one. */
+const GAP_GROWTH = 3;
 
 /** The client options that the rule depends on. */
 export interface HealthOptions {
@@ -31,8 +29,8 @@ export interface Signs {
   readonly quietTicks: number;
   /** The ticks for which the client has waited without receiving a single byte. */
   readonly silentTicks: number;
-  /** The sum of `bulkOf` over the requests that have no response yet. */
-  readonly bulkBytes: number;
+  /** The longest silence, in ticks, after which the current upload went on. */
+  readonly uploadGapTicks: number;
   /** The member has failed a call or a probe, or the client has already moved away from it. */
   readonly isAvoided: boolean;
   /** The member itself has reported that it cannot serve. */
@@ -57,8 +55,6 @@ export interface Verdict {
   readonly redials: boolean;
   /** Once the client has left, restart the reads, repeatable writes and streams that are in flight. */
   readonly moves: boolean;
-  /** Also restart those whose requests have bulk. */
-  readonly movesUploads: boolean;
   /** Send an HTTP/2 ping, unless one is unacknowledged. */
   readonly pings: boolean;
   /** Close the connection. Its writes fail with an unknown outcome. */
@@ -69,32 +65,21 @@ export function tickMsOf({ silentAfterMs }: HealthOptions): number {
   return silentAfterMs === 0 ? DEFAULT_TICK_MS : silentAfterMs / TICKS_PER_TIMEOUT;
 }
 
-/**
- * The bytes of a request that take a slow link more than a second. Small requests have none, however many are
- * in flight, because the response to the first one arrives while the others are being sent.
- */
-export function bulkOf(requestBytes: number): number {
-  return Math.max(0, requestBytes - SLOW_LINK_BYTES_PER_SECOND);
-}
-
 export function judge(signs: Signs, alternatives: Alternatives, options: HealthOptions): Verdict {
-  const { quietTicks, silentTicks, bulkBytes, isAvoided, isRejecting, isDoubted, isOverdue, canPing } = signs;
+  const { quietTicks, silentTicks, isAvoided, isRejecting, isDoubted, isOverdue, canPing } = signs;
   const { silentAfterMs, closesSilent } = options;
   const detects = silentAfterMs > 0;
   const leaves = isAvoided || (detects && quietTicks >= TICKS_PER_TIMEOUT);
   // Several endpoints that respond but cannot serve are a cluster without a quorum. Redialing would only add load.
   const mayHelp = alternatives === "none" || (alternatives === "failing" && silentTicks >= TICKS_PER_TIMEOUT);
   const silentMs = silentTicks * tickMsOf(options);
-  // A member has nothing to send while a request is on its way, and a ping waits behind that request.
-  const unexplainedMs = silentMs - Math.min(UPLOAD_MAX_MS, (1000 * bulkBytes) / SLOW_LINK_BYTES_PER_SECOND);
   const mayClose = detects && closesSilent && canPing;
   return {
     probes: isAvoided || isDoubted || (detects && quietTicks >= TICKS_PER_TIMEOUT / 2),
     leaves,
     redials: detects && (leaves || isOverdue) && mayHelp,
-    moves: isRejecting || silentMs >= silentAfterMs / 2,
-    movesUploads: isRejecting || unexplainedMs >= silentAfterMs / 2,
+    moves: isRejecting || (silentMs >= silentAfterMs / 2 && silentTicks >= GAP_GROWTH * signs.uploadGapTicks),
     pings: mayClose && silentMs >= Math.max(PING_AFTER_MS, 3 * silentAfterMs),
-    closes: mayClose && unexplainedMs >= Math.max(DEAD_AFTER_MS, 5 * silentAfterMs),
+    closes: mayClose && silentMs >= Math.max(DEAD_AFTER_MS, 5 * silentAfterMs),
   };
 }

@@ -18,7 +18,7 @@ import { StatusCode } from "#proto";
 import type { ResolvedConfig } from "./config.js";
 import type { CallMetadata } from "./credentials.js";
 import { cannotServe, isLeaderNew, isTimeout, requiresUser } from "./failure-kinds.js";
-import { type Alternatives, bulkOf, judge, tickMsOf, type Verdict } from "./health.js";
+import { type Alternatives, judge, tickMsOf, type Verdict } from "./health.js";
 import { LinkStream } from "./link-stream.js";
 import {
   CallFailure,
@@ -73,11 +73,13 @@ export class Link {
   private readonly streams = new Set<LinkStream>();
   private quietTicks = 0;
   private silentTicks = 0;
-  private bulkBytes = 0;
+  private uploadGapTicks = 0;
   /** Whether a whole message has arrived since the last tick. */
   private hasMessage = false;
-  /** The connection's `receivedAt` at the last tick. */
-  private receivedAt: number | undefined;
+  /** What the connection had received at the last tick. */
+  private received = receivedOn(undefined);
+  /** The number of marks that were sent before the latest probe. */
+  private marksBeforeProbe = 0;
   private isPinged = false;
   /** Whether a probe is in flight. */
   private isProbing = false;
@@ -100,6 +102,7 @@ export class Link {
         tls,
         keepaliveMs,
         keepaliveTimeoutMs,
+        marksUploads: config.silentAfterMs > 0,
         maxSendBytes,
         maxReceiveBytes,
         signal,
@@ -136,7 +139,8 @@ export class Link {
 
   /** Whether failing over would change anything. */
   get hasSomethingToMove(): boolean {
-    return this.state === "ready" || [...this.calls, ...this.streams].some(this.dueToMove());
+    if (this.state === "ready") return true;
+    return this.verdict("none").moves && [...this.calls, ...this.streams].some(({ movable }) => movable);
   }
 
   get hasOverdue(): boolean {
@@ -148,9 +152,8 @@ export class Link {
     return new Promise((resolve, reject) => {
       const { connection } = this;
       if (connection === undefined) return reject(this.notSent());
-      const call: OpenCall = { movable, bulkBytes: bulkOf(request.length), reject };
+      const call: OpenCall = { movable, reject };
       this.calls.add(call);
-      this.bulkBytes += call.bulkBytes;
       this.owner.onBusy();
       connection.unary(path, request, settings).then(
         (response) => {
@@ -185,7 +188,7 @@ export class Link {
   /** Stops accepting calls, fails the movable calls and streams, and closes once the others have finished. */
   retire(failure: CallFailure): void {
     if (this.connection === undefined) return this.close(failure);
-    this.move(failure, ({ movable }) => movable);
+    this.move(failure);
     this.drain(failure);
   }
 
@@ -193,7 +196,7 @@ export class Link {
   giveWay(failure: CallFailure): void {
     if (this.connection === undefined) return this.close(failure);
     this.isReplaced = true;
-    this.move(failure, this.dueToMove());
+    if (this.verdict("none").moves) this.move(failure);
     this.drain(failure);
   }
 
@@ -238,26 +241,40 @@ export class Link {
 
   /** Counts one tick of the balancer's timer. */
   tick(): void {
-    const { hasMessage, isBusy } = this;
-    const receivedAt = this.connection?.receivedAt;
-    const hasBytes = receivedAt !== this.receivedAt;
-    this.receivedAt = receivedAt;
+    const { hasMessage, isBusy, received: before } = this;
+    this.received = receivedOn(this.connection);
+    const hasBytes = this.received.bytesAt !== before.bytesAt;
+    const hasData = this.received.dataAt !== before.dataAt;
+    // Later marks do not count, because a member that cannot serve acknowledges them too.
+    const isProbeAdvancing =
+      this.isProbing && before.marks < Math.min(this.received.marks, this.marksBeforeProbe);
+    const isUploading = before.marks < (this.connection?.marks?.sent ?? 0);
+    if (isUploading && hasBytes) this.uploadGapTicks = Math.max(this.uploadGapTicks, this.silentTicks);
+    if (hasMessage && this.received.marks === this.connection?.marks?.sent) this.uploadGapTicks = 0;
     this.hasMessage = false;
     if (hasBytes) this.isPinged = false;
     this.silentTicks = !isBusy || hasBytes || hasMessage ? 0 : this.silentTicks + 1;
-    if (!isBusy || (this.state === "draining" && !this.isReplaced)) this.quietTicks = 0;
-    // Bytes without a message are part of a large one, and the response to a probe may be queued behind it.
-    else if (hasMessage || !hasBytes) this.quietTicks++;
+    if (!isBusy || isProbeAdvancing || (this.state === "draining" && !this.isReplaced)) this.quietTicks = 0;
+    // Data without a message is part of a large one, and the response to a probe may be queued behind it.
+    else if (hasMessage || !hasData) this.quietTicks++;
   }
 
   verdict(alternatives: Alternatives): Verdict {
-    const { quietTicks, silentTicks, bulkBytes, isAvoided, isDoubted, hasOverdue: isOverdue, cause } = this;
+    const {
+      quietTicks,
+      silentTicks,
+      uploadGapTicks,
+      isAvoided,
+      isDoubted,
+      hasOverdue: isOverdue,
+      cause,
+    } = this;
     const isRejecting = cause !== undefined && cannotServe(cause);
     const canPing = this.connection?.ping !== undefined;
     const signs = {
       quietTicks,
       silentTicks,
-      bulkBytes,
+      uploadGapTicks,
       isAvoided,
       isRejecting,
       isDoubted,
@@ -302,6 +319,7 @@ export class Link {
     const { connection, state } = this;
     if (connection === undefined || state === "draining" || this.isProbing) return;
     this.isProbing = true;
+    this.marksBeforeProbe = connection.marks?.sent ?? 0;
     const isReady = state === "ready";
     const isLivenessProbe = !this.mayListMembers || !(needsQuorum || this.calls.size > 0 || this.isStuck);
     const { path, request } = isLivenessProbe ? LIVENESS_PROBE : QUORUM_PROBE;
@@ -327,7 +345,7 @@ export class Link {
   /** Avoids the member, and fails the calls and streams that should be retried elsewhere. */
   failOver(): void {
     this.avoid("silent", unavailable(`${this.endpoint} does not answer`));
-    this.move(unavailable(`${this.endpoint} does not serve`), this.dueToMove());
+    if (this.verdict("none").moves) this.move(unavailable(`${this.endpoint} does not serve`));
   }
 
   /** Fails the streams with an overdue renewal, so that they are reopened. */
@@ -348,7 +366,7 @@ export class Link {
   private onConnected(connection: Connection): void {
     if (this.state !== "dialing") return connection.close();
     this.connection = connection;
-    this.receivedAt = connection.receivedAt;
+    this.received = receivedOn(connection);
     this.connectedAt = performance.now();
     this.become("ready", undefined);
   }
@@ -379,22 +397,18 @@ export class Link {
     return new CallFailure(StatusCode.Unavailable, this.cause?.detail ?? "not connected", true);
   }
 
-  private dueToMove(): (each: InFlight) => boolean {
-    const { moves, movesUploads } = this.verdict("none");
-    return ({ movable, bulkBytes = 0 }) => movable && (bulkBytes > 0 ? movesUploads : moves);
-  }
-
-  private move(failure: CallFailure, isDue: (each: InFlight) => boolean): void {
+  /** Fails the movable calls and streams. */
+  private move(failure: CallFailure): void {
     for (const call of this.calls) {
-      if (!isDue(call)) continue;
+      if (!call.movable) continue;
       this.end(call);
       call.reject(failure);
     }
-    for (const stream of [...this.streams]) if (isDue(stream)) stream.fail(failure);
+    for (const stream of [...this.streams]) if (stream.movable) stream.fail(failure);
   }
 
   private end(call: OpenCall): void {
-    if (this.calls.delete(call)) this.bulkBytes -= call.bulkBytes;
+    this.calls.delete(call);
     this.checkIdle();
   }
 
@@ -404,15 +418,14 @@ export class Link {
   }
 }
 
-/** A call or a stream. */
-interface InFlight {
+interface OpenCall {
   readonly movable: boolean;
-  readonly bulkBytes?: number;
+  readonly reject: (failure: unknown) => void;
 }
 
-interface OpenCall extends InFlight {
-  readonly bulkBytes: number;
-  readonly reject: (failure: unknown) => void;
+function receivedOn(connection: Connection | undefined): Record<"bytesAt" | "dataAt" | "marks", number> {
+  const { receivedAt = 0, dataReceivedAt = 0, marks } = connection ?? {};
+  return { bytesAt: receivedAt, dataAt: dataReceivedAt, marks: marks?.acknowledged ?? 0 };
 }
 
 function unavailable(text: string): CallFailure {

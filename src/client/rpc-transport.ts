@@ -49,14 +49,17 @@ async function connect(target: Target, settings: ConnectSettings, openSocket: ((
     });
     connection.moveToBackground();
     connection.onUnusable = () => settings.onLost();
-    return new RpcConnection(connection);
+    return new RpcConnection(connection, settings.marksUploads ? connection.markUploads() : undefined);
   } catch (error) {
     throw dialFailure(error, target, hasIdentity(settings.tls));
   }
 }
 
 class RpcConnection implements Connection {
-  constructor(private readonly connection: ClientConnection) {}
+  constructor(
+    private readonly connection: ClientConnection,
+    readonly marks: Connection["marks"],
+  ) {}
 
   unary(path: string, request: Uint8Array, settings: CallSettings): Promise<Uint8Array> {
     return this.connection.unary(path, request, optionsOf(settings)).catch(fail);
@@ -91,6 +94,10 @@ class RpcConnection implements Connection {
 
   get receivedAt(): number {
     return this.connection.receivedMs;
+  }
+
+  get dataReceivedAt(): number {
+    return this.connection.dataReceivedMs;
   }
 
   ping(): void {

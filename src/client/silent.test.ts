@@ -5,7 +5,7 @@ import { ErrNoLeader, messageBytes, rpcpb, StatusCode } from "#proto";
 import { Client } from "./client.js";
 import type { ClientConfig } from "./config.js";
 import type { EtcdError } from "./errors.js";
-import { DEAD_AFTER_MS, PING_AFTER_MS, UPLOAD_MAX_MS } from "./health.js";
+import { DEAD_AFTER_MS, PING_AFTER_MS } from "./health.js";
 import { FakeStream } from "./testkit.js";
 import { CallFailure, type CallSettings, type Connection, type StreamObserver } from "./transport.js";
 
@@ -13,12 +13,14 @@ import { CallFailure, type CallSettings, type Connection, type StreamObserver } 
  * - electing: responds to health checks, and holds all other calls, as during an election or a defragmentation.
  * - slow: acknowledges only pings.
  * - sending: is in the middle of a large response.
+ * - chatty: holds all calls, but acknowledges their frames at once, as gRPC-Go does without a quorum.
  */
-type Behavior = "healthy" | "leaderless" | "electing" | "slow" | "sending" | "silent";
+type Behavior = "healthy" | "leaderless" | "electing" | "slow" | "sending" | "chatty" | "silent";
 
 class FakeConnection implements Connection {
   readonly streams: FakeStream[] = [];
   readonly pings: number[] = [];
+  readonly marks = { sent: 0, acknowledged: 0 };
   private received = 0;
   private held: { resolve(response: Uint8Array): void; reject(failure: CallFailure): void }[] = [];
 
@@ -31,12 +33,26 @@ class FakeConnection implements Connection {
     return this.behavior === "sending" ? performance.now() : this.received;
   }
 
+  get dataReceivedAt(): number {
+    return this.behavior === "sending" ? performance.now() : 0;
+  }
+
+  acknowledgeMark(): void {
+    this.marks.acknowledged++;
+    this.received++;
+  }
+
   get isHolding(): boolean {
     return this.held.length > 0;
   }
 
-  async unary(path: string, _request: Uint8Array, { metadata }: CallSettings): Promise<Uint8Array> {
+  async unary(path: string, request: Uint8Array, { metadata }: CallSettings): Promise<Uint8Array> {
     const { behavior } = this;
+    this.marks.sent += Math.floor(request.length / MARK_BYTES);
+    if (behavior === "chatty") {
+      this.marks.acknowledged = this.marks.sent;
+      this.received++;
+    }
     if (behavior === "leaderless" && metadata["hasleader"] === "true")
       throw new CallFailure(ErrNoLeader.code, ErrNoLeader.message);
     const checksHealth = path.endsWith("/Check") && (behavior === "electing" || behavior === "leaderless");
@@ -71,6 +87,7 @@ class FakeConnection implements Connection {
 }
 
 const SILENT_AFTER_MS = 2000;
+const MARK_BYTES = 16_384;
 let connections: FakeConnection[];
 let behaviorOfNew: Behavior;
 let client: Client;
@@ -168,6 +185,17 @@ describe("with one address", () => {
     );
   });
 
+  test.each([1, 100_000])("a client that keeps writing %d bytes leaves a chatty member", async (bytes) => {
+    await start([1]);
+    connections[0].behavior = "chatty";
+    const read = outcomeOf(client.kv.get("a"));
+    for (let ms = 0; ms < 2 * SILENT_AFTER_MS; ms += 100) {
+      outcomeOf(client.kv.put("a", new Uint8Array(bytes)));
+      await vi.advanceTimersByTimeAsync(100);
+    }
+    expect(read.code).toBe(StatusCode.OK);
+  });
+
   test.each([
     { recovers: true, code: StatusCode.OK },
     { recovers: false, code: StatusCode.Unavailable },
@@ -225,20 +253,46 @@ describe.each([[[1]], [[1, 2, 3]]])("an upload with the endpoints %j", (ports) =
     return [outcome, carrier];
   }
 
-  test.each([false, true])("has time to cross a slow link, with repeatable: %s", async (repeatable) => {
+  test.each([
+    { repeatable: false, markMs: 1500, leaves: false },
+    { repeatable: true, markMs: 1500, leaves: false },
+    { repeatable: false, markMs: 9000, leaves: true },
+  ])("crosses a slow link: %j", async ({ repeatable, markMs, leaves }) => {
     const [write, carrier] = await unanswered(() => client.kv.put("a", LARGE, { repeatable }));
-    await vi.advanceTimersByTimeAsync(30_000);
+    const marks = carrier.marks.sent;
+    for (let i = 0; i < marks; i++) {
+      await vi.advanceTimersByTimeAsync(markMs);
+      carrier.acknowledgeMark();
+    }
     carrier.recover();
     await vi.advanceTimersByTimeAsync(0);
-    expect(write).toEqual({ code: StatusCode.OK, ms: 30_000 });
+    expect(write).toEqual({ code: StatusCode.OK, ms: marks * markMs });
+    expect(connections).toHaveLength(leaves && ports.length === 1 ? 2 : ports.length);
+  });
+
+  test("is not restarted when its marks come further apart", async () => {
+    const [write, carrier] = await unanswered(() => client.kv.put("a", LARGE, { repeatable: true }));
+    for (const ms of [1500, 1500, 3000, 3000, 4500]) {
+      await vi.advanceTimersByTimeAsync(ms);
+      carrier.acknowledgeMark();
+    }
+    expect(write).toEqual({});
+    await vi.advanceTimersByTimeAsync(DEAD_AFTER_MS + 1000);
+    expect(write).toMatchObject({ code: StatusCode.OK });
   });
 
   test.each([
-    { repeatable: false, code: StatusCode.Unavailable },
-    { repeatable: true, code: StatusCode.OK },
-  ])("to a silent member ends, with repeatable: $repeatable", async ({ repeatable, code }) => {
-    const [write] = await unanswered(() => client.kv.put("a", LARGE, { repeatable }));
-    await vi.advanceTimersByTimeAsync(UPLOAD_MAX_MS + (repeatable ? SILENT_AFTER_MS : DEAD_AFTER_MS));
+    { repeatable: false, marks: 0, code: StatusCode.Unavailable },
+    { repeatable: false, marks: 5, code: StatusCode.Unavailable },
+    { repeatable: true, marks: 0, code: StatusCode.OK },
+    { repeatable: true, marks: 5, code: StatusCode.OK },
+  ])("that stops advancing ends as soon as a small write: %j", async ({ repeatable, marks, code }) => {
+    const [write, carrier] = await unanswered(() => client.kv.put("a", LARGE, { repeatable }));
+    for (let i = 0; i < marks; i++) {
+      await vi.advanceTimersByTimeAsync(500);
+      carrier.acknowledgeMark();
+    }
+    await vi.advanceTimersByTimeAsync((repeatable ? SILENT_AFTER_MS : DEAD_AFTER_MS) + 300);
     expect(write).toMatchObject({ code });
   });
 
@@ -247,15 +301,6 @@ describe.each([[[1]], [[1, 2, 3]]])("an upload with the endpoints %j", (ports) =
     const reads = ports.map(() => outcomeOf(client.kv.get("a")));
     await vi.advanceTimersByTimeAsync(SILENT_AFTER_MS + 300);
     expect(reads).toMatchObject(ports.map(() => ({ code: StatusCode.OK })));
-  });
-
-  test("of many small writes to a silent member gets no extra time", async () => {
-    const put = (): Promise<unknown> => client.kv.put("a", new Uint8Array(1000));
-    await start(ports);
-    setAll("silent");
-    const writes = Array.from({ length: 1000 }, () => outcomeOf(put()));
-    await vi.advanceTimersByTimeAsync(DEAD_AFTER_MS);
-    expect(writes).toMatchObject(writes.map(() => ({ code: StatusCode.Unavailable })));
   });
 });
 

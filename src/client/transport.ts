@@ -134,6 +134,10 @@ export interface Connection {
    * `receivedAt`, `ping` and `destroy`, it leaves a silent connection to the transport's own keepalive.
    */
   readonly receivedAt?: number;
+  /** Like `receivedAt`, but only for the bytes of responses, not for control frames. */
+  readonly dataReceivedAt?: number;
+  /** Counts the marks that the transport has put into long requests, and those that have reached the server. */
+  readonly marks?: { readonly sent: number; readonly acknowledged: number } | undefined;
   /** Sends an HTTP/2 ping. */
   ping?(): void;
   /** Closes the connection without waiting for the server. Calls in flight fail with Unavailable and `reason`. */
@@ -150,6 +154,8 @@ export interface ConnectSettings {
   readonly keepaliveMs?: number | undefined;
   /** How long to wait for the response to a keepalive ping before the connection counts as lost. */
   readonly keepaliveTimeoutMs?: number | undefined;
+  /** Whether the client reads the connection's `marks`. */
+  readonly marksUploads?: boolean | undefined;
   /** The size limit of a request, in bytes. */
   readonly maxSendBytes: number;
   /** The size limit of a response, in bytes. */

@@ -14,6 +14,7 @@ import { type HeaderPair, literalBlock } from "../http2/hpack-encoder.js";
 import { IncomingFrames } from "../http2/incoming-frames.js";
 import { Keepalive } from "../http2/keepalive.js";
 import { ErrorCode, errorName, PREFACE, Setting, STREAM_ID_MAX } from "../http2/protocol.js";
+import { UploadMarks } from "../http2/upload-marks.js";
 import { CallStatus, RpcStatusError } from "./call-status.js";
 import { ClientCall, type ClientObserver, UnaryObserver } from "./client-call.js";
 import { GRPC_CONTENT_TYPE } from "./grpc-status.js";
@@ -116,6 +117,12 @@ export class ClientConnection extends Http2Connection {
     if (this.streams.size === 0) this.socket.unref();
   }
 
+  /** Puts marks into long requests from now on, and returns their live counts. Call it once. */
+  markUploads(): Pick<Readonly<UploadMarks>, "acknowledged" | "sent"> {
+    this.sender.marks = new UploadMarks();
+    return this.sender.marks;
+  }
+
   /** Sends a PING. Its acknowledgement shows in `receivedMs`. */
   ping(): void {
     writePing(this.out, false, PING_PAYLOAD, 0);
@@ -198,6 +205,7 @@ export class ClientConnection extends Http2Connection {
     this.streams.add(call);
     if (this.isBackground && this.streams.size === 1) this.socket.ref();
     this.group.counters.streamsOpened++;
+    this.sender.marks?.onRequest(id);
     writeHeaders(this.out, id, head, false);
     if (timeoutMs !== Number.POSITIVE_INFINITY) {
       this.group.deadlines.arm(call, this.group.clock.now() + timeoutMs);
@@ -235,6 +243,7 @@ export class ClientConnection extends Http2Connection {
     const stream = this.streams.get(streamId);
     if (stream === undefined) return this.onFrameForClosed(streamId, "HEADERS");
     if (stream.remoteClosed) return this.streamError(stream, ErrorCode.StreamClosed, "HEADERS after the end");
+    this.sender.marks?.onResponse(streamId);
     block.parsed ??= new ResponseHead(block);
     (stream as ClientCall).onHead(block.parsed as ResponseHead, endStream);
   }
@@ -245,6 +254,11 @@ export class ClientConnection extends Http2Connection {
    */
   override onFrameForClosed(streamId: number, what: string): void {
     if (this.isIdle(streamId)) super.onFrameForClosed(streamId, what);
+  }
+
+  /** On a slow link, one frame takes many chunks. */
+  protected override onChunkEnd(): void {
+    if (this.reader.isInsideData) this.dataReceivedMs = this.receivedMs;
   }
 
   protected override lastServedStreamId(): number {
@@ -295,6 +309,7 @@ export class ClientConnection extends Http2Connection {
 
   protected override onSweep(second: number, isSocketStuck: boolean): void {
     if (isSocketStuck) return this.cut("socket-stalled", "the peer does not read");
+    this.sender.marks?.sweep();
     this.keepalive.sweep(this, second, this.receivedAt);
   }
 

@@ -55,6 +55,8 @@ export abstract class Http2Connection {
   protected receivedAt: number;
   /** When the last chunk arrived, on the group's clock. */
   receivedMs = 0;
+  /** When the last chunk with DATA arrived. */
+  dataReceivedMs = 0;
   /** The size of the last chunk. */
   protected chunkBytes = 0;
   /** The final GOAWAY has been sent and further input is discarded, or the socket is closed. */

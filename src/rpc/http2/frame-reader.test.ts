@@ -188,3 +188,13 @@ test.each([
   for (const chunk of [bytes.subarray(0, 10), bytes.subarray(10, -1)]) reader.feed(chunk);
   expect(collector.held.map(({ view }) => view.toString())).toEqual(["first"]);
 });
+
+test.each([
+  { type: 0, bytes: 12, isInsideData: true },
+  { type: 0, bytes: 17, isInsideData: false },
+  { type: 6, bytes: 12, isInsideData: false },
+])("a reader knows whether a DATA frame is arriving: %j", ({ type, bytes, isInsideData }) => {
+  const reader = new FrameReader(new Collector(), false);
+  reader.feed(frame(type, 0, 1, Buffer.alloc(8)).subarray(0, bytes));
+  expect(reader.isInsideData).toBe(isInsideData);
+});

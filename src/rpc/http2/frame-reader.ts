@@ -36,6 +36,11 @@ export class FrameReader {
     this.prefaceLeft = isServer ? PREFACE.length : 0;
   }
 
+  /** Whether the last chunk ended inside a DATA frame. */
+  get isInsideData(): boolean {
+    return this.carried >= FRAME_HEADER_BYTES && this.carry[3] === FrameType.Data;
+  }
+
   feed(chunk: Buffer): void {
     let pos = 0;
     if (this.prefaceLeft > 0) {

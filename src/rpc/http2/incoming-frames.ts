@@ -99,6 +99,7 @@ export class IncomingFrames {
     if (streamId === 0) return this.connectionError(ErrorCode.ProtocolError, "DATA on stream 0");
     const { connection } = this;
     const frameBytes = end - start;
+    connection.dataReceivedMs = connection.receivedMs;
     connection.receiveWindow -= frameBytes;
     if (connection.receiveWindow < 0) {
       return this.connectionError(ErrorCode.FlowControlError, "the connection's window is exceeded");
@@ -217,6 +218,7 @@ export class IncomingFrames {
     const size = end - start;
     if ((flags & Flag.Ack) !== 0) {
       if (size !== 0) return this.connectionError(ErrorCode.FrameSizeError, "SETTINGS ACK with a payload");
+      this.connection.sender.marks?.onAck();
       this.connection.chargeIdleFrame(1);
       return;
     }
