@@ -204,30 +204,46 @@ const RENEW = messageBytes(rpcpb.LeaseKeepAliveRequestSchema, { ID: 1n });
 
 test.each([
   { method: "Watch/Watch", request: CREATE, level: "full", fill: 0.8, light: LIGHT_COUNTS.streams },
-  { method: "Lease/LeaseKeepAlive", request: RENEW, level: "full", fill: 0.8, light: LIGHT_COUNTS.streams },
-  { method: "Lease/LeaseKeepAlive", request: RENEW, level: "critical", fill: 0.9, light: STREAMS_GUARANTEED },
+  { method: "Watch/Watch", request: CREATE, level: "critical", fill: 0.9, light: STREAMS_GUARANTEED.watch },
+  // The other caller stands for a gRPC proxy, which opens a stream for each renewal in flight.
+  {
+    method: "Lease/LeaseKeepAlive",
+    request: RENEW,
+    level: "full",
+    fill: 0.8,
+    light: STREAMS_GUARANTEED.keepAlive,
+  },
 ] as const)(
   "at the level $level, a leak of $method streams behind a proxy stops only the caller that leaks",
   async ({ method, request, level, fill, light }) => {
     const { server, memory, open, ledger, warn } = await start();
     const proxy = await open();
-    const served = async (address: string, count: number): Promise<number> => {
+    const served = async (
+      address: string,
+      count: number,
+      path: string = method,
+      message = request,
+    ): Promise<number> => {
       const one = (): Promise<boolean> =>
         new Promise((resolve, reject) => {
           const observer = { onMessage: () => resolve(true), onEnd: () => resolve(false) };
           const options: CallOptions = { metadata: [["x-forwarded-for", address]] };
-          Promise.resolve(proxy.stream(`/etcdserverpb.${method}`, observer, options))
-            .then((call) => call.send(request))
+          Promise.resolve(proxy.stream(`/etcdserverpb.${path}`, observer, options))
+            .then((call) => call.send(message))
             .catch(reject);
         });
-      return (await Promise.all(Array.from({ length: count }, one))).filter(Boolean).length;
+      let total = 0;
+      for (let i = 0; i < count; i++) total += Number(await one());
+      return total;
     };
     const growth = Math.ceil(LEVELS[level].growthBytes / HELD_BYTES.streams);
-    expect(await served("10.0.0.1", growth + 1)).toBe(growth + 1);
+    expect(await served("10.0.0.1", light + 1)).toBe(light + 1);
     memory.fill = fill;
     await expect.poll(() => server.memory.pressure.level, SOON).toBe(level);
     expect(await served("10.0.0.1", growth + 1)).toBe(growth);
     expect(await served("10.0.0.2", light + 1)).toBe(light);
+    // Its watch streams do not keep a caller from renewing its leases.
+    if (request === CREATE) expect(await served("10.0.0.1", 1, "Lease/LeaseKeepAlive", RENEW)).toBe(1);
     expect(warn.mock.calls.filter(([text]) => text.includes("holds too much"))).toHaveLength(1);
     proxy.destroy("the client has restarted");
     await expect.poll(() => ledger.heldBy("address=127.0.0.1").streams, SOON).toBe(0);

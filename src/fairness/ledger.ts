@@ -5,7 +5,7 @@
 import { assert } from "#base";
 import { ClientTable } from "./account.js";
 import type { Caps, HeldKind } from "./client-limit.js";
-import { DESCRIPTORS_RESERVED, HELD_BYTES, LIGHT_COUNTS, STREAMS_GUARANTEED } from "./limits.js";
+import { DESCRIPTORS_RESERVED, HELD_BYTES, LIGHT_COUNTS } from "./limits.js";
 import type { MemoryGauge } from "./memory-gauge.js";
 import { LEVELS, rejectionLevel } from "./pressure.js";
 
@@ -66,7 +66,6 @@ export class Ledger {
     const row = this.rowOf(consumer);
     if (row[kind] >= (consumer.caps[kind] ?? Number.POSITIVE_INFINITY)) return "cap";
     if (kind === "connections" && this.lacksDescriptors(row.connections, 1)) return "file descriptors";
-    if (kind === "streams" && besideCount < STREAMS_GUARANTEED) return undefined;
     const level = rejectionLevel(this.memory.pressure);
     if (level === undefined || row.bytes[kind] - row.bytesBefore[kind] < LEVELS[level].growthBytes)
       return undefined;

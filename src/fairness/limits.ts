@@ -121,8 +121,11 @@ export function costOf(bytes: number): number {
 export const HELD_BYTES = { connections: 20 * 1024, watchers: 640, leases: 512, streams: 3 * 1024 } as const;
 /** What a light application has on one stream or connection. It has few leases, because they outlive a connection. */
 export const LIGHT_COUNTS = { connections: 0, watchers: 100, leases: 16, streams: 100 } as const;
-/** The streams that an application gets at every level, because its leases would expire without one. */
-export const STREAMS_GUARANTEED = 4;
+/**
+ * The streams of each method that an application gets at every level. A lease expires if its renewal is rejected,
+ * and a gRPC proxy opens a stream for each renewal in flight, of all its callers.
+ */
+export const STREAMS_GUARANTEED = { watch: 4, keepAlive: 4096 } as const;
 /** The file descriptors for light clients, beyond those that etcd gives to connections, and at most a quarter of all. */
 export const DESCRIPTORS_RESERVED = 64;
 /** The connections that stay open beyond a client's limit, so that their calls can get an error. */

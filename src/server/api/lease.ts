@@ -198,13 +198,13 @@ export class LeaseService {
 
   keepAlive(asked: Unauthorized<StreamCall>): CallObserver | undefined {
     const call = authorizedEach(asked);
-    const rejection = this.resources.streamRejection(call);
+    const rejection = this.resources.streamRejection(call, "keepAlive");
     if (rejection !== undefined) return void failWith(call, rejection);
-    this.resources.countStream(call, 1);
+    this.resources.countStream(call, "keepAlive", 1);
     const forget = (failed: boolean): void => {
       this.leaderGuard.remove(stream);
       if (!this.streams.delete(stream)) return;
-      this.resources.countStream(call, -1);
+      this.resources.countStream(call, "keepAlive", -1);
       if (failed) this.failures++;
     };
     const stream = new KeepAliveStream(call, this.renewals, this.batcher, this.responder, forget);

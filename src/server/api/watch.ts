@@ -81,9 +81,9 @@ export class WatchService {
 
   open(asked: Unauthorized<SharingCall>): CallObserver | undefined {
     const call = authorizedEach(asked);
-    const rejection = this.resources.streamRejection(call);
+    const rejection = this.resources.streamRejection(call, "watch");
     if (rejection !== undefined) return void failWith(call, rejection);
-    this.resources.countStream(call, 1);
+    this.resources.countStream(call, "watch", 1);
     const session = new WatchSession(call, this.hub, this);
     this.sessions.add(session);
     if (metadataOf(call).requiresLeader) this.leaderGuard.add(session);
@@ -97,7 +97,7 @@ export class WatchService {
 
   forget(session: WatchSession): void {
     this.sessions.delete(session);
-    this.resources.countStream(session.call, -1);
+    this.resources.countStream(session.call, "watch", -1);
     this.leaderGuard.remove(session);
   }
 

@@ -14,6 +14,7 @@ import {
   type MemoryGauge,
   parseLimit,
   type Scarcity,
+  STREAMS_GUARANTEED,
   targetOf,
 } from "#fairness";
 import { type RpcError, tooMuchHeld } from "#proto";
@@ -21,6 +22,8 @@ import type { Caller } from "../api/call.js";
 import { metadataOf } from "../api/client-metadata.js";
 import { SHORTAGE_LOG_INTERVAL_MS } from "../limits.js";
 import { sessionOf } from "./session.js";
+
+type StreamMethod = keyof typeof STREAMS_GUARANTEED;
 
 const NO_CAPS: Caps = {};
 
@@ -65,20 +68,21 @@ export class ClientResources {
   }
 
   /** Returns an error if the caller may not open another Watch or LeaseKeepAlive stream. */
-  streamRejection(call: Caller): RpcError | undefined {
+  streamRejection(call: Caller, method: StreamMethod): RpcError | undefined {
     const session = sessionOf(call);
-    const count = session?.streams.get(metadataOf(call).forwardedFor) ?? 0;
+    const count = session?.streams[method].get(metadataOf(call).forwardedFor) ?? 0;
+    if (count < STREAMS_GUARANTEED[method]) return undefined;
     return session && this.rejection(session.consumer, "streams", count);
   }
 
   /** Counts such a stream as opened or closed. */
-  countStream(call: Caller, change: 1 | -1): void {
+  countStream(call: Caller, method: StreamMethod, change: 1 | -1): void {
     const session = sessionOf(call);
     if (session === undefined) return;
     const { forwardedFor } = metadataOf(call);
-    const count = (session.streams.get(forwardedFor) ?? 0) + change;
-    if (count > 0) session.streams.set(forwardedFor, count);
-    else session.streams.delete(forwardedFor);
+    const count = (session.streams[method].get(forwardedFor) ?? 0) + change;
+    if (count > 0) session.streams[method].set(forwardedFor, count);
+    else session.streams[method].delete(forwardedFor);
     this.ledger.add(session.consumer, "streams", change);
   }
 

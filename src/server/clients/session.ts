@@ -48,7 +48,7 @@ export class Session implements Account {
   /** Those that have leases, by the address that a proxy reports for the caller. */
   readonly grantees = new Map<string, Grantee>();
   /** The number of open Watch and LeaseKeepAlive streams, by the same address. */
-  readonly streams = new Map<string, number>();
+  readonly streams = { watch: new Map<string, number>(), keepAlive: new Map<string, number>() };
   private readonly meters: Meter[] = [];
   private nextReplaced = 0;
 
