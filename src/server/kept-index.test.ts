@@ -9,6 +9,7 @@ import { readConfState } from "#replica";
 import { BboltBackend, readText } from "#storage";
 import { until } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
+import { KEYS_WARNING_RATIO } from "./memory-warnings.js";
 import { anotherLife, Life } from "./testkit.js";
 
 vi.mock("./limits.js", async (original) => ({
@@ -166,6 +167,14 @@ test.each([
   expect(life.server.state.store.isIndexSparse).toBe(false);
   await life.server.stop();
   expect((await disk.stat(FILE)) !== undefined).toBe(isLoaded);
+});
+
+test("a restart returns even a little freed memory while the keys are reported", async () => {
+  const life = await Life.begin(disk, { memory: planMemory(2 ** 28, 2 ** 20) });
+  await keepKeys(life, 249);
+  life.server.memory.keysRatio = KEYS_WARNING_RATIO;
+  await life.server.stop();
+  expect(await disk.stat(FILE)).toBeUndefined();
 });
 
 test("a stop waits for a database snapshot that is being installed, and saves the snapshot's index", async () => {

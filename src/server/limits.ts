@@ -107,7 +107,7 @@ export const RANGE_CHUNK_BYTES = 256 * 1024;
  */
 export const KEPT_INDEX_KEYS_MIN = 200_000;
 /** Under a memory limit, an index is not saved if it has freed more than this part of its size. */
-export const KEPT_INDEX_FREED_MAX = 0.3;
+export const KEPT_INDEX_FREED_MAX = { usually: 0.3, underAlert: 0.02 } as const;
 /** How many records HashKV hashes in one event-loop iteration. */
 export const HASH_SLICE_RECORDS = 2000;
 /**

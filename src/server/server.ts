@@ -21,6 +21,7 @@ import type { MemberHistory } from "./history/member-history.js";
 import { translatingLinks } from "./legacy/translating-links.js";
 import { KEPT_INDEX_FREED_MAX, KEPT_INDEX_KEYS_MIN } from "./limits.js";
 import { withRemedies } from "./lost-data.js";
+import { KEYS_WARNING_RATIO } from "./memory-warnings.js";
 import { createPeerHost } from "./peer-host.js";
 import type { OtherMembers } from "./peers.js";
 import { type BackgroundTasks, createBackgroundTasks } from "./tasks/create-tasks.js";
@@ -150,8 +151,9 @@ export class Server {
     const keysMin = this.environment.bounds?.keptIndexKeys ?? KEPT_INDEX_KEYS_MIN;
     if (store.keyCount < keysMin || store.isIndexSparse) return;
     // A saved index keeps the memory that it has freed, and operators restart a member to get that back.
-    if (this.memoryPlan !== undefined && store.freedIndexBytes > KEPT_INDEX_FREED_MAX * store.indexBytes)
-      return;
+    const freedMax =
+      KEPT_INDEX_FREED_MAX[this.memory.keysRatio < KEYS_WARNING_RATIO ? "usually" : "underAlert"];
+    if (this.memoryPlan !== undefined && store.freedIndexBytes > freedMax * store.indexBytes) return;
     await this.booted.keptIndex.save(store.saveIndex());
   }
 
