@@ -354,7 +354,14 @@ test("an expiring certificate, a nearly full quota, a long history, missing back
       namesOf(await findingsAt(endpoint, "--cacert", file("ca.pem", authority.cert)));
     await expect
       .poll(found)
-      .toEqual(["addresses: default", "backup", "certificate: default", "history", "quota: default"]);
+      .toEqual([
+        "addresses: default",
+        "backup",
+        "certificate: default",
+        "history",
+        "peer URL: default",
+        "quota: default",
+      ]);
   } finally {
     await member.stop();
   }

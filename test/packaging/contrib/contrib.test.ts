@@ -41,12 +41,18 @@ describe("alerts and dashboard", () => {
       ["--auto-tls", "--prefix-quotas=k=1MB"],
       dataDir,
     ).reservePorts();
+    // The cluster keeps this peer URL, and the next start advertises another.
+    const former = "http://127.0.0.1:1";
+    await secure.start([`--initial-advertise-peer-urls=${former}`, `--initial-cluster=default=${former}`]);
+    await secure.stop();
     await secure.start([`--listen-client-urls=${secure.clientUrl},https://127.0.0.1:0`]);
     await secure.client().kv.put("k", "v");
     const scrapeSecure = async () => (await fetch(`${secure.clientUrl}/metrics`)).text();
     const waitFor = (name: string) =>
       vi.waitUntil(async () => (await scrapeSecure()).includes(name), { timeout: 60_000 });
-    await Promise.all(["etcd_disk_inodes", "etcd_server_history"].map(waitFor));
+    await Promise.all(
+      ["etcd_disk_inodes", "etcd_server_history", "etcd_server_wrong_peer_urls"].map(waitFor),
+    );
     await secure
       .client()
       .call(Cluster.method.memberAdd, standbyAddRequest([`http://127.0.0.1:${await freePort()}`]));
