@@ -137,7 +137,14 @@ export interface Connection {
   /** Like `receivedAt`, but only for the bytes of responses, not for control frames. */
   readonly dataReceivedAt?: number;
   /** Counts the marks that the transport has put into long requests, and those that have reached the server. */
-  readonly marks?: { readonly sent: number; readonly acknowledged: number } | undefined;
+  readonly marks?:
+    | {
+        /** The number of marks sent. */
+        readonly sent: number;
+        /** How many of them are known to have arrived. */
+        readonly acknowledged: number;
+      }
+    | undefined;
   /** Sends an HTTP/2 ping. */
   ping?(): void;
   /** Closes the connection without waiting for the server. Calls in flight fail with Unavailable and `reason`. */
