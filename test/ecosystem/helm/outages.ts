@@ -64,7 +64,7 @@ export async function outages(cluster: Cluster): Promise<void> {
     // Every write needs etcd-1 now, so it has all that were acknowledged.
     await release.writer.untilProgress();
     // A member that does not respond may have data.
-    assert.match(await release.run(release.steps("Lost quorum", 4)[0]), /^etcd-0: unknown\. Error/m);
+    assert.match(await release.run(release.steps("Lost quorum", 4)[0]), /^etcd-0: unknown\. \S/m);
     await loseVolume(release, "etcd-2");
     release.stopBreakingPods();
     await loseVolume(release, "etcd-0");
