@@ -199,7 +199,9 @@ class QueueModel implements Expectations {
 
   private async crash({ process }: Program, active: ReadonlyMap<JobContext, JobRecord>): Promise<never> {
     await this.run.scheduler.sleep(this.run.scheduler.duration(100));
-    for (const [{ revision }, job] of active) if (!job.isPoison) job.bystanders.add(revision);
+    // A handler that ignores its signal may outlast its attempt, which the crash then does not end.
+    for (const [{ revision, signal }, job] of active)
+      if (!job.isPoison && !signal.aborted) job.bystanders.add(revision);
     this.run.kill(process);
     return new Promise(() => {});
   }
