@@ -15,6 +15,7 @@ import {
   MESSAGE_BYTES_MAX,
   PEER_STATUS_MS_MAX,
   PROBED_PEER_STATUS_MS_MAX,
+  PROXY_RETRIES_MS,
 } from "./limits.js";
 import {
   AUTO_JOIN_PATH,
@@ -87,13 +88,10 @@ export class Ask {
    * Fetches a member's --auto-join report. It is polled, so failures are returned instead of logged.
    * @param ownUrls where that member can fetch this one's report in turn
    */
-  async autoJoinReport(
-    urls: readonly string[],
-    ownUrls?: readonly string[],
-    silenceMs = PEER_STATUS_MS_MAX,
-  ): Promise<ReportResponse> {
+  async autoJoinReport(urls: readonly string[], ownUrls?: readonly string[]): Promise<ReportResponse> {
     const headers = ownUrls === undefined ? {} : { "X-PeerURLs": ownUrls.join(",") };
-    const request = { method: "GET", path: AUTO_JOIN_PATH, headers, silenceMs } as const;
+    const deadlines = { silenceMs: PEER_STATUS_MS_MAX, acceptedSilenceMs: PROXY_RETRIES_MS };
+    const request = { method: "GET", path: AUTO_JOIN_PATH, headers, ...deadlines } as const;
     const failures: PeerResponse[] = [];
     for (const url of this.workingFirst(urls)) {
       const response = await this.client.exchange(url, request, EMPTY_BYTES);

@@ -30,6 +30,8 @@ export interface PeerRequest {
   readonly headers?: Readonly<Record<string, number | string | string[] | undefined>>;
   /** The request fails if its connection is idle for this long. */
   readonly silenceMs: number;
+  /** Replaces `silenceMs` once a new connection has been accepted. */
+  readonly acceptedSilenceMs?: number;
   readonly responseBytesMax?: number;
 }
 
@@ -76,7 +78,10 @@ export class PeerHttpClient {
   }
 
   /** Starts a request. The caller listens for `response` and `error`, and sends the body. */
-  begin(baseUrl: string, { method, path, headers, silenceMs }: PeerRequest): ClientRequest {
+  begin(
+    baseUrl: string,
+    { method, path, headers, silenceMs, acceptedSilenceMs }: PeerRequest,
+  ): ClientRequest {
     const { isSecure, ...target } = targetOf(baseUrl);
     const options = { path, method, headers: this.withClaim(headers), timeout: silenceMs };
     let request: ClientRequest;
@@ -91,6 +96,8 @@ export class PeerHttpClient {
     } catch (error) {
       request = httpRequest({ ...options, createConnection: () => fail(error) });
     }
+    // Node applies this timeout only from when the socket is connected.
+    if (acceptedSilenceMs !== undefined && !request.reusedSocket) request.setTimeout(acceptedSilenceMs);
     request.on("timeout", () => request.destroy(new Error(FELL_SILENT)));
     return request;
   }

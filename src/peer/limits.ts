@@ -84,6 +84,8 @@ export const ASK_MS_MAX = 7000;
 export const PEER_STATUS_MS_MAX = 1000;
 /** The timeout if the peer probes its disk first, which takes up to 2 s. */
 export const PROBED_PEER_STATUS_MS_MAX = 3000;
+/** HAProxy tries a dead member for 3 seconds before it closes the connection. Until then it looks like a stalled one. */
+export const PROXY_RETRIES_MS = 4000;
 /**
  * That response is padded to more than a jumbo frame. A member whose large packets are lost works as a follower,
  * but could replicate nothing as the leader, and could then not hand over either.

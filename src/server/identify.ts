@@ -8,9 +8,6 @@ import type { Questions } from "./peers.js";
 /** A member that is starting accepts the connection, and responds once it has loaded its data. */
 export const IDENTIFY_TIMEOUT_MS = 3000;
 
-/** HAProxy tries a dead member for 3 seconds before it closes the connection. Until then it looks like a stalled one. */
-export const PROXY_RETRIES_MS = 4000;
-
 export type Occupant =
   | ({ readonly state: "member" } & MembersResponse)
   /** A member with --auto-join that has no usable data, and waits for its cluster. */
@@ -26,7 +23,7 @@ export async function identify(
 ): Promise<Occupant> {
   const list = await ask.members(peerUrls, IDENTIFY_TIMEOUT_MS);
   if (list.ok) return { state: "member", ...list.value };
-  const response = await ask.autoJoinReport(peerUrls, undefined, PROXY_RETRIES_MS);
+  const response = await ask.autoJoinReport(peerUrls);
   if (response.state === "unreachable" && response.liveness !== "running")
     return { state: "unreachable", reason: response.reason };
   const report = response.state === "received" ? parseReport(response.json) : undefined;

@@ -35,7 +35,7 @@ export { OtherHistoryError } from "./history/texts.js";
 export { type Exchange, type Route, respond, respondWithError } from "./http/exchange.js";
 export { HealthChecks } from "./http/health.js";
 export { HttpApi, routeOf } from "./http/routes.js";
-export { IDENTIFY_TIMEOUT_MS, identify, PROXY_RETRIES_MS } from "./identify.js";
+export { IDENTIFY_TIMEOUT_MS, identify } from "./identify.js";
 export { RECOMMENDED_QUOTA_BYTES_MAX, RECOMMENDED_REQUEST_BYTES_MAX } from "./limits.js";
 export { LostDataError } from "./lost-data.js";
 export { MemoryGuard, type MemoryLimit } from "./memory-guard.js";

@@ -9,7 +9,6 @@ import {
   type HistoryRecord,
   IDENTIFY_TIMEOUT_MS,
   identify,
-  PROXY_RETRIES_MS,
   parseRecord,
   pollListed,
   type Questions,
@@ -36,11 +35,9 @@ export async function runningMembers(
   list: readonly Pick<Member, "name" | "peerUrls">[],
   newClusterId: bigint,
 ): Promise<RunningMember[]> {
-  const autoJoinReport: AskPeers["autoJoinReport"] = (urls) =>
-    ask.autoJoinReport(urls, undefined, PROXY_RETRIES_MS);
   const found = await Promise.all(
     list.map(async (entry): Promise<RunningMember[]> => {
-      const response = await pollListed({ autoJoinReport }, entry, list);
+      const response = await pollListed(ask, entry, list);
       const failure = whyUnidentified(response);
       if (failure === undefined && response.state !== "running" && response.state !== "unsupported")
         return [];
