@@ -86,7 +86,8 @@ export class Client extends BaseClient {
    *
    * `leadership.signal` is aborted when the leadership is lost or `options.signal` is aborted, and `work`
    * must then return. After a loss the caller campaigns again. The promise resolves when `work` returns while
-   * the caller is still the leader, when `options.signal` is aborted, or when the client shuts down.
+   * the caller is still the leader, when `options.signal` is aborted, or when a shutdown has drained the
+   * client's jobs. It rejects if the shutdown had begun before the call.
    * @param value what observers of the election see, for example this machine's host name
    */
   lead(

@@ -286,6 +286,8 @@ export async function lead(
   await shutdown.cover(options.signal, (signal) =>
     leadInTerms(client, name, value, work, { ttl, onRetry, signal }),
   );
+  // Neither must a job that was in this call already, so it goes on only once its own signal is aborted.
+  if (shutdown.begun.aborted) await whenAborted(shutdown.interrupted);
 }
 
 async function leadInTerms(

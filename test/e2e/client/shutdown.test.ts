@@ -236,10 +236,9 @@ test("lets jobs keep and take locks, while the leadership is handed over at once
   await startJob(client, "drain-jobs/", handle, { retries: 0, graceMs: Infinity });
   await until(() => held === 2);
   const shutdown = client.shutdown({ graceMs: 60_000 });
-  await led;
-  expect(await countAt("drain/election/")).toBe(0);
+  await until(async () => (await countAt("drain/election/")) === 0);
   gate.abort();
-  await shutdown;
+  await Promise.all([led, shutdown]);
   expect(await observer.countJobs("drain-jobs/")).toMatchObject({ waiting: 0, running: 0, failed: 0 });
 });
 
@@ -255,6 +254,17 @@ test.each<[string, (client: Client, begun: AbortSignal) => Promise<unknown>]>([
   begun.abort();
   await shutdown;
   expect(await observer.countJobs(`cut-${name}/`)).toMatchObject({ waiting: 1, running: 0, failed: 0 });
+});
+
+test.each(["campaigns", "leads"])("a job that %s when it begins does not count as done", async (state) => {
+  const client = connect();
+  const [queue, name] = [`job-${state}/`, `election-${state}`];
+  const holder = state === "campaigns" ? await observer.lock(name) : undefined;
+  await startJob(client, queue, () => client.lead(name, "me", ({ signal }) => whenAborted(signal)));
+  await until(async () => (await countAt(`${name}/`)) === (holder === undefined ? 1 : 2));
+  await client.shutdown({ graceMs: 300 });
+  expect(await observer.countJobs(queue)).toMatchObject({ waiting: 1, running: 0, failed: 0 });
+  await holder?.unlock();
 });
 
 test("a job's own error still counts during a shutdown", async () => {
