@@ -50,22 +50,31 @@ async function checkMember() {
   ];
   const member = await newMember({ command: [path("member")] }, flags).start();
   const ctl = (...args) => run("etcdctl", `--endpoints=${member.endpoint}`, "--command-timeout=60s", ...args);
+  const hash = async () =>
+    assert.ok((await fetch(`${member.clientUrl}/v3/maintenance/hash`, { method: "POST", body: "{}" })).ok);
+  const maps = () => fs.readFileSync(`/proc/${member.pid}/maps`, "utf8");
+  // Node loads each one from a file in memory.
+  const nativeModules = () => new Set(maps().match(/\d+(?= +\/memfd:)/g)).size;
   try {
     fs.rmSync(path("member"));
     await check("large values, a hash and a snapshot, which need threads", async () => {
       const body = JSON.stringify({ key: "aw==", value: "AAAA".repeat(300_000) });
       for (let i = 0; i < 3; i++)
         assert.ok((await fetch(`${member.clientUrl}/v3/kv/put`, { method: "POST", body })).ok);
-      assert.ok((await fetch(`${member.clientUrl}/v3/maintenance/hash`, { method: "POST", body: "{}" })).ok);
+      await hash();
       ctl("snapshot", "save", path("saved.db"));
       assert.match(run("etcdutl", "snapshot", "status", path("saved.db"), "-w", "table"), /TOTAL KEYS/);
     });
+    await check("threads that have ended leave no copy of a native module", async () => {
+      const before = nativeModules();
+      for (let i = 0; i < 3; i++) await hash();
+      assert.equal(nativeModules(), before);
+    });
     await check("native checksums and password hashes", () => {
       ctl("user", "add", "root:secret");
-      const maps = fs.readFileSync(`/proc/${member.pid}/maps`, "utf8");
-      // Node loads each native module from a file in memory. One from this checkout would have its own name.
-      assert.deepEqual(maps.match(/\S+\.node$/gm), null);
-      assert.ok(new Set(maps.match(/\d+(?= +\/memfd:)/g)).size >= 2, maps);
+      // A native module from this checkout would have its own name.
+      assert.deepEqual(maps().match(/\S+\.node$/gm), null);
+      assert.ok(nativeModules() >= 2, maps());
     });
     await check("WebSockets", async () => {
       const socket = new WebSocket(`ws://${member.endpoint}/v3/watch`);
