@@ -182,9 +182,12 @@ describe.runIf(process.platform === "linux")("install.sh", () => {
     },
   );
 
-  test("rejects a machine with none of the addresses, and follows a machine that gets the first", async () => {
-    await setup("m1=198.51.100.1,10.0.0.7");
+  test("rejects a machine without its only address, and follows one that has none of several or gets the first", async () => {
+    await setup("m1=198.51.100.1");
     expect(install()).toMatchObject({ status: 1, stderr: expect.stringContaining("PRIVATE_ADDRESS") });
+    await setup("m1=198.51.100.1,10.0.0.7");
+    expect(install()).toMatchObject({ status: 0, stderr: expect.stringContaining("all interfaces") });
+    expect(effective()).toMatchObject({ ETCD_LISTEN_PEER_URLS: "https://0.0.0.0:2380" });
     await setup("m1=198.51.100.1,10.0.0.1");
     expect(install()).toMatchObject({ status: 0 });
     expect(effective()).toMatchObject({ ETCD_LISTEN_PEER_URLS: "https://10.0.0.1:2380" });

@@ -25,17 +25,20 @@ lines() { printf '%s\n' "$@"; }
   fail "usage: sh install.sh [--check | --certificates | --restore [--at TIME] [--identity FILE]]"
 [ "$(id -u)" = 0 ] || fail "run this script as root"
 id etcd >/dev/null 2>&1 && etcdutl setup --help >/dev/null 2>&1 && systemctl cat etcd >/dev/null ||
-  fail "etcd-ts is not installed on this machine with its systemd unit and the user etcd, or does not run. Give etcdutl apply the release's .deb or tarball with --package"
+  fail "etcd-ts is not installed on this machine with its systemd unit and the user etcd, or does not run. Run etcdutl apply --package FILE with the release's .deb or tarball"
 scratch=$(mktemp -d)
 trap 'rm -r "$scratch"' EXIT
 
 # Behind NAT, the machine lacks the member's first address. The member then listens on the first of the others
-# that the machine has, and the kernel chooses the source address of its connections.
+# that the machine has, or else on all interfaces, and the kernel chooses the source address of its connections.
 write_nat_settings() {
   public=$(host_in ETCD_INITIAL_ADVERTISE_PEER_URLS etcd.env)
   ! has_address "$public" || return 0
-  for private in $(setting FURTHER_ADDRESSES etcd.env | tr -d ' ' | tr , '\n') ""; do ! has_address "$private" || break; done
-  [ -n "$private" ] || return 0
+  further=$(setting FURTHER_ADDRESSES etcd.env | tr -d ' ' | tr , '\n')
+  [ -n "$further" ] || return 0
+  for private in $further 0.0.0.0; do ! has_address "$private" || break; done
+  [ "$private" != 0.0.0.0 ] ||
+    echo "Warning: this machine has none of the addresses of $NAME, so the member listens on all interfaces" >&2
   case $public in *:*) public="\\[$public\\]" ;; esac
   case $private in *:*) private="[$private]" ;; esac
   {
@@ -55,7 +58,7 @@ GONE=
 if [ "$*" != --certificates ]; then
   write_nat_settings
   if [ -f "$scratch/nat.env" ]; then has_listen_address "$scratch/nat.env"; else has_listen_address etcd.env; fi ||
-    fail "this machine does not have the address $address of $NAME. If it is the right one, behind NAT, give etcdutl setup its own address too: $NAME=$address,PRIVATE_ADDRESS"
+    fail "this machine does not have the address $address of $NAME. If it is the right one, behind NAT, run etcdutl setup with all machines, and give this one its own address too: $NAME=$address,PRIVATE_ADDRESS"
   FILES=$(
     lines "$FILES"
     [ ! -e files ] || find -L files ! -type d || fail "cannot read $PWD/files"
