@@ -2,7 +2,8 @@
 // This file has what applies to every turn: the machines must be observed and locked, and most steps need a quorum.
 
 import { CHECKS, type Checks } from "./checks.js";
-import { hasStarted, isDown, nameOf } from "./facts.js";
+import { changedFiles, hasStarted, isDown, nameOf } from "./facts.js";
+import type { Wanted } from "./goal.js";
 import { differences } from "./history.js";
 import { BRIEF_MS } from "./limits.js";
 import { change, drop, join, remove, standby } from "./membership.js";
@@ -102,12 +103,15 @@ function lock(turn: Turn, checks: Checks): Decision | undefined {
   );
 }
 
-/** Only a run that succeeds stamps the machines, so that the state before a failed one can be applied again. */
+/** Only a directory that is installed gets stamped, so that the state before a failed run can be applied again. */
 function stamps({ goal, facts }: Turn): Action[] {
-  const operation = {
-    kind: "stamp",
-    stamp: { ...goal.history, token: goal.token, author: goal.author },
-  } as const;
+  const { history, token, author, origin } = goal;
+  const operation = { kind: "stamp", stamp: { ...history, token, author, origin } } as const;
+  const isPending = (wanted: Wanted): boolean => {
+    const machine = facts.machineAt(wanted.host);
+    return machine !== undefined && changedFiles(machine, wanted).length > 0;
+  };
+  if (goal.wanted.some(isPending)) return [];
   return goal.wanted.flatMap(({ host }) => {
     const stamp = facts.stampAt(host, goal);
     const isCurrent = stamp !== undefined && differences(stamp, goal.history).length === 0;

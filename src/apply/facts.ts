@@ -53,9 +53,11 @@ export class Facts {
     return stamp?.token === token ? stamp : undefined;
   }
 
-  /** Whether the cluster has never been complete, so that it may be bootstrapped. A copy may predate the first run. */
+  /** Whether no machine has the data of a complete cluster, so that one may be bootstrapped. A copy may predate the first run. */
   isNew(goal: Goal): boolean {
-    return goal.isNew && goal.places.every(({ host }) => this.stampAt(host, goal) === undefined);
+    return (
+      goal.isNew && !goal.places.some(({ host }) => this.stampAt(host, goal) && this.machineAt(host)?.hasData)
+    );
   }
 
   /** Goes by the ID in the response, because a URL may lead to another member, as that of a load balancer does. */

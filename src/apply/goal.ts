@@ -22,6 +22,8 @@ export interface Goal {
   /** Whether the directory knows of no run that has finished. The machines may: see `Facts.isNew`. */
   readonly isNew: boolean;
   readonly history: History;
+  /** Where the directory is. The one that has made a change may take it back, as `git revert` or a pipeline does. */
+  readonly origin: string;
   /** Whether the operator has accepted that this directory replaces changes that it does not know. */
   readonly overwrites: boolean;
   readonly hasPackage: boolean;

@@ -39,13 +39,14 @@ export function differences(one: History, other: History): string[] {
 
 /**
  * Returns the items of `applied` that a copy would undo although it has not changed them. Without a common revision,
- * as after `rebuild-setup`, nothing shows which of the two has changed an item.
+ * only the copy's own members count, because a rebuilt directory lacks a lost machine.
  */
 export function undoneBy(copy: History, applied: History): string[] {
-  if (copy.revisions[0] !== applied.revisions[0]) return [];
+  const isRelated = copy.revisions[0] === applied.revisions[0];
+  const members = new Set([...(isRelated ? applied : copy).items.keys()].map(memberOf));
   return differences(copy, applied).filter((item) => {
     const revision = copy.items.get(item)?.revision;
-    return revision === undefined || applied.revisions.includes(revision);
+    return revision === undefined ? members.has(memberOf(item)) : applied.revisions.includes(revision);
   });
 }
 
@@ -61,6 +62,10 @@ export function parseHistory(text: string): History {
     revisions: [...text.matchAll(/^revision (\w+)\s*$/gm)].map(([, id]) => id),
     items: new Map(items.map(([, item, checksum, revision]) => [item, { checksum, revision }])),
   };
+}
+
+function memberOf(item: string): string {
+  return item.split("/")[0];
 }
 
 function checksumIn({ items }: History, item: string): string {

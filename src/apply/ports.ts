@@ -70,6 +70,8 @@ export interface Stamp extends History {
   readonly token: string;
   /** Who started that run, and when. */
   readonly author: string;
+  /** Where that directory is. See `Goal.origin`. */
+  readonly origin: string;
 }
 
 export interface MachineState {
@@ -114,6 +116,7 @@ export type Operation =
   /** Takes the machine's lock if it is free, and holds it until the connection ends. */
   | { readonly kind: "lock" }
   | { readonly kind: "stamp"; readonly stamp: Stamp }
+  | { readonly kind: "unstamp" }
   | { readonly kind: "trial"; readonly isOn: boolean }
   /** Installs the package of --package, and restarts nothing. */
   | { readonly kind: "package" }

@@ -90,10 +90,12 @@ function runsMember({ machine, goal, place }: MemberTurn): boolean {
 }
 
 export function bootstrap(turn: MemberTurn, checks: Checks): Decision {
-  const { machine, goal, facts, done } = turn;
+  const { machine, goal, facts, place, done } = turn;
   if (facts.quorum !== undefined || done.includes("install")) return DONE;
   const hasBegun = machine.hasData && isOfCluster(machine, goal.token);
-  return facts.isNew(goal) && !hasBegun ? start(turn) : resume(turn, checks);
+  if (!facts.isNew(goal) || hasBegun) return resume(turn, checks);
+  // The stamp of a cluster whose data has been deleted would pass for that of the new one.
+  return facts.stampAt(place.host, goal) ? act(undefined, ...here(turn, { kind: "unstamp" })) : start(turn);
 }
 
 /** Without a quorum, this starts a member that has data. One that the operator has disabled stays fenced. */

@@ -208,23 +208,57 @@ test("a directory that is rebuilt without a lost machine is accepted, and its pl
   await expectApplied();
 });
 
-test("a copy from before the first run neither enables RBAC again nor bootstraps", async () => {
+test.each([
+  ["the directory that has made a change takes it back", "here", ""],
+  ["another copy from before a change does not", "elsewhere", expect.stringContaining("outdated copy")],
+])("%s", async (_, origin, error) => {
+  await install("a");
+  const before = directory.copy(origin);
+  await expectApplied(set("1"));
+  directory = before;
+  expect(await apply()).toMatchObject({ error });
+});
+
+test("a copy without a history is outdated if it lacks a setting, but may change one", async () => {
+  await install("a");
+  const stale = directory.copy();
+  await expectApplied(set("1"));
+  const current = directory.copy();
+  directory = Object.assign(stale, { history: NO_HISTORY });
+  expect((await apply({ env: { OTHER: "1" } })).error).toContain("outdated copy");
+  directory = Object.assign(current, { history: NO_HISTORY });
+  await expectApplied(set("2"));
+});
+
+test("the step finish does not stamp a draft, which would make the installed directory outdated", async () => {
+  await install("a");
+  const draft = directory.copy().setup(set("1"));
+  await simulation.drive(simulation.apply(draft, { steps: singleStep("finish", draft.wanted) }));
+  await expectApplied();
+});
+
+test("a copy from before the first run enables RBAC and bootstraps only if no machine has data", async () => {
   const committed = directory.setup({ machines: "a b c" }).copy();
   await install("a b c");
   const { clusters, boxes } = simulation.site;
   clusters[0].hasRbac = false;
   directory = committed.copy();
   expect({ ...(await apply()), hasRbac: clusters[0].hasRbac }).toMatchObject({ error: "", hasRbac: false });
+  for (const box of boxes) box.process = undefined;
+  for (const box of boxes.slice(1)) box.disks.clear();
+  directory = committed.copy();
+  expect({ ...(await apply()), clusters: clusters.length }).toMatchObject({ result: "failed", clusters: 1 });
   for (const box of boxes) {
     box.process = undefined;
     box.disks.clear();
   }
   directory = committed.copy();
-  expect({ ...(await apply()), clusters: clusters.length }).toMatchObject({ result: "failed", clusters: 1 });
+  expect((await apply()).error).toBe("");
+  expect(clusters.map(({ hasRbac }) => hasRbac)).toEqual([false, true]);
 });
 
 test("the stamp of a machine's former cluster does not keep a new one from starting", async () => {
-  simulation.site.addBox("a").stamp = { ...NO_HISTORY, token: "former", author: "someone" };
+  simulation.site.addBox("a").stamp = { ...NO_HISTORY, token: "former", author: "someone", origin: "" };
   await expectApplied({ machines: "a" }, { release: RELEASE });
 });
 

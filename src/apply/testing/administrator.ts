@@ -17,11 +17,14 @@ export interface Change {
   readonly cas?: readonly string[];
 }
 
+let copies = 0;
+
 export class Directory {
   wanted: readonly Wanted[] = [];
   history: History = NO_HISTORY;
   /** The content of admin/unfinished.json. */
   record: Earlier | undefined;
+  private origin = "here";
   private state: Required<Change> = { machines: "", env: {}, cas: ["first"] };
 
   setup(change: Change): this {
@@ -36,8 +39,9 @@ export class Directory {
     return this;
   }
 
-  copy(): Directory {
-    return Object.assign(new Directory(), this);
+  /** @param origin by default, the copy is a colleague's */
+  copy(origin = `copy ${++copies}`): Directory {
+    return Object.assign(new Directory(), this, { origin });
   }
 
   /** @param steps replaces the whole plan */
@@ -52,6 +56,7 @@ export class Directory {
       token: TOKEN,
       isNew: earlier.applied.length === 0,
       history,
+      origin: this.origin,
       overwrites: false,
       hasPackage,
       author: "someone",

@@ -255,6 +255,9 @@ export class ModelMachine implements Machine {
         if (box.holder !== undefined) throw new Error("another run has taken the lock");
         box.holder = session;
         return;
+      case "unstamp":
+        box.stamp = undefined;
+        return;
       case "stamp":
         box.stamp = operation.stamp;
         return;

@@ -2,7 +2,7 @@
 // line and the directory into a goal, and binds the engine of #apply to ssh and to our client.
 
 import { createHash } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
+import { readFileSync, realpathSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { basename } from "node:path";
 import {
@@ -86,6 +86,7 @@ async function apply(context: Context): Promise<undefined> {
         files: goal.wanted.find((one) => one.host === host)?.files,
         packageFile: named.some((one) => one.host === host) ? packageFile : undefined,
         author: goal.author,
+        commands: { apply: goal.command, setup: goal.setupCommand },
         timeoutMs,
         print: streams.out,
         printError: streams.err,
@@ -146,6 +147,7 @@ function goalOf({ args, flags }: Context, description: Description): Goal {
     token: wanted[0].variables["ETCD_INITIAL_CLUSTER_TOKEN"] ?? "",
     isNew: earlier.applied.length === 0,
     history,
+    origin: originOf(flags.text("dir")),
     overwrites: flags.bool("overwrite"),
     hasPackage: flags.text("package") !== "",
     author: `${localUser()}@${hostname()}, started at ${new Date().toISOString().replace(/\.\d+/, "")}`,
@@ -155,6 +157,12 @@ function goalOf({ args, flags }: Context, description: Description): Goal {
     command: [commandFor("apply", flags.text("dir")), ...repeated].join(" "),
     setupCommand: description.setupCommand,
   };
+}
+
+/** CI systems set the variable CI, and run each job on another host. */
+function originOf(directory: string): string {
+  const owner = process.env["CI"] ? "CI" : `${localUser()}@${hostname()}`;
+  return encodeURI(`${owner}:${realpathSync(directory)}`);
 }
 
 function stepsOf([word, ...entries]: readonly string[], { wanted }: Description): Step[] {

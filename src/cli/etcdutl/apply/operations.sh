@@ -58,6 +58,8 @@ stamp() {
   mv $STAMP.part $STAMP
 }
 
+unstamp() { rm -f $STAMP && sync -f /etc; }
+
 begin_trial() { install -d /etc/etcd && : >$TRIAL; }
 end_trial() { rm -f $TRIAL; }
 

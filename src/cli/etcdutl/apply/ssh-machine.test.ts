@@ -45,6 +45,7 @@ describe.runIf(have("mount"))("a machine", () => {
       files,
       packageFile: undefined,
       author,
+      commands: { apply: "etcdutl apply --dir x", setup: "etcdutl setup --dir x" },
       timeoutMs: 10_000,
     };
     const machine = new SshMachine({ ...options, print, printError: print });
@@ -77,7 +78,7 @@ describe.runIf(have("mount"))("a machine", () => {
     write("etc/etcd/installed.sha256", `${"0".repeat(64)}  /etc/etcd/files/my key\n`);
     const machine = await connect();
     const items = new Map([["m1/files/it's", { checksum: "3", revision: "2" }]]);
-    const stamp = { revisions: ["1", "2"], items, token: "t", author: "a * b\\n" };
+    const stamp = { revisions: ["1", "2"], items, token: "t", author: "a * b\\n", origin: "a@b:/c" };
     await machine.perform({ kind: "stamp", stamp });
     await machine.perform({ kind: "trial", isOn: true });
     const state = await stateOf(machine);
@@ -86,6 +87,17 @@ describe.runIf(have("mount"))("a machine", () => {
       "etcd.env": "ETCD_NAME=m1\n",
       "files/my key": "secret",
     });
+    await machine.perform({ kind: "unstamp" });
+    expect((await stateOf(machine)).stamp).toBeUndefined();
+  });
+
+  test("gives the advice of install.sh the flags for this directory", async () => {
+    const script = new Map([
+      ["install.sh", "echo 'Run etcdutl setup --unset A, and etcdutl apply' >&2; exit 1"],
+    ]);
+    await expect((await connect()).perform({ kind: "check", files: script })).rejects.toThrow(
+      "Run etcdutl setup --dir x --unset A, and etcdutl apply --dir x",
+    );
   });
 
   test("is unknown if systemd does not respond", async () => {

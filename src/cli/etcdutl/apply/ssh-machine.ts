@@ -36,6 +36,8 @@ export interface MachineOptions {
   readonly files: Files | undefined;
   readonly packageFile: PackageFile | undefined;
   readonly author: string;
+  /** The commands of etcdutl with the flags for this directory, which the scripts on a machine do not know. */
+  readonly commands?: Readonly<Record<"apply" | "setup", string>>;
   readonly timeoutMs: number;
   print(text: string): void;
   printError(text: string): void;
@@ -115,7 +117,7 @@ export class SshMachine implements Machine {
         return void (await this.run(`lock ${this.sessionId} ${quoted(author)}`, () => true));
       case "stamp": {
         const { stamp } = operation;
-        const text = `token ${stamp.token}\nauthor ${stamp.author}\n${formatHistory(stamp)}`;
+        const text = `token ${stamp.token}\nauthor ${stamp.author}\norigin ${stamp.origin}\n${formatHistory(stamp)}`;
         return void (await this.run(`stamp ${quoted(text)}`));
       }
       case "trial":
@@ -202,7 +204,12 @@ export class SshMachine implements Machine {
       this.warnings.add(err);
       return out;
     }
-    const reason = err.replace(/^Error: /gm, "");
+    const reason = err
+      .replace(/^Error: /gm, "")
+      .replace(
+        /etcdutl (apply|setup)/g,
+        (plain, name: "apply" | "setup") => this.options.commands?.[name] ?? plain,
+      );
     if (isTransient?.(status))
       throw new Error(
         reason || "etcd has not become ready. If it is still catching up, run the command again",
