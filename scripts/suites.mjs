@@ -61,14 +61,14 @@ export const SUITES = {
     command: `ARCHIVE_SEEDS=$(printenv ARCHIVE_SEEDS || echo 2) REFERENCE_ETCD_BIN=$(scripts/reference-etcd-3.7) ${VITEST} --project mixed test/compatibility/mixed/archive.test.ts`,
   },
   "etcd-common": {
-    shows: "etcd's own tests of its API pass (docs/outside-tests.md).",
+    shows: "etcd's own tests of its API pass (docs/development/outside-tests.md).",
     needs: "Go",
     takes: "minutes; 20 seconds with --short",
     command: "node test/compatibility/etcd-suites/run.mjs common",
     short: "--short",
   },
   "etcd-robustness": {
-    shows: "etcd's own tests of linearizability under faults pass (docs/outside-tests.md).",
+    shows: "etcd's own tests of linearizability under faults pass (docs/development/outside-tests.md).",
     needs: "Go",
     takes: "minutes; 15 seconds with --short",
     command: "node test/compatibility/etcd-suites/run.mjs robustness",

@@ -1,7 +1,7 @@
 // Wraps the undocumented Node APIs that our TLS and HTTP code needs, for example to read OpenSSL's verdict on
-// a client certificate. ARCHITECTURE.md lists them, and internals-check.ts tests those that decide who is
-// trusted before a member listens. Each function says what happens on a Node that behaves differently. None
-// of them may then let an unverified certificate through.
+// a client certificate. docs/development/node-internals.md lists them, and internals-check.ts tests those
+// that decide who is trusted before a member listens. Each function says what happens on a Node that behaves
+// differently. None of them may then let an unverified certificate through.
 
 import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";

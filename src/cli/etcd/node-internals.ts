@@ -1,7 +1,7 @@
 // The two places where the `etcd` process relies on behavior that Node does not guarantee. It calls V8's
 // garbage collector to stay below a memory limit, and it enlarges libuv's thread pool so that a hung disk
-// cannot occupy every thread. A member works without either. ARCHITECTURE.md lists both under "Node's
-// internals".
+// cannot occupy every thread. A member works without either. Both are listed in
+// docs/development/node-internals.md.
 
 import { runInNewContext } from "node:vm";
 import { errorText, type Logger } from "#base";

@@ -1,4 +1,4 @@
-// What runs of etcd's suites. docs/outside-tests.md has the results, and explains the exclusions to users.
+// What runs of etcd's suites. docs/development/outside-tests.md has the results, and explains the exclusions to users.
 // The patterns are those of Go's -test.run and -test.skip. `begins` matches the line with which a run begins. A run is
 // what the runner leaves out when it continues after a timeout or a panic.
 
