@@ -129,6 +129,24 @@ test("metadata reaches the handler", async () => {
   expect(Buffer.from(reply).toString()).toBe("abc.1");
 });
 
+test("each call has its own metadata, also if the caller changes one list", async () => {
+  const metadata: [string, string][] = [];
+  const seen: string[] = [];
+  for (const pair of [
+    ["token", "a"],
+    ["token", "a"],
+    ["token", "b"],
+    ["other", "b"],
+    ["token", "b"],
+    undefined,
+  ]) {
+    if (pair === undefined) metadata.pop();
+    else metadata[0] = Object.assign(metadata[0] ?? [], pair);
+    seen.push(Buffer.from(await connection.unary("/t.S/Meta", Buffer.alloc(0), { metadata })).toString());
+  }
+  expect(seen).toEqual(["a", "a", "b", "none", "b", "none"]);
+});
+
 test("metadata that needs several frames reaches the handler", async () => {
   const token = "~".repeat(3 * BUDGETS.frameBytes);
   const reply = await connection.unary("/t.S/Meta", Buffer.alloc(0), { metadata: [["token", token]] });

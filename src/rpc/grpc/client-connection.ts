@@ -43,6 +43,12 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+interface EncodedHead {
+  readonly path: string;
+  readonly metadata: readonly HeaderPair[];
+  readonly block: Buffer;
+}
+
 const NO_METADATA: CallMetadata = [];
 const PING_PAYLOAD = Buffer.alloc(8);
 
@@ -69,8 +75,8 @@ export class ClientConnection extends Http2Connection {
   private nextWaiting = this.waiting.values();
   /** If true, the connection keeps the process alive only while calls are open. */
   private isBackground = false;
-  /** The headers of the last call that had neither metadata nor a deadline. */
-  private plainHead: { readonly path: string; readonly block: Buffer } | undefined = undefined;
+  /** The headers of the last call that had no deadline. */
+  private lastHead: EncodedHead | undefined = undefined;
 
   constructor(
     socket: Socket,
@@ -217,8 +223,9 @@ export class ClientConnection extends Http2Connection {
   }
 
   private encodeHead(path: string, metadata: CallMetadata, timeoutMs: number): Buffer {
-    const isPlain = metadata.length === 0 && timeoutMs === Number.POSITIVE_INFINITY;
-    if (isPlain && this.plainHead?.path === path) return this.plainHead.block;
+    const { lastHead } = this;
+    const isUnlimited = timeoutMs === Number.POSITIVE_INFINITY;
+    if (isUnlimited && lastHead?.path === path && isSame(metadata, lastHead.metadata)) return lastHead.block;
     const { authority, scheme } = this.options;
     const fields: HeaderPair[] = [
       [":method", "POST"],
@@ -229,13 +236,17 @@ export class ClientConnection extends Http2Connection {
       ["user-agent", "etcd-ts"],
       ["te", "trailers"],
     ];
-    for (const [name, value] of metadata) {
-      fields.push([name, typeof value === "string" ? value : Buffer.from(value).toString("base64")]);
-    }
-    if (timeoutMs !== Number.POSITIVE_INFINITY) fields.push(["grpc-timeout", formatTimeout(timeoutMs)]);
+    const own = metadata.map(
+      ([name, value]): HeaderPair => [
+        name,
+        typeof value === "string" ? value : Buffer.from(value).toString("base64"),
+      ],
+    );
+    fields.push(...own);
+    if (!isUnlimited) fields.push(["grpc-timeout", formatTimeout(timeoutMs)]);
     const block = literalBlock(fields);
     // The block is a view, which would keep one of Node's buffer pools in memory.
-    if (isPlain) this.plainHead = { path, block: Buffer.alloc(block.length, block) };
+    if (isUnlimited) this.lastHead = { path, metadata: own, block: Buffer.alloc(block.length, block) };
     return block;
   }
 
@@ -339,4 +350,11 @@ function cancelOnAbort(call: ClientCall, signal: AbortSignal): void {
   const cancel = (): void => call.cancel();
   if (signal.aborted) return cancel();
   call.whenOver(listenForAbort(signal, cancel));
+}
+
+function isSame(one: CallMetadata, other: CallMetadata): boolean {
+  return (
+    one.length === other.length &&
+    one.every(([name, value], i) => name === other[i][0] && value === other[i][1])
+  );
 }
