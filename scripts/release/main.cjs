@@ -18,6 +18,9 @@ const VFS_FLAG = "--experimental-vfs";
 const read = (path) => Buffer.from(getRawAsset(path));
 
 function isAsset(key) {
+  // Node loads a packed native module from a new copy each time, which outlives its thread. Members start threads
+  // again and again, so those use the fallbacks for a machine without native modules.
+  if (!threads.isMainThread && key.endsWith(".node")) return false;
   try {
     getRawAsset(key);
     return true;
@@ -93,10 +96,5 @@ if (threads.isMainThread) {
   if (program === "etcd") urlOf("");
   launch(program, undefined, packed);
 } else {
-  // Node loads a packed native module from a new copy each time, which outlives its thread. Members start threads
-  // again and again, so those use the fallbacks for a machine without native modules.
-  process.dlopen = () => {
-    throw new Error("a thread of the single executable loads no native module");
-  };
   launch(process.argv[2], process.argv.slice(3), packed);
 }
