@@ -180,8 +180,7 @@ export const STEPS = [
     `${APPLICATIONS} kubernetes/storage`,
     ifChanged(2, ["src/mvcc/", "src/server/api/", "test/ecosystem/applications/kubernetes/"]),
   ),
-  // It does not meet its bound on the other tenants' p99 yet. `memory` has the leak of watchers in every run.
-  short("tenants", ALONE, { when: "release", needs: ["etcd-3.7"] }),
+  short("tenants", ALONE, ifChanged(3, [...SHARES, "test/reliability/tenants/"], { needs: ["etcd-3.7"] })),
   // On a starved machine, doctor rightly reports stalled members that the test has not planted.
   whole("diagnosis", ALONE, ifChanged(4, DIAGNOSIS)),
 

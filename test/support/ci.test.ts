@@ -83,7 +83,7 @@ describe("the long suites", () => {
     ["src/server/auto-join/decide.ts", ["helm", "years", "upgrades"]],
     ["src/storage/wal/wal.ts", ["upgrades"]],
     ["scripts/release/debian.mjs", ["takeover", "reproducible", "walkthrough"]],
-    ["src/server/clients/resources.ts", ["sharing"]],
+    ["src/server/clients/resources.ts", ["tenants", "sharing"]],
   ])("a change of %s selects %j, whatever the hash", (path, names) => {
     for (const hash of hashes) expect(covered(choose([path], hash))).toEqual(expect.arrayContaining(names));
   });

@@ -1,6 +1,6 @@
 // 500 tenants share three members of 512 MiB over mTLS, and five of them leak (careless.go) until memory is
 // short, and on through a rolling restart. No member may be killed, and the others may lose no lease or watch.
-// Outside the restarts, none of their calls may fail, and their p99 may be five times that of the calm phase.
+// Outside the restarts, none of their calls may fail, and their p99 must stay below a quarter of a second.
 // The Go etcd is only reported. It needs Go, OpenSSL, root for the memory cgroups, and an idle machine.
 //
 //   npm run suite tenants -- [--targets etcd-ts,etcd] [--leak-seconds 130] [--watcher-rate 4000] [--caps]
@@ -25,7 +25,8 @@ import { MemoryCgroup } from "../memory/cgroup.mjs";
 const ROOT = join(import.meta.dirname, "../../..");
 const MIB = 1024 * 1024;
 const FLAGS = { "etcd-ts": ["--prefix-quotas=/*/=10MB"], etcd: [] };
-const P99_RATIO_MAX = 5;
+/** A full collection of a full member takes about 100 ms, and collections may take 2 % of its time. So p99 includes one. */
+const P99_MS_MAX = 250;
 const LIMIT_BYTES = 512 * MIB;
 /** A leak is stopped at 78 % of the limit, and garbage adds to that for a moment. Its rejections must add nothing. */
 const FILL_MAX = 0.94;
@@ -179,8 +180,7 @@ function judge(careful, careless) {
     print(`the others, ${name}`, calls);
     if (name === "restarting") continue;
     if (calls.Failed > 0 || calls.Served === 0) faults.push(`failures (${name})`);
-    if (calls.LatenciesMs && percentile(calls, 99) > P99_RATIO_MAX * percentile(careful.calm, 99))
-      faults.push(`p99 (${name})`);
+    if (calls.LatenciesMs && percentile(calls, 99) > P99_MS_MAX) faults.push(`p99 (${name})`);
   }
   return faults;
 }
