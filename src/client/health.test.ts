@@ -8,6 +8,7 @@ const HEALTHY: Signs = {
   quietTicks: 0,
   silentTicks: 0,
   uploadGapTicks: 0,
+  isUploadUnseen: false,
   isAvoided: false,
   isRejecting: false,
   isDoubted: false,
@@ -29,6 +30,11 @@ test.each<[string, Partial<Signs>, Partial<Verdict>]>([
   ["pauses as its upload did before", { ...silentFor(3000), uploadGapTicks: 8 }, { moves: false }],
   ["pauses much longer than its upload did", { ...silentFor(7000), uploadGapTicks: 8 }, { moves: true }],
   ["stays silent after a slow upload", { ...silentFor(DEAD_AFTER_MS), uploadGapTicks: 30 }, { closes: true }],
+  [
+    "may be uploading unseen",
+    { ...silentFor(DEAD_AFTER_MS), isUploadUnseen: true },
+    { leaves: true, closes: false },
+  ],
 ])("a connection that %s", (_, signs, expected) => {
   expect(judge({ ...HEALTHY, ...signs }, "none", OPTIONS)).toMatchObject(expected);
 });

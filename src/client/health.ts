@@ -31,6 +31,8 @@ export interface Signs {
   readonly silentTicks: number;
   /** The longest silence, in ticks, after which the current upload went on. */
   readonly uploadGapTicks: number;
+  /** An upload may be advancing unseen, so silence is no evidence. */
+  readonly isUploadUnseen: boolean;
   /** The member has failed a call or a probe, or the client has already moved away from it. */
   readonly isAvoided: boolean;
   /** The member itself has reported that it cannot serve. */
@@ -73,7 +75,7 @@ export function judge(signs: Signs, alternatives: Alternatives, options: HealthO
   // Several endpoints that respond but cannot serve are a cluster without a quorum. Redialing would only add load.
   const mayHelp = alternatives === "none" || (alternatives === "failing" && silentTicks >= TICKS_PER_TIMEOUT);
   const silentMs = silentTicks * tickMsOf(options);
-  const mayClose = detects && closesSilent && canPing;
+  const mayClose = detects && closesSilent && canPing && !signs.isUploadUnseen;
   return {
     probes: isAvoided || isDoubted || (detects && quietTicks >= TICKS_PER_TIMEOUT / 2),
     leaves,

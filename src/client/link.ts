@@ -275,6 +275,7 @@ export class Link {
       quietTicks,
       silentTicks,
       uploadGapTicks,
+      isUploadUnseen: this.connection?.marks?.isSparse === true,
       isAvoided,
       isRejecting,
       isDoubted,

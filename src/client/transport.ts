@@ -143,6 +143,8 @@ export interface Connection {
         readonly sent: number;
         /** How many of them are known to have arrived. */
         readonly acknowledged: number;
+        /** Whether the marks of an unfinished upload are too far apart to show the progress of a slow link. */
+        readonly isSparse: boolean;
       }
     | undefined;
   /** Sends an HTTP/2 ping. */

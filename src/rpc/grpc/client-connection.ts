@@ -124,7 +124,7 @@ export class ClientConnection extends Http2Connection {
   }
 
   /** Puts marks into long requests from now on, and returns their live counts. Call it once. */
-  markUploads(): Pick<Readonly<UploadMarks>, "acknowledged" | "sent"> {
+  markUploads(): Pick<Readonly<UploadMarks>, "acknowledged" | "isSparse" | "sent"> {
     this.sender.marks = new UploadMarks();
     return this.sender.marks;
   }

@@ -31,6 +31,25 @@ test.each([10, 100, 10_000])("%d frames a second stay marked, and within a serve
   }
 });
 
+test("the largest put has dense marks, and those after a burst are sparse until their response", () => {
+  const marks = new UploadMarks();
+  const seen = [];
+  for (const [streamId, frames] of [
+    [1, 96],
+    [3, 500],
+    [5, 30],
+  ]) {
+    marks.onRequest(streamId);
+    upload(marks, frames, streamId);
+    seen.push(marks.isSparse);
+  }
+  for (const streamId of [1, 3, 5]) {
+    marks.onResponse(streamId);
+    seen.push(marks.isSparse);
+  }
+  expect(seen).toEqual([false, true, true, true, true, false]);
+});
+
 test("a stalled peer gets no more than one burst, until it responds", () => {
   const marks = new UploadMarks();
   let count = 0;

@@ -16,25 +16,31 @@ export class UploadMarks {
   sent = 1;
   /** How many of them are known to have arrived. */
   acknowledged = 0;
+  /** Whether data may be on its way whose marks are so far apart that a slow link would show no progress. */
+  isSparse = false;
   private acknowledgedAtSweep = 0;
   private left: number = BUDGETS.markBurst;
   private unmarkedBytes = 0;
-  /** The stream that carried the latest mark, and the first stream that was opened after that mark. */
+  /** The stream that carried the latest mark or sparse data, and the first stream that was opened after that. */
   private markedStreamId = 0;
   private laterStreamId = Number.POSITIVE_INFINITY;
 
   /** Call it before each DATA frame of a message that may need several. */
   beforeData(out: OutputBuffer, streamId: number, bytes: number): void {
     const spacing = Math.max(BUDGETS.frameBytes, BUDGETS.markSpreadBytes / this.left);
-    if (this.unmarkedBytes >= spacing) {
+    const isMarked = this.unmarkedBytes >= spacing;
+    if (isMarked) {
       writeSettings(out, []);
       this.sent++;
       this.left--;
       this.unmarkedBytes = 0;
-      this.markedStreamId = streamId;
-      this.laterStreamId = Number.POSITIVE_INFINITY;
     }
     this.unmarkedBytes += bytes;
+    const isFar = this.unmarkedBytes > BUDGETS.markGapBytes;
+    this.isSparse ||= isFar;
+    if (!isMarked && !isFar) return;
+    this.markedStreamId = streamId;
+    this.laterStreamId = Number.POSITIVE_INFINITY;
   }
 
   onRequest(streamId: number): void {
@@ -47,7 +53,9 @@ export class UploadMarks {
 
   /** A peer may acknowledge several marks with one frame. A response to what followed them corrects the count. */
   onResponse(streamId: number): void {
-    if (streamId === this.markedStreamId || streamId >= this.laterStreamId) this.acknowledged = this.sent;
+    if (streamId !== this.markedStreamId && streamId < this.laterStreamId) return;
+    this.acknowledged = this.sent;
+    this.isSparse = false;
   }
 
   /** Called once a second. A stalled peer earns no marks, because it would receive them all at once. */
