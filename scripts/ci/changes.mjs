@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 const DAY_SECONDS = 24 * 60 * 60;
 
 /**
- * Returns the paths that differ from the base, including uncommitted changes and both names of a moved file.
+ * Returns the paths that differ from the base, including uncommitted changes of tracked files and both names of a moved file.
  * The base is `since`, or the commit at which the branch has left its upstream. A fresh clone has neither,
  * so its base is the commit of a day before its newest one. Without a commit that old, every file counts.
  * @param {string} directory of the checkout

@@ -2,17 +2,15 @@
 // also lists its own directory, in steps.mjs.
 
 /** The release packages, and how the programs in them start. */
-export const PACKAGING = [
-  "bin/",
-  "contrib/debian/",
-  "contrib/systemd/",
+export const PACKAGING = ["bin/", "contrib/debian/", "contrib/systemd/"];
+
+/** What builds the programs, and runs or supports the tests of every suite. */
+export const COMMON = [
   "package",
-  "scripts/build.mjs",
-  "scripts/bundle.mjs",
-  "scripts/descriptors.mjs",
-  "scripts/library",
-  "scripts/precompile.mjs",
-  "scripts/release",
+  "scripts/",
+  "test/compatibility/releases/checkout.ts",
+  "test/support/",
+  "tsconfig",
 ];
 
 /** What a member stores, and what it sends to other members. */
@@ -51,7 +49,17 @@ export const LIFECYCLE = [
 ];
 
 /** The commands with which operators and their scripts change a cluster. */
-export const TOOLS = ["src/ca/", "src/certificates/", "src/cli/", "src/text/"];
+export const TOOLS = [
+  "src/backup/",
+  "src/ca/",
+  "src/certificates/",
+  "src/cli/",
+  "src/client/",
+  "src/diagnosis/",
+  "src/offline/",
+  "src/rpc/net/",
+  "src/text/",
+];
 
 /** What a client of any language sees of a member. */
 export const API = ["src/proto/", "src/rpc/", "src/server/api/"];
@@ -69,11 +77,4 @@ export const SHARES = [
 ];
 
 /** `etcdutl setup` and `apply`, their guide, and all that they run. */
-export const SETUP = [
-  ...PACKAGING,
-  ...LIFECYCLE,
-  ...TOOLS,
-  "src/apply/",
-  "src/client/",
-  "docs/production.md",
-];
+export const SETUP = [...PACKAGING, ...LIFECYCLE, ...TOOLS, "src/apply/", "docs/production.md"];

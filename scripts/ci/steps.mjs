@@ -2,7 +2,7 @@
 
 import { LAST_RELEASE } from "../last-release.mjs";
 import { commandOf } from "../suites.mjs";
-import { API, CLIENT, FORMATS, LIFECYCLE, PACKAGING, SETUP, SHARES, TOOLS } from "./paths.mjs";
+import { API, CLIENT, COMMON, FORMATS, LIFECYCLE, PACKAGING, SETUP, SHARES, TOOLS } from "./paths.mjs";
 
 /**
  * @typedef {object} Step
@@ -34,9 +34,11 @@ const ON_SYSTEM_NODE = { onSystemNode: true };
 const USING_NODE = ["auth", "certificates", "client", "embed", "observability", "peer", "rpc", "storage"];
 const PACKAGE_TESTS = "test/packaging/package/";
 /** What the suites on Kubernetes nodes run. */
-const ON_NODES = [...PACKAGING, ...LIFECYCLE, ...TOOLS, "src/backup/", "test/ecosystem/kubernetes/"];
+const ON_NODES = [...PACKAGING, ...LIFECYCLE, ...TOOLS, "test/ecosystem/kubernetes/"];
 const DIAGNOSIS = [
+  "src/console/",
   "src/diagnosis/",
+  "src/server/metrics/",
   "src/cli/etcdctl/doctor/",
   "tools/alert-rules.ts",
   "test/e2e/diagnosis/",
@@ -64,7 +66,12 @@ function check(name, cores, command, { needs = [], onSystemNode = false, ...opti
 const whole = (name, cores, options) => check(name, cores, commandOf(name, []), options);
 const short = (name, cores, options) => check(name, cores, commandOf(name, ["--short"]), options);
 /** The options of a long suite, which runs when one of its paths has changed, and otherwise takes turns. */
-const ifChanged = (minutes, paths, options) => ({ when: "if changed", minutes, paths, ...options });
+const ifChanged = (minutes, paths, options) => ({
+  when: "if changed",
+  minutes,
+  paths: [...COMMON, ...paths],
+  ...options,
+});
 const against = (version) =>
   `REFERENCE_ETCD_BIN="$(scripts/reference-etcd-${version})"; export REFERENCE_ETCD_BIN`;
 const releasedClients = (project) => commandOf("released-clients", [`--project=${project}`]);
@@ -120,7 +127,16 @@ export const STEPS = [
   check("exploration", SPARE, "node tools/explore.mjs"),
 
   short("walkthrough", 0.8, ifChanged(2, [...SETUP, "test/packaging/walkthrough/"])),
-  short("years", 1.5, ifChanged(3, [...SETUP, "test/packaging/years/", "test/packaging/walkthrough/"])),
+  short(
+    "years",
+    1.5,
+    ifChanged(3, [
+      ...SETUP,
+      "test/packaging/years/",
+      "test/packaging/walkthrough/",
+      "test/ecosystem/applications/patroni/",
+    ]),
+  ),
   check("all-walkthrough", 0.8, commandOf("walkthrough", []), {
     when: "release",
     minutes: 9,
@@ -130,7 +146,7 @@ export const STEPS = [
     "upgrades",
     0.8,
     commandOf("mixed", [UPGRADES]),
-    ifChanged(1.5, [...FORMATS, ...LIFECYCLE, "src/server/", "src/rpc/", "scripts/last-release.mjs", MIXED]),
+    ifChanged(1.5, [...FORMATS, ...LIFECYCLE, "src/server/", "src/rpc/", "src/cli/etcdutl/", MIXED]),
   ),
   short("helm", 1.5, ifChanged(2.5, [...ON_NODES, "contrib/helm/", "docs/helm", "test/ecosystem/helm/"])),
   short("kubernetes", 1, ifChanged(1.5, [...ON_NODES, "docs/kubernetes.md"])),
@@ -138,7 +154,7 @@ export const STEPS = [
   whole(
     "frameworks",
     1.5,
-    ifChanged(2, [...PACKAGING, ...CLIENT, "test/packaging/frameworks/"], ON_SYSTEM_NODE),
+    ifChanged(2, [...PACKAGING, ...CLIENT, "test/packaging/frameworks/", PACKAGE_TESTS], ON_SYSTEM_NODE),
   ),
   whole("takeover", 1, ifChanged(1, [...PACKAGING, "src/cli/etcd/", PACKAGE_TESTS])),
   short("reproducible", 1, ifChanged(1, [...PACKAGING, PACKAGE_TESTS], ON_SYSTEM_NODE)),
@@ -149,7 +165,17 @@ export const STEPS = [
     ifChanged(0.5, [...API, "src/lease/", "src/proxy/", "test/ecosystem/applications/patroni/"]),
   ),
   whole("languages", 1.5, ifChanged(1.5, [...API, "test/ecosystem/languages/"])),
-  whole("sharing", 1, ifChanged(1.5, [...SHARES, "docs/sharing.md", "test/ecosystem/sharing/"])),
+  whole(
+    "sharing",
+    1,
+    ifChanged(1.5, [
+      ...SHARES,
+      "docs/overload.md",
+      "docs/sharing.md",
+      "test/ecosystem/kubernetes/",
+      "test/ecosystem/sharing/",
+    ]),
+  ),
   check(
     "older-released-clients",
     1.2,

@@ -81,6 +81,8 @@ describe("the long suites", () => {
     ["src/cli/etcdutl/setup/settings.ts", ["walkthrough", "years"]],
     ["contrib/helm/etcd/values.yaml", ["helm"]],
     ["src/server/auto-join/decide.ts", ["helm", "years", "upgrades"]],
+    ["scripts/a-new-script.mjs", ["walkthrough", "package", "diagnosis"]],
+    ["src/offline/index.ts", ["walkthrough", "helm"]],
     ["src/storage/wal/wal.ts", ["upgrades"]],
     ["scripts/release/debian.mjs", ["takeover", "reproducible", "walkthrough"]],
     ["src/server/clients/resources.ts", ["tenants", "sharing"]],
