@@ -102,7 +102,6 @@ test.each([
   "--timeout soon",
   "--timeout 0",
   "--package missing.deb",
-  `--package ${import.meta.filename}`,
   "--at 5m",
   "reboot m1=127.0.0.1",
   "update",
@@ -112,6 +111,11 @@ test.each([
   "-- --user",
 ])("%s is rejected with the status 2 before anything is contacted", async (line) => {
   expect(await run("apply", line)).toMatchObject({ code: 2, out: "" });
+  expect(logins).toThrow("ENOENT");
+});
+
+test("a file that is no package fails with the status 1 before anything is contacted", async () => {
+  expect(await run("apply", `--package ${import.meta.filename}`)).toMatchObject({ code: 1, out: "" });
   expect(logins).toThrow("ENOENT");
 });
 

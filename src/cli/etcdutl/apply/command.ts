@@ -217,7 +217,8 @@ function readPackage(path: string): PackageFile {
   const bytes = readFileSync(path);
   const isDebian = bytes.toString("latin1", 0, 7) === "!<arch>";
   if (!isDebian && bytes.toString("hex", 0, 2) !== "1f8b")
-    throw usageError(
+    throw new ExitError(
+      ExitCode.Error,
       `${path} is neither a Debian package nor a tarball. Give --package the .deb or the .tar.gz of a release`,
     );
   const label = /\d+\.\d+\.\d+/.exec(basename(path))?.[0] ?? basename(path);

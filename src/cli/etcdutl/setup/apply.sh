@@ -3,7 +3,7 @@
 # Usage: sh apply.sh [--dry-run] [--package FILE] [--user SSH_USER] [--timeout SECONDS] [STEP NAME=ADDRESS...]
 set -eu
 etcdutl apply --help >/dev/null 2>&1 || {
-  echo "Error: this directory needs etcdutl of etcd-ts 0.10.0 or later in PATH" >&2
+  echo "Error: this directory needs etcdutl of etcd-ts 0.10.0 or later in PATH. To use an earlier one, run its etcdutl setup for this directory first" >&2
   exit 1
 }
 
