@@ -27,7 +27,7 @@ function noOtherRun({ goal, facts }: Turn): Verdict {
 function isCurrentCopy({ goal, facts }: Turn): Verdict {
   for (const { host } of goal.overwrites ? [] : goal.places) {
     const stamp = facts.stampAt(host, goal);
-    const [undone] = stamp === undefined || stamp.origin === goal.origin ? [] : undoneBy(goal.history, stamp);
+    const [undone] = stamp === undefined ? [] : undoneBy(goal.history, goal.origin, stamp);
     if (undone !== undefined)
       return wait(
         `this is an outdated copy of the directory. It lacks a change of ${undone} that the machines have since the run of ${stamp?.author}. Get the current directory, and repeat your change there. If you mean to undo that change, add --overwrite`,

@@ -4,7 +4,7 @@
 import { CHECKS, type Checks } from "./checks.js";
 import { changedFiles, hasStarted, isDown, nameOf } from "./facts.js";
 import type { Wanted } from "./goal.js";
-import { differences } from "./history.js";
+import { appliedBy, differences } from "./history.js";
 import { BRIEF_MS } from "./limits.js";
 import { change, drop, join, remove, standby } from "./membership.js";
 import { awaitReload, bootstrap, certificates, check, restore, resume, trust } from "./preparation.js";
@@ -106,16 +106,17 @@ function lock(turn: Turn, checks: Checks): Decision | undefined {
 /** Only a directory that is installed gets stamped, so that the state before a failed run can be applied again. */
 function stamps({ goal, facts }: Turn): Action[] {
   const { history, token, author, origin } = goal;
-  const operation = { kind: "stamp", stamp: { ...history, token, author, origin } } as const;
   const isPending = (wanted: Wanted): boolean => {
     const machine = facts.machineAt(wanted.host);
     return machine !== undefined && changedFiles(machine, wanted).length > 0;
   };
   if (goal.wanted.some(isPending)) return [];
   return goal.wanted.flatMap(({ host }) => {
-    const stamp = facts.stampAt(host, goal);
-    const isCurrent = stamp !== undefined && differences(stamp, goal.history).length === 0;
-    return isCurrent || facts.machineAt(host) === undefined ? [] : { on: "machine", host, operation };
+    const last = facts.stampAt(host, goal);
+    const isCurrent = last !== undefined && differences(last, history).length === 0;
+    if (isCurrent || facts.machineAt(host) === undefined) return [];
+    const stamp = { ...appliedBy(origin, history, last), token, author };
+    return { on: "machine", host, operation: { kind: "stamp", stamp } };
   });
 }
 

@@ -41,26 +41,41 @@ export function differences(one: History, other: History): string[] {
  * Returns the items of `applied` that a copy would undo although it has not changed them. Without a common revision,
  * only the copy's own members count, because a rebuilt directory lacks a lost machine.
  */
-export function undoneBy(copy: History, applied: History): string[] {
+export function undoneBy(copy: History, origin: string, applied: History): string[] {
   const isRelated = copy.revisions[0] === applied.revisions[0];
   const members = new Set([...(isRelated ? applied : copy).items.keys()].map(memberOf));
   return differences(copy, applied).filter((item) => {
+    if (applied.items.get(item)?.origin === origin) return false;
     const revision = copy.items.get(item)?.revision;
     return revision === undefined ? members.has(memberOf(item)) : applied.revisions.includes(revision);
   });
 }
 
+/** Returns the history for a new stamp, in which `origin` has made the changes since the last one. */
+export function appliedBy(origin: string, history: History, last = NO_HISTORY): History {
+  const items = [...history.items].map(([name, item]) => {
+    const before = last.items.get(name);
+    return [name, { ...item, origin: before?.checksum === item.checksum ? before.origin : origin }] as const;
+  });
+  return { revisions: history.revisions, items: new Map(items) };
+}
+
 export function formatHistory({ revisions, items }: History): string {
-  const lines = [...items].map(([item, { checksum, revision }]) => `item ${item} ${checksum} ${revision}\n`);
+  const lines = [...items].map(
+    ([item, { checksum, revision, origin }]) =>
+      `item ${item} ${checksum} ${revision}${origin ? ` ${origin}` : ""}\n`,
+  );
   return [...revisions.map((id) => `revision ${id}\n`), ...lines].join("");
 }
 
 /** Skips all other lines, such as the markers of a merge conflict. */
 export function parseHistory(text: string): History {
-  const items = [...text.matchAll(/^item (\S+) (\w+) (\w+)\s*$/gm)];
+  const items = [...text.matchAll(/^item (\S+) (\w+) (\w+)(?: (\S+))?\s*$/gm)];
   return {
     revisions: [...text.matchAll(/^revision (\w+)\s*$/gm)].map(([, id]) => id),
-    items: new Map(items.map(([, item, checksum, revision]) => [item, { checksum, revision }])),
+    items: new Map(
+      items.map(([, item, checksum, revision, origin]) => [item, { checksum, revision, origin }]),
+    ),
   };
 }
 

@@ -60,8 +60,16 @@ export interface Cluster {
 export interface History {
   /** The IDs, oldest first. */
   readonly revisions: readonly string[];
-  /** Each member's variables and own files, such as "m1/ETCD_NAME", with the revision of their last change. */
-  readonly items: ReadonlyMap<string, { readonly checksum: string; readonly revision: string }>;
+  /** Each member's variables and own files, such as "m1/ETCD_NAME". */
+  readonly items: ReadonlyMap<string, Item>;
+}
+
+export interface Item {
+  readonly checksum: string;
+  /** The revision of its last change. */
+  readonly revision: string;
+  /** In a stamp, the directory that has applied that change. See `Goal.origin`. */
+  readonly origin?: string | undefined;
 }
 
 /** The directory of the last run that has finished. */
@@ -70,8 +78,6 @@ export interface Stamp extends History {
   readonly token: string;
   /** Who started that run, and when. */
   readonly author: string;
-  /** Where that directory is. See `Goal.origin`. */
-  readonly origin: string;
 }
 
 export interface MachineState {

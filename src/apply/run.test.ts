@@ -219,6 +219,17 @@ test.each([
   expect(await apply()).toMatchObject({ error });
 });
 
+test("the directory that has applied last may not take back a colleague's change", async () => {
+  await install("a");
+  const oldBranch = directory.copy("here");
+  directory.origin = "elsewhere";
+  await expectApplied(set("1"));
+  directory.origin = "here";
+  await expectApplied({ env: { OTHER: "1" } });
+  directory = oldBranch;
+  expect((await apply()).error).toContain("outdated copy");
+});
+
 test("a copy without a history is outdated if it lacks a setting, but may change one", async () => {
   await install("a");
   const stale = directory.copy();
@@ -258,7 +269,7 @@ test("a copy from before the first run enables RBAC and bootstraps only if no ma
 });
 
 test("the stamp of a machine's former cluster does not keep a new one from starting", async () => {
-  simulation.site.addBox("a").stamp = { ...NO_HISTORY, token: "former", author: "someone", origin: "" };
+  simulation.site.addBox("a").stamp = { ...NO_HISTORY, token: "former", author: "someone" };
   await expectApplied({ machines: "a" }, { release: RELEASE });
 });
 

@@ -24,7 +24,7 @@ export class Directory {
   history: History = NO_HISTORY;
   /** The content of admin/unfinished.json. */
   record: Earlier | undefined;
-  private origin = "here";
+  origin = "here";
   private state: Required<Change> = { machines: "", env: {}, cas: ["first"] };
 
   setup(change: Change): this {

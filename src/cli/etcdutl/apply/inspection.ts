@@ -29,7 +29,7 @@ export function parseInspection(output: string, packageFile: PackageFile | undef
   if (!has("end") || !/^\d+$/.test(pid)) throw new OperationFailed("systemd does not respond");
   const [session, author = "an operation that an interrupted run has left, or a script of 0.9.0"] =
     all("holder");
-  const [[token], [stamper], [origin]] = ["stamp token", "stamp author", "stamp origin"].map(all);
+  const [[token], [stamper]] = ["stamp token", "stamp author"].map(all);
   const release = all("release").at(0);
 
   const [[archive = ""], [debian], [offered]] = ["archive", "debian", "offered"].map(all);
@@ -40,9 +40,7 @@ export function parseInspection(output: string, packageFile: PackageFile | undef
   return {
     holder: session === undefined ? undefined : { session, author },
     stamp:
-      token === undefined
-        ? undefined
-        : { ...parseHistory(all("stamp").join("\n")), token, author: stamper, origin },
+      token === undefined ? undefined : { ...parseHistory(all("stamp").join("\n")), token, author: stamper },
     isOnTrial: has("trial"),
     isFromSetup: has("setup"),
     hasData: has("data") || has("new-data"),

@@ -117,7 +117,7 @@ export class SshMachine implements Machine {
         return void (await this.run(`lock ${this.sessionId} ${quoted(author)}`, () => true));
       case "stamp": {
         const { stamp } = operation;
-        const text = `token ${stamp.token}\nauthor ${stamp.author}\norigin ${stamp.origin}\n${formatHistory(stamp)}`;
+        const text = `token ${stamp.token}\nauthor ${stamp.author}\n${formatHistory(stamp)}`;
         return void (await this.run(`stamp ${quoted(text)}`));
       }
       case "trial":
