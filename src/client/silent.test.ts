@@ -20,7 +20,7 @@ type Behavior = "healthy" | "leaderless" | "electing" | "slow" | "sending" | "ch
 class FakeConnection implements Connection {
   readonly streams: FakeStream[] = [];
   readonly pings: number[] = [];
-  readonly marks = { sent: 0, acknowledged: 0 };
+  readonly marks = { sent: 0, acknowledged: 0, isSparse: false };
   private received = 0;
   private held: { resolve(response: Uint8Array): void; reject(failure: CallFailure): void }[] = [];
 
