@@ -146,7 +146,10 @@ async function beginYear() {
   await provideMachines(first, first.release);
   await administrator.type(firstCommands(first));
   await administrator.run(`${ENROLMENT}\n${HAND_OVER}`);
+  // Patroni picks any member that it discovers, and would get stuck on such a standby before the year begins.
+  if (hasOldStandby(first)) run(first.standby.machine, "systemctl stop etcd");
   await applications.start(endpointsOf(first));
+  if (hasOldStandby(first)) run(first.standby.machine, "systemctl start etcd");
   await untilWritten(endpointsOf(first), []);
   await eventually("all members have started", () => expectCluster(first));
   print(
