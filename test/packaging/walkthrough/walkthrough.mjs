@@ -346,7 +346,9 @@ const OTHER_DEPLOYMENTS = {
     for (const name of VOTERS) await site.boot(name);
     for (const name of ["admin", ...VOTERS]) site.translate(name, "198.51.100.2", "10.0.0.2");
     site.ip("m1", "address add 10.0.0.50/24 dev eth0");
-    const listener = '$s = IO::Socket::INET->new(LocalAddr => "10.0.0.50:2379", Listen => 1) or die; sleep';
+    // systemd takes an argument that begins with a dollar sign for a variable.
+    const listener =
+      'my $s = IO::Socket::INET->new(LocalAddr => "10.0.0.50:2379", Listen => 1) or die; sleep';
     run("m1", `systemd-run --unit balancer perl -MIO::Socket -e '${listener}'`);
     const members = "m1=10.0.0.1,10.0.0.50 m2=198.51.100.2,10.0.0.2 m3=10.0.0.3";
     run("admin", "rm .ssh/known_hosts; mkdir /mnt/backups/nat");
