@@ -69,7 +69,8 @@ export interface ClientConfig {
    * Fails over from a member that has not responded for this long, to another endpoint or to a new connection
    * to the same address, whichever passes a probe. Watches and lease keep-alives move there, and reads are
    * retried there. Writes keep waiting, because they may already have been applied. If the member does not even
-   * acknowledge a ping, they fail after five times this long, but not before 10 s. Default: 2 s; 0 disables this.
+   * acknowledge a ping, they fail after five times this long, but not before 10 s. Right after several megabytes
+   * of writes, the keepalive decides instead. Default: 2 s; 0 disables this.
    */
   silentAfterMs?: number | undefined;
   /** Refreshes the endpoints from the member list at this interval, as `sync` does once. Default: never. */

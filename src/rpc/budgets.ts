@@ -139,8 +139,8 @@ export const BUDGETS = {
   marksPerSecond: 4,
   /** The distance between two marks is this, divided by the number of marks that are left. */
   markSpreadBytes: MIB,
-  /** Marks that are further apart are sparse. At 128 kbit/s, this many bytes take 8 s. */
-  markGapBytes: MIB / 8,
+  /** Marks that are further apart are sparse. At 64 kbit/s, this many bytes take 8 s. */
+  markGapBytes: MIB / 16,
   /** How many PINGs may violate the keepalive policy before GOAWAY is sent. Go's gRPC allows two. */
   pingStrikes: 2,
 

@@ -50,6 +50,17 @@ test("the largest put has dense marks, and those after a burst are sparse until 
   expect(seen).toEqual([false, true, true, true, true, false]);
 });
 
+test("marks that count as dense cross a link of 64 kbit/s within 10 s of each other", () => {
+  const marks = new UploadMarks();
+  let [gap, longest] = [0, 0];
+  for (let frame = 0; frame < 500 && !marks.isSparse; frame++) {
+    longest = Math.max(longest, gap);
+    gap = upload(marks, 1) === 0 ? gap + BUDGETS.frameBytes : BUDGETS.frameBytes;
+  }
+  expect(marks.isSparse).toBe(true);
+  expect((8 * longest) / 64_000).toBeLessThan(10);
+});
+
 test("a stalled peer gets no more than one burst, until it responds", () => {
   const marks = new UploadMarks();
   let count = 0;
