@@ -106,7 +106,6 @@ test.each([
   "reboot m1=127.0.0.1",
   "update",
   "update m1",
-  "update m2=127.0.0.2",
   "remove m1=-oProxyCommand",
   "-- --user",
 ])("%s is rejected with the status 2 before anything is contacted", async (line) => {
@@ -114,8 +113,11 @@ test.each([
   expect(logins).toThrow("ENOENT");
 });
 
-test("a file that is no package fails with the status 1 before anything is contacted", async () => {
-  expect(await run("apply", `--package ${import.meta.filename}`)).toMatchObject({ code: 1, out: "" });
+test.each([
+  ["a file that is no package", `--package ${import.meta.filename}`],
+  ["a step for a machine that is no member", "update m2=127.0.0.2"],
+])("%s fails with the status 1 before anything is contacted", async (_, line) => {
+  expect(await run("apply", line)).toMatchObject({ code: 1, out: "" });
   expect(logins).toThrow("ENOENT");
 });
 

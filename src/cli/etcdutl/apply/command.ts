@@ -178,7 +178,7 @@ function stepsOf([word, ...entries]: readonly string[], { wanted }: Description)
     if (member !== undefined || STEPS_FOR_ANY_MACHINE.includes(step))
       return member ?? { name, host, isStandby: false };
     const members = wanted.map((one) => `${one.name}=${one.host}`).join(" ");
-    throw usageError(`${entry} is not a member of this directory, which has ${members}`);
+    throw new ExitError(ExitCode.Error, `${entry} is not a member of this directory, which has ${members}`);
   });
   return singleStep(step, places);
 }
