@@ -99,7 +99,7 @@ export const STEPS = [
     [
       against("3.7"),
       `${VITEST} --project mixed ${MIXED}/{entries,archive,doctor,encodings,round-trips}.test.ts`,
-      `${MAIN} test/compatibility/{interop/etcdutl,differential/metrics,differential/wire}.test.ts`,
+      `${MAIN} test/compatibility/{interop/etcdutl.slow,differential/metrics,differential/wire.slow}.test.ts`,
       `${APPLICATIONS} applications/surface`,
       against("3.6"),
       `${VITEST} --project mixed ${MIXED}/encodings.test.ts`,

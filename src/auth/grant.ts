@@ -7,7 +7,7 @@
 // This file therefore reproduces the decisions of Go's sort: pattern-defeating quicksort (Orson Peters,
 // https://arxiv.org/abs/2106.05123) with the constants of Go 1.19 and later. It covers only the paths that a
 // list with just its last element out of place can reach. Speed does not matter, because the lists are short.
-// `test/compatibility/differential/auth.test.ts` compares the results with a Go etcd.
+// `test/compatibility/differential/auth.slow.test.ts` compares the results with a Go etcd.
 
 import { compareBytes, equalBytes } from "#base";
 import type { Permission } from "./record.js";

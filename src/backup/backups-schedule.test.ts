@@ -1,5 +1,5 @@
 // Tests when a member saves a backup, and what it reports. The member is a fake on a manual clock, and its bucket
-// is in memory. Times are in seconds since the test began. backups.test.ts has real members.
+// is in memory. Times are in seconds since the test began. backups.slow.test.ts has real members.
 
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";

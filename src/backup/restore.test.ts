@@ -1,4 +1,4 @@
-// Tests what a restore reports, and which state it takes from a location. offline/offline.test.ts covers the files
+// Tests what a restore reports, and which state it takes from a location. offline/offline.slow.test.ts covers the files
 // that it writes, and its failures.
 
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

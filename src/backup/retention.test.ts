@@ -1,5 +1,5 @@
 // The table of retention's cases. Times are in minutes, the interval is an hour, and --backup-keep is 3.
-// keeper.test.ts checks the promise itself, from seeds.
+// keeper.slow.test.ts checks the promise itself, from seeds.
 
 import { expect, test } from "vitest";
 import { madeAtOf } from "./backup-files.js";

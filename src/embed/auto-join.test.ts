@@ -1,4 +1,4 @@
-// The settings of --auto-join, and one member while it waits. test/e2e/server/auto-join.test.ts runs whole
+// The settings of --auto-join, and one member while it waits. test/e2e/server/auto-join.slow.test.ts runs whole
 // clusters.
 
 import { once } from "node:events";

@@ -1,5 +1,5 @@
 // Tests a member's JSON gateway over HTTP/1.1, including streams and WebSockets.
-// test/compatibility/differential/json.test.ts compares every route with the Go etcd.
+// test/compatibility/differential/json.slow.test.ts compares every route with the Go etcd.
 
 import { type IncomingMessage, type RequestOptions, request } from "node:http";
 import { connect } from "node:net";

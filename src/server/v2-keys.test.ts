@@ -1,4 +1,4 @@
-// What test/compatibility/interop/v2-keys.test.ts cannot show with a real etcd: expiry, and users and roles.
+// What test/compatibility/interop/v2-keys.slow.test.ts cannot show with a real etcd: expiry, and users and roles.
 
 import { expect, test } from "vitest";
 import { utf8, WireWriter } from "#base";

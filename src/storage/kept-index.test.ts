@@ -1,5 +1,5 @@
 // Tests the file with the key index: its format, and that it is used only if it is intact and belongs to the
-// database. server/kept-index.test.ts tests the restarts that use it.
+// database. server/kept-index.slow.test.ts tests the restarts that use it.
 
 import { crc32 } from "node:zlib";
 import { expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// Tests when `keys.heads` is not written or read. server/leaf-cache.test.ts tests its content.
+// Tests when `keys.heads` is not written or read. server/leaf-cache.slow.test.ts tests its content.
 
 import { describe, expect, test, vi } from "vitest";
 import { type DiskFile, SILENT, utf8 } from "#base";

@@ -1,4 +1,4 @@
-// Tests the decisions of one member's archiver, in an archive that each test sets up. archiver.test.ts tests
+// Tests the decisions of one member's archiver, in an archive that each test sets up. archiver.slow.test.ts tests
 // how several members work together.
 
 import { describe, expect, test } from "vitest";

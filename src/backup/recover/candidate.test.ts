@@ -1,5 +1,5 @@
 // Tests which members and entries a recovery takes from a log. The member is on a disk in memory, and has applied
-// nothing yet. Its ID is 1, and the cluster's is "c". recover.test.ts begins with a restored member.
+// nothing yet. Its ID is 1, and the cluster's is "c". recover.slow.test.ts begins with a restored member.
 
 import { beforeEach, expect, test, vi } from "vitest";
 import { SeededRandom, SILENT } from "#base";

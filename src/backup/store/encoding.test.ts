@@ -1,4 +1,4 @@
-// Tests compression, encryption and key files. test/compatibility/interop/backup-encodings.test.ts compares
+// Tests compression, encryption and key files. test/compatibility/interop/backup-encodings.slow.test.ts compares
 // them with the programs age and gzip.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// Tests the parts of etcd3's software transactions that etcd3.test.ts does not compare with the original.
+// Tests the parts of etcd3's software transactions that etcd3.slow.test.ts does not compare with the original.
 
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Etcd } from "#embed";

@@ -1,4 +1,4 @@
-// Tests the parts of etcd3's watchers that etcd3.test.ts does not compare with the original.
+// Tests the parts of etcd3's watchers that etcd3.slow.test.ts does not compare with the original.
 
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";

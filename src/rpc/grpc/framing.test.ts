@@ -1,4 +1,4 @@
-// Tests how a server divides messages into DATA frames. test/compatibility/differential/wire.test.ts compares
+// Tests how a server divides messages into DATA frames. test/compatibility/differential/wire.slow.test.ts compares
 // that with the Go etcd.
 
 import { expect, onTestFinished, test, vi } from "vitest";

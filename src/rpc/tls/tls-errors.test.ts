@@ -1,4 +1,4 @@
-// Tests the translation of Node's TLS errors. tls.test.ts provokes the common ones with real handshakes.
+// Tests the translation of Node's TLS errors. tls.slow.test.ts provokes the common ones with real handshakes.
 
 import { expect, test } from "vitest";
 import { certificateFault, explainTlsError, NOT_VERIFIED, rejectionText } from "./tls-errors.js";

@@ -11,7 +11,7 @@
 //
 // As in Go, the leaf's key usage is ignored, and the extended key usage "any" is accepted. Features that this
 // file does not implement, such as name constraints, make it find no path, so OpenSSL's rejection stands.
-// test/compatibility/interop/certificate-path.test.ts compares the results with Go's verifier.
+// test/compatibility/interop/certificate-path.slow.test.ts compares the results with Go's verifier.
 
 import type { X509Certificate } from "node:crypto";
 import { type CertificateFields, fieldsOf } from "./certificate-fields.js";

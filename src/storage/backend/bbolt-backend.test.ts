@@ -1,4 +1,4 @@
-// Tests the backend's reads, figures and upkeep one by one. contract.test.ts mixes them at random.
+// Tests the backend's reads, figures and upkeep one by one. contract.slow.test.ts mixes them at random.
 
 import { expect, test } from "vitest";
 import { type Disk, runSteps, utf8, utf8Text } from "#base";

@@ -1,5 +1,5 @@
 // Tests the WAL's interface: what is durable when, how often it fsyncs, and how segments are created and
-// removed. damage.test.ts and crash.test.ts cover corruption and crashes.
+// removed. damage.test.ts and crash.slow.test.ts cover corruption and crashes.
 
 import { linkSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

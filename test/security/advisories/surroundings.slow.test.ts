@@ -1,4 +1,4 @@
-// Tests etcd's security advisories about listeners, files, limits and the gateway. As in advisories.test.ts,
+// Tests etcd's security advisories about listeners, files, limits and the gateway. As in advisories.slow.test.ts,
 // each check runs against this server and against a copy with the same bug, where it must get a different
 // result.
 

@@ -1,7 +1,7 @@
 // Compares src/rpc/x509/certificate-path.ts with Go's verifier on random certificate chains. Ours runs only after
 // OpenSSL has rejected a chain, so it may reject more than Go, but must never accept what Go rejects.
 //
-//   CERTIFICATE_SEED=7 TEST_CASES=100 npx vitest run --project main test/compatibility/interop/certificate-path.test.ts
+//   CERTIFICATE_SEED=7 TEST_CASES=100 npx vitest run --project main test/compatibility/interop/certificate-path.slow.test.ts
 
 import { execFileSync } from "node:child_process";
 import { generateKeyPairSync, X509Certificate } from "node:crypto";

@@ -488,7 +488,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
   });
 
   test("every block of commands was run", () => {
-    // standby.test.ts runs the switch between two sites.
+    // standby.slow.test.ts runs the switch between two sites.
     expect(BLOCKS.filter((block) => !taken.has(block) && block.heading !== "Switching by hand")).toEqual([]);
   });
 

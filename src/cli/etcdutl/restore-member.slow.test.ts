@@ -1,5 +1,5 @@
 // Tests `etcdutl snapshot restore --config-file`. The simulation starts the machines in any order
-// (sim/recovery/restore.ts), and test/e2e/server/operating.test.ts follows the manual with mTLS and RBAC.
+// (sim/recovery/restore.ts), and test/e2e/server/operating.slow.test.ts follows the manual with mTLS and RBAC.
 
 import { execSync } from "node:child_process";
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
 // Tests `etcdutl recover` with members in this process, on real disks and sockets. The simulation interrupts it
-// (sim/recovery/lost-quorum.ts), and test/e2e/server/operating.test.ts follows the manual with TLS.
+// (sim/recovery/lost-quorum.ts), and test/e2e/server/operating.slow.test.ts follows the manual with TLS.
 
 import { execSync } from "node:child_process";
 import { copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// etcdctl certificates: issuing, renewal, CA rotation and the peer CA. certificate-files.test.ts covers files
-// that people have edited, and certificate-own-ca.test.ts covers CAs from other tools.
+// etcdctl certificates: issuing, renewal, CA rotation and the peer CA. certificate-files.slow.test.ts covers files
+// that people have edited, and certificate-own-ca.slow.test.ts covers CAs from other tools.
 
 import { createPrivateKey } from "node:crypto";
 import { chmodSync, lstatSync, statSync, symlinkSync } from "node:fs";

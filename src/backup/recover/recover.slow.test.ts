@@ -1,5 +1,5 @@
 // Tests the decisions of a recovery, and the database that it leaves. The member is made by a restore and never
-// runs, and the other members are fakes. cli/etcdutl/recover.test.ts has running members.
+// runs, and the other members are fakes. cli/etcdutl/recover.slow.test.ts has running members.
 
 import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -2,7 +2,7 @@
 // roles and permissions, and random requests from random users in between. Every change must have the same
 // result, and both must permit each request or deny it with the same message.
 //
-//   DIFF_SEED=7 DIFF_OPS=20000 npx vitest run test/compatibility/differential/auth.test.ts
+//   DIFF_SEED=7 DIFF_OPS=20000 npx vitest run test/compatibility/differential/auth.slow.test.ts
 
 import { create, type DescMethodUnary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";

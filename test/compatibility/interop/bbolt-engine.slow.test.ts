@@ -2,7 +2,7 @@
 // up, and etcd's own bbolt library uses the file in between. The engine, the reopened file and the library
 // must all read the map's content, and the library's consistency check must pass.
 //
-//   BBOLT_SEEDS=1000 npx vitest run --project main test/compatibility/interop/bbolt-engine.test.ts
+//   BBOLT_SEEDS=1000 npx vitest run --project main test/compatibility/interop/bbolt-engine.slow.test.ts
 //
 // BBOLT_SEEDS=7:8 runs only seed 7.
 
