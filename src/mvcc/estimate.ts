@@ -13,6 +13,7 @@ import {
   DeleteRangeRequest,
   ErrTooManyOps,
   messageTooLarge,
+  NO_LEASE,
   PutRequest,
   RangeRequest,
   type RequestOp,
@@ -59,6 +60,7 @@ type Ranged = Compare | RangeRequest | DeleteRangeRequest;
 
 /** What a key without its value takes in a response, beyond its own length. */
 const BARE_KEY_BYTES = 16;
+const LEASE_BYTES = 10;
 
 /** Whether the request has only single keys and no nested transaction, so that its size bounds its estimate. */
 export function isFlat(req: TxnRequest | DeleteRangeRequest): boolean {
@@ -223,7 +225,7 @@ export class Estimator {
       if (get !== undefined && !passes(get, revision)) continue;
       if (i++ % stride !== 0) bytes += typical;
       else {
-        const length = get?.keysOnly ? cursor.visitedKey.length + BARE_KEY_BYTES : this.readFound();
+        const length = get?.keysOnly ? this.bareKeyBytes() : this.readFound();
         // One large value must not count for all its neighbors.
         typical = Math.min(length, last);
         last = length;
@@ -239,6 +241,13 @@ export class Estimator {
     this.values++;
     if ((!isExact && state.largeRecords.size === 0) || !state.index.get(key, at, cursor.revision)) return 0;
     return isExact ? this.readFound() : (state.largeRecords.get(cursor.revision.main) ?? 0);
+  }
+
+  /** Returns the size of the cursor's key without its value. */
+  private bareKeyBytes(): number {
+    const { cursor, state } = this;
+    const hasNoLease = state.index.leaseAt(cursor.ref, cursor.revision.main) === NO_LEASE;
+    return cursor.visitedKey.length + BARE_KEY_BYTES + (hasNoLease ? 0 : LEASE_BYTES);
   }
 
   /** Returns the size of the cursor's record, with its tag and length in a response. */

@@ -88,3 +88,13 @@ test.each([
     expect([stream.step(), stream.error, out.length]).toEqual([true, error, bytes]);
   },
 );
+
+test.each([
+  ["a * keys", [1n, 0n]],
+  ["a * keys rev=3", [0n, 1n]],
+])("a stream of %s has the leases %o", (request, leases) => {
+  const { store } = storeAfter(["put a 1", "put b 1 lease=1", "put a 2 lease=1", "put b 2"]);
+  const out = new WireWriter();
+  expect(store.openRangeStream(parseRange(request.split(" ")), 1000, out).step()).toBe(true);
+  expect(fromBinary(rpcpb.RangeResponseSchema, out.view()).kvs.map(({ lease }) => lease)).toEqual(leases);
+});

@@ -7,23 +7,16 @@
 // compaction passes its revision, the stream fails with ErrCompacted, as in etcd.
 
 import { copyBytes, exclusiveEndOf, successorOf, type WireWriter } from "#base";
-import {
-  ErrCompacted,
-  ErrFutureRev,
-  NO_LEASE,
-  type RangeRequest,
-  type RpcError,
-  SortOrder,
-  SortTarget,
-} from "#proto";
+import { ErrCompacted, ErrFutureRev, type RangeRequest, type RpcError, SortOrder, SortTarget } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
-import { RECORD_COST } from "./limits.js";
+import { RECORD_COST, STEP_BYTES_PER_KEY } from "./limits.js";
 import {
   hasRevisionFilters,
   ownedRange,
   type RangeSource,
   readStored,
-  writeBareKey,
+  writeIndexedKey,
+  writeRecordedKey,
   writeTotals,
 } from "./range.js";
 import type { StoreState } from "./state.js";
@@ -116,7 +109,7 @@ export class RangeStream implements RangeSource {
         break;
       }
       if (isFound) {
-        this.write(cursor.visitedKey);
+        this.write();
         keys++;
         this.sent++;
       }
@@ -129,11 +122,14 @@ export class RangeStream implements RangeSource {
     return false;
   }
 
-  private write(key: Uint8Array): void {
-    const { out } = this;
-    const { main, sub, created, version } = this.cursor.revision;
-    if (this.req.keysOnly) return writeBareKey(out, key, created, main, version, NO_LEASE);
-    out.bytesField(TAG_KVS, readStored(this.state, main, sub));
+  private write(): void {
+    const { cursor, out, req, state } = this;
+    if (req.keysOnly && writeIndexedKey(out, state.index, cursor.ref, cursor.revision)) return;
+    const record = readStored(state, cursor.revision.main, cursor.revision.sub);
+    if (!req.keysOnly) return out.bytesField(TAG_KVS, record);
+    writeRecordedKey(out, record);
+    // The value does not fill the message, so reading it counts against the step's budget instead.
+    cursor.skipped += (RECORD_COST * record.length) / STEP_BYTES_PER_KEY;
   }
 
   /** Counts the keys after those that were sent, and returns whether it has reached the end of the range. */

@@ -1,7 +1,7 @@
 // Implements Range: reads the keys in [key, range_end) as of one revision, and writes them directly into the
 // body of a RangeResponse. Stored KeyValue records are copied without being decoded, and keys_only is served
-// from the index alone. A read can run in steps, so that a range of a million keys does not block other
-// requests.
+// from the index, except for a key that has changed since the revision: only its record has the lease. A read
+// can run in steps, so that a range of a million keys does not block other requests.
 //
 // A read in steps stays at the revision at which it started, so later writes are invisible to it. A
 // compaction beyond that revision applies to new requests immediately, but deletes nothing until this read
@@ -13,7 +13,7 @@
 // applied afterwards. With sort order NONE and a sort target other than KEY, however, only the first limit +
 // 1 keys in key order are read and sorted.
 
-import { copyBytes, EMPTY_BYTES, exclusiveEndOf, panic, varintSize, type WireWriter } from "#base";
+import { copyBytes, exclusiveEndOf, panic, varintSize, type WireWriter } from "#base";
 import {
   beginMessage,
   decodeKeyValue,
@@ -21,7 +21,6 @@ import {
   ErrFutureRev,
   endMessage,
   type LeaseId,
-  NO_LEASE,
   RangeRequest,
   type RpcError,
   SortOrder,
@@ -29,6 +28,7 @@ import {
 } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
 import type { KeyRevision } from "./keys/history.js";
+import type { KeyIndex } from "./keys/key-index.js";
 import { LARGE_RECORD_BYTES, RECORD_COST, STEP_BYTES_PER_KEY } from "./limits.js";
 import { RangeSort } from "./range-sort.js";
 import { valueOfRecord } from "./record.js";
@@ -236,7 +236,7 @@ export class RangeReader implements Pin, RangeSource {
     const revision = this.cursor.revision;
     if (found !== 0 && index.resolve(found, this.pinnedRevision, revision)) {
       this.count = 1;
-      if (!this.filtered || passes(req, revision)) this.write(revision.main, revision.sub, req.key, revision);
+      if (!this.filtered || passes(req, revision)) this.writeFound(found, revision);
     }
     this.finish();
   }
@@ -256,10 +256,7 @@ export class RangeReader implements Pin, RangeSource {
     this.passed++;
     if (this.phase === Phase.Gather) this.gather(cursor.revision);
     else if (this.passed === this.walkLimit) this.more = true;
-    else {
-      const key = this.fromIndex() ? this.state.index.entries.keyView(cursor.ref) : EMPTY_BYTES;
-      this.write(cursor.revision.main, cursor.revision.sub, key, cursor.revision);
-    }
+    else this.writeFound(cursor.ref, cursor.revision);
     // The limit has been reached, so the remaining keys only need to be counted.
     if (this.passed === this.walkLimit) this.walked();
   }
@@ -296,7 +293,7 @@ export class RangeReader implements Pin, RangeSource {
     const { req, sort } = this;
     const element = sort === undefined || (req.limit > 0 && this.written === req.limit) ? -1 : sort.next();
     if (sort === undefined || element < 0) return this.countRest();
-    this.write(sort.mainOf(element), sort.subOf(element), EMPTY_BYTES, undefined);
+    this.write(sort.mainOf(element), sort.subOf(element));
   }
 
   private countNext(): number {
@@ -313,24 +310,19 @@ export class RangeReader implements Pin, RangeSource {
     this.phase = Phase.Done;
   }
 
-  private fromIndex(): boolean {
-    return this.req.keysOnly && this.req.sortTarget === SortTarget.Key;
+  private writeFound(ref: number, revision: KeyRevision): void {
+    const { out } = this;
+    if (out !== undefined && this.req.keysOnly && writeIndexedKey(out, this.state.index, ref, revision))
+      this.written++;
+    else this.write(revision.main, revision.sub);
   }
 
-  private write(main: number, sub: number, key: Uint8Array, revision: KeyRevision | undefined): void {
-    const { out, req } = this;
+  private write(main: number, sub: number): void {
+    const { out } = this;
     if (out === undefined) return;
     this.written++;
-    if (!req.keysOnly) this.writeRecord(out, main, sub);
-    else if (revision !== undefined && req.sortTarget !== SortTarget.Value) {
-      writeBareKey(out, key, revision.created, main, revision.version, NO_LEASE);
-    } else {
-      const kv = decodeKeyValue(this.examine(main, sub));
-      // Only results that are sorted by value include the lease. The other keys-only results omit it, as if
-      // they came from the index.
-      const lease = req.sortTarget === SortTarget.Value ? kv.lease : NO_LEASE;
-      writeBareKey(out, kv.key, kv.createRevision, kv.modRevision, kv.version, lease);
-    }
+    if (this.req.keysOnly) writeRecordedKey(out, this.examine(main, sub));
+    else this.writeRecord(out, main, sub);
   }
 
   private examine(main: number, sub: number): Uint8Array {
@@ -410,8 +402,26 @@ export function writeTotals(out: WireWriter, more: boolean, count: number): void
   out.int64Field(TAG_COUNT, count);
 }
 
-/** Appends a KeyValue without a value to `kvs`. */
-export function writeBareKey(
+/** Appends a key without its value to `kvs`. Returns false, and appends nothing, if the index lacks its lease. */
+export function writeIndexedKey(
+  out: WireWriter,
+  index: KeyIndex,
+  ref: number,
+  { created, main, version }: KeyRevision,
+): boolean {
+  const lease = index.leaseAt(ref, main);
+  if (lease === undefined) return false;
+  writeBareKey(out, index.entries.keyView(ref), created, main, version, lease);
+  return true;
+}
+
+/** Appends a record without its value to `kvs`. */
+export function writeRecordedKey(out: WireWriter, record: Uint8Array): void {
+  const kv = decodeKeyValue(record);
+  writeBareKey(out, kv.key, kv.createRevision, kv.modRevision, kv.version, kv.lease);
+}
+
+function writeBareKey(
   out: WireWriter,
   key: Uint8Array,
   created: number,

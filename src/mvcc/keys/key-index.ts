@@ -67,6 +67,12 @@ export class KeyIndex {
     return slot === 0 ? NO_LEASE : this.leases.id(slot);
   }
 
+  /** The lease of the key's revision `main`, or undefined if only that revision's record has it. */
+  leaseAt(ref: number, main: number): LeaseId | undefined {
+    if (this.leases.isUnused) return NO_LEASE;
+    return this.entries.main(ref) === main ? this.leaseOf(ref) : undefined;
+  }
+
   /** Reads the revision that `key` had at `atRevision`. Returns false if the key did not exist then. */
   get(key: Uint8Array, atRevision: number, into: KeyRevision): boolean {
     const ref = this.find(key);

@@ -16,6 +16,11 @@ export class LeaseSlots {
     return this.slotOf.size === 0;
   }
 
+  /** True if no revision that the index has recorded had a lease. */
+  get isUnused(): boolean {
+    return this.ids.length === 1;
+  }
+
   /** The lease in a slot; NO_LEASE for slot 0. */
   id(slot: number): LeaseId {
     return this.ids[slot];

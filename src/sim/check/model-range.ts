@@ -27,7 +27,7 @@ export function evaluateRange(op: RangeOp, live: readonly Kv[], headerRevision: 
   sortKvs(kept, op);
   const more = op.limit > 0 && kept.length > op.limit;
   if (more) kept = kept.slice(0, op.limit);
-  const kvs = op.keysOnly ? kept.map((kv) => bare(kv, op.sortTarget)) : kept;
+  const kvs = op.keysOnly ? kept.map((kv) => ({ ...kv, value: "" })) : kept;
   return { type: "range", revision: headerRevision, kvs, more, count };
 }
 
@@ -45,11 +45,6 @@ export function sortKey(kv: Kv, sortTarget: number): number | string {
     default:
       return kv.key;
   }
-}
-
-/** A record in a keys_only response. It has no lease, because the lease is stored with the value. */
-export function bare(kv: Kv, sortTarget: number): Kv {
-  return { ...kv, value: "", lease: sortTarget === SortTarget.Value ? kv.lease : 0n };
 }
 
 function sortKvs(kvs: Kv[], op: RangeOp): void {

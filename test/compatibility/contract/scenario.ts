@@ -2,7 +2,8 @@
 // commands, `----` and the full output. Cases are separated by empty lines.
 //
 // Where the Go etcd responds differently, a second block follows with the reason, and the Go etcd is checked
-// against that one: `---- 3.5: reason` if 3.7 responds as we do, and `---- etcd: reason` if no version does.
+// against that one: `---- 3.5: reason` if 3.7 responds as we do, `---- 3.7: reason` if 3.5 does, and
+// `---- etcd: reason` if no version does.
 // A case that applies only to some servers has `@only ours: reason`, `@only 3.7: reason` (ours and 3.7) or
 // `@only reference: reason`. `@alone` marks a case whose output differs in a cluster of several members,
 // because it names members, or lists leases in the order in which this member learned of them.
@@ -53,7 +54,7 @@ export interface Case {
 }
 
 interface Difference {
-  /** "3.5", or "etcd" for every release. */
+  /** "3.5", "3.7", or "etcd" for every release. */
   readonly of: string;
   readonly reason: string;
   output: readonly string[];
@@ -66,7 +67,7 @@ const ONLY: Readonly<Record<string, readonly Side[]>> = {
   "@only 3.7: ": ["3.5"],
   "@only reference: ": ["ours"],
 };
-const DIFFERS = /^---- (3\.5|etcd): (.*)$/;
+const DIFFERS = /^---- (3\.5|3\.7|etcd): (.*)$/;
 
 export function loadScenarios(): Scenario[] {
   const wanted = process.env.CASES?.split(",");
