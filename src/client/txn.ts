@@ -7,6 +7,7 @@ import {
   CompareResult,
   CompareTarget,
   DeleteRangeRequest,
+  Operand,
   PutRequest,
   RangeRequest,
   type RequestOp,
@@ -42,7 +43,7 @@ const RESULTS = {
 } as const;
 
 /** @param read validates and converts the value to compare with */
-function comparing<Field extends "version" | "createRevision" | "modRevision" | "value" | "lease", Value>(
+function comparing<Field extends keyof typeof Operand, Value>(
   field: Field,
   target: number,
   read: (value: Value) => Compare[Field],
@@ -55,8 +56,7 @@ function comparing<Field extends "version" | "createRevision" | "modRevision" | 
     compare.rangeEnd = end;
     compare.result = choice(RESULTS, operator, "the operator of a comparison");
     compare.target = target;
-    // In the protobuf message, the field numbers of `target_union` are in the same order as the targets.
-    compare.unionField = target + 4;
+    compare.unionField = Operand[field];
     compare[field] = read(value);
     return compare;
   };

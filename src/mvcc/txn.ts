@@ -26,6 +26,7 @@ import {
   endMessage,
   type LeaseId,
   NO_LEASE,
+  Operand,
   PutRequest,
   RangeRequest,
   type RequestOp,
@@ -44,8 +45,6 @@ import type { WriteTxn } from "./write-txn.js";
 
 const TAG_SUCCEEDED = 0x10;
 const TAG_RESPONSES = 0x1a;
-/** The field numbers of Compare.target_union. */
-const Operand = { Version: 4, Create: 5, Mod: 6, Value: 7, Lease: 8 } as const;
 const NO_REVISION = new KeyRevision();
 
 export class TxnRunner {
@@ -146,24 +145,27 @@ export class TxnRunner {
     const { unionField } = compare;
     switch (compare.target) {
       case CompareTarget.Version:
-        return outcome(compare, revision.version - (unionField === Operand.Version ? compare.version : 0));
+        return outcome(compare, revision.version - (unionField === Operand.version ? compare.version : 0));
       case CompareTarget.Create:
         return outcome(
           compare,
-          revision.created - (unionField === Operand.Create ? compare.createRevision : 0),
+          revision.created - (unionField === Operand.createRevision ? compare.createRevision : 0),
         );
       case CompareTarget.Mod:
-        return outcome(compare, revision.main - (unionField === Operand.Mod ? compare.modRevision : 0));
+        return outcome(
+          compare,
+          revision.main - (unionField === Operand.modRevision ? compare.modRevision : 0),
+        );
       case CompareTarget.Value: {
         const value = valueOfRecord(this.recordAt(revision));
         return outcome(
           compare,
-          compareBytes(value, unionField === Operand.Value ? compare.value : EMPTY_BYTES),
+          compareBytes(value, unionField === Operand.value ? compare.value : EMPTY_BYTES),
         );
       }
       case CompareTarget.Lease: {
         const lease = ref === 0 ? NO_LEASE : this.leaseAt(ref, revision);
-        return outcome(compare, orderOf(lease, unionField === Operand.Lease ? compare.lease : NO_LEASE));
+        return outcome(compare, orderOf(lease, unionField === Operand.lease ? compare.lease : NO_LEASE));
       }
       default:
         return outcome(compare, 0);

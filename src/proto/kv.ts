@@ -196,6 +196,9 @@ export const CompareTarget = {
   Lease: 4,
 } as const;
 
+/** The protobuf field numbers of the operands of a `Compare`, by the name of their property. */
+export const Operand = { version: 4, createRevision: 5, modRevision: 6, value: 7, lease: 8 } as const;
+
 /** One condition of a transaction. */
 export class Compare {
   /** The operator, which is a `CompareResult`. */
@@ -488,19 +491,19 @@ function decodeCompare(buf: Uint8Array, start: number, end: number): Compare {
     else if (tag === 0x1a) c.key = r.bytes();
     else if (tag === 0x20) {
       c.version = r.int64();
-      c.unionField = 4;
+      c.unionField = Operand.version;
     } else if (tag === 0x28) {
       c.createRevision = r.int64();
-      c.unionField = 5;
+      c.unionField = Operand.createRevision;
     } else if (tag === 0x30) {
       c.modRevision = r.int64();
-      c.unionField = 6;
+      c.unionField = Operand.modRevision;
     } else if (tag === 0x3a) {
       c.value = r.bytes();
-      c.unionField = 7;
+      c.unionField = Operand.value;
     } else if (tag === 0x40) {
       c.lease = r.bigInt64();
-      c.unionField = 8;
+      c.unionField = Operand.lease;
     } else if (tag === 0x202)
       c.rangeEnd = r.bytes(); // field 64, length-delimited
     else r.skip(tag);

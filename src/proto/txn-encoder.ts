@@ -7,6 +7,7 @@ import {
   encodeDeleteRangeRequest,
   encodePutRequest,
   encodeRangeRequest,
+  Operand,
   PutRequest,
   RangeRequest,
   type RequestOp,
@@ -39,13 +40,14 @@ function encodeCompare(out: WireWriter, c: Compare): void {
   out.int64Field(0x10, c.target);
   out.bytesField(0x1a, c.key);
   // The member of a oneof is written even if it is zero or empty.
-  if (c.unionField === 7) {
+  if (c.unionField === Operand.value) {
     out.byte(0x3a);
     out.bytes(c.value);
   } else if (c.unionField !== 0) {
     out.byte(c.unionField << 3);
-    if (c.unionField === 8) out.bigint(c.lease);
-    else out.int64(c.unionField === 4 ? c.version : c.unionField === 5 ? c.createRevision : c.modRevision);
+    if (c.unionField === Operand.lease) out.bigint(c.lease);
+    else if (c.unionField === Operand.version) out.int64(c.version);
+    else out.int64(c.unionField === Operand.createRevision ? c.createRevision : c.modRevision);
   }
   if (c.rangeEnd.length > 0) {
     out.varint((64 << 3) | 2);
