@@ -6,19 +6,16 @@ import { Client, type ClientConfig } from "#client";
 export class OpenClients {
   private readonly clients = new Set<Client>();
 
-  /** Creates a client, and keeps a reference to it only until it is closed. */
+  /** Creates a client. Those that have been closed are dropped here, so that they do not pile up. */
   create(config: ClientConfig): Client {
+    for (const client of this.clients) if (client.isClosed) this.clients.delete(client);
     const client = new Client(config);
-    const close = client.close.bind(client);
-    client.close = (): void => {
-      this.clients.delete(client);
-      close();
-    };
     this.clients.add(client);
     return client;
   }
 
   closeAll(): void {
     for (const client of this.clients) client.close();
+    this.clients.clear();
   }
 }

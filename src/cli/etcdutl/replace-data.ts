@@ -6,7 +6,7 @@
 
 import { existsSync, lchownSync, lstatSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { cp, rename } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { onceUnlocked } from "#offline";
 import { isRestoreLeftover, isWalFile, NodeDisk, openDataDir, syncAncestors, temporaryName } from "#storage";
 import { type Account, become } from "../command/privileges.js";
@@ -72,10 +72,9 @@ async function swap(directories: Directories, restored: string): Promise<string[
   const kept = await keep(dataDir, (name) => name === "member");
   // A --wal-dir is often a mount point, so it stays, and its files are replaced.
   if (isWalApart(directories)) kept.push(...(await keep(walDir, isWalFile)));
-  const [from, to] = [
-    join(restored, "wal"),
-    isWalApart(directories) ? walDir : walDir.replace(member, restored),
-  ];
+  const from = join(restored, "wal");
+  // A --wal-dir inside `member` is filled in the restored directory, which then takes that name.
+  const to = isWalApart(directories) ? walDir : join(restored, relative(member, walDir));
   if (walDir !== "" && to !== from) {
     for (const name of readdirSync(from)) {
       await cp(join(from, name), join(to, name));
