@@ -8,8 +8,19 @@ import { Client } from "#client";
 import { noResponse, PeerHttpClient } from "../../../src/peer/http-client.js";
 import { runOurUtl } from "../../e2e/cli/in-process.js";
 import { type Answer, type Answers, expectAnswers, memberIn, restoredMember, unpack } from "./answers.js";
-import { RELEASES } from "./excluded-tests.js";
 
+const RELEASES = [
+  "4bf73d9",
+  "9cc1c08",
+  "fafbd25b",
+  "8d5462df",
+  "97b6ed83",
+  "12d1ac42",
+  "07d5101a",
+  "091711aa",
+  "4c2e4226",
+  "562d413f",
+];
 const ARCHIVES = RELEASES.map((release) => `${release}.tar.gz`);
 
 /**
@@ -23,6 +34,7 @@ const CACHES: Readonly<Record<string, readonly string[]>> = {
   "07d5101a.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
   "091711aa.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
   "4c2e4226.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
+  "562d413f.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
 };
 
 /** Other tests may listen on the ports that the former members had. */
