@@ -74,12 +74,6 @@ export const SUITES = {
     command: "node test/compatibility/etcd-suites/run.mjs robustness",
     short: "--short",
   },
-  "released-clients": {
-    shows: "The client tests and examples of every release pass with today's package.",
-    needs: "a clone with history",
-    takes: "3 minutes",
-    command: `${VITEST} -c test/compatibility/releases/client-tests.config.ts`,
-  },
   languages: {
     shows: "Clients in Go, Java, Rust and Erlang work.",
     needs: "Go, Maven, Rust, protoc, Erlang and eetcd (scripts/test-packages)",

@@ -122,6 +122,7 @@ function withoutStrings(code) {
 
 /** Matches the option types that users pass to the public modules. */
 const OPTIONS = /^export interface (\w*(?:Options|Config))\b.*\{\n([\s\S]*?)^\}/gm;
+const ENTRY_POINT = /\/public\.ts$|^src\/client\/parts\.ts$|^src\/compat\/etcd3\/index\.ts$/;
 const PUBLIC = new Set([
   "client",
   "compat",
@@ -298,6 +299,8 @@ for (const path of sources) {
           if (pattern.test(line)) problems.push(`${name}:${i + 1}: a pure module ${what}`);
       });
   }
+  if (ENTRY_POINT.test(name) && /^export (?:type )?\* from/m.test(code))
+    problems.push(`${name}: an entry point of the package lists its exports by name`);
   if (PUBLIC.has(module))
     for (const option of undocumented(text)) problems.push(`${name}: ${option} has no doc comment`);
   const lines = text.split("\n").length;

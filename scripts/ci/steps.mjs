@@ -1,6 +1,5 @@
 // The steps of CI. They start in this order, each as soon as what it needs has passed and its cores are free.
 
-import { LAST_RELEASE } from "../last-release.mjs";
 import { commandOf } from "../suites.mjs";
 import { API, CLIENT, COMMON, FORMATS, LIFECYCLE, PACKAGING, SETUP, SHARES, TOOLS } from "./paths.mjs";
 
@@ -74,7 +73,6 @@ const ifChanged = (minutes, paths, options) => ({
 });
 const against = (version) =>
   `REFERENCE_ETCD_BIN="$(scripts/reference-etcd-${version})"; export REFERENCE_ETCD_BIN`;
-const releasedClients = (project) => commandOf("released-clients", [`--project=${project}`]);
 
 /** @type {readonly Step[]} */
 export const STEPS = [
@@ -88,10 +86,9 @@ export const STEPS = [
   provide("drivers", 0.5, "scripts/test-drivers", ["debian-packages"]),
   provide("etcd-3.7", SPARE, "scripts/reference-etcd-3.7; scripts/reference-etcd-3.6"),
 
-  // The manual's examples, those of the releases, and etcd's own suites listen on fixed ports.
+  // The manual's examples and etcd's own suites listen on fixed ports.
   check("npm-test", 2, "npm test", { lock: "ports" }),
   check("mixed", 1.2, commandOf("mixed", [`--exclude=${UPGRADES}`])),
-  check("last-released-client", 0.8, releasedClients(LAST_RELEASE.commit), { lock: "ports" }),
   // etcd 3.7 applies fewer kinds of log entries than 3.5, and has `etcdutl hashkv`.
   check(
     "newer-etcd",
@@ -175,12 +172,6 @@ export const STEPS = [
       "test/ecosystem/kubernetes/",
       "test/ecosystem/sharing/",
     ]),
-  ),
-  check(
-    "older-released-clients",
-    1.2,
-    releasedClients(`!${LAST_RELEASE.commit}`),
-    ifChanged(2, [...CLIENT, "test/compatibility/releases/"], { ...ON_SYSTEM_NODE, lock: "ports" }),
   ),
   check(
     "oldest-node",

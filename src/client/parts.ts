@@ -24,6 +24,17 @@ export { deleteRequest, OPEN_END, prefixEnd, putRequest, rangeOf, rangeRequest }
 export { pagesOf } from "./recipes/pages.js";
 export { rpcConnector } from "./rpc-transport.js";
 export { connectionOptions } from "./tls.js";
-export * from "./transport.js";
+export {
+  CallFailure,
+  type CallSettings,
+  type ClientStream,
+  type Connection,
+  type Connector,
+  type ConnectSettings,
+  type Pem,
+  type StreamObserver,
+  type Target,
+  type TlsOptions,
+} from "./transport.js";
 export { txnRequest } from "./txn.js";
 export { whenAborted } from "./within.js";

@@ -120,11 +120,6 @@ export class Watcher implements AsyncIterable<WatchResponse>, AsyncDisposable {
     this.stopListening();
   }
 
-  /** @deprecated Use `finish`. */
-  fail(error: Error): void {
-    this.finish(error);
-  }
-
   /** Yields the responses of the watch. Leaving the loop cancels the watch. */
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchResponse, void> {
     try {

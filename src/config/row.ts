@@ -46,10 +46,8 @@ export interface Extras {
   readonly inFile?: string;
   /** The configuration file has a YAML list where the command line has a comma-separated string. */
   readonly isFileList?: boolean;
-  /**
-   * Makes the field optional, because applications that predate this setting build configurations without it.
-   */
-  readonly isNew?: true;
+  /** etcd lacks this flag, so it need not share the quirks of etcd's flags. */
+  readonly isOwn?: true;
 }
 
 /** One setting. `flag` is "" if the setting has no flag. */
@@ -71,10 +69,9 @@ export interface Rows {
   readonly [field: string]: Row | Rows;
 }
 
-type Fields<T> = Exclude<keyof T, `--${string}`>;
-type NewFields<T> = {
-  [K in Fields<T>]: T[K] extends readonly [string, Kind, unknown, string, { isNew: true }] ? K : never;
-}[Fields<T>];
+/** The configuration type for a table. Editors show the doc comments of the rows on its fields. */
+export type ConfigOf<T> = ValuesOf<T, Exclude<keyof T, `--${string}`>>;
+
 type ValuesOf<T, K extends keyof T> = {
   -readonly [P in K]: T[P] extends readonly [string, infer Type, infer Default, string, Extras?]
     ? Type extends keyof Kinds
@@ -82,9 +79,6 @@ type ValuesOf<T, K extends keyof T> = {
       : Default
     : ConfigOf<T[P]>;
 };
-
-/** The configuration type for a table. Editors show the doc comments of the rows on its fields. */
-export type ConfigOf<T> = ValuesOf<T, Exclude<Fields<T>, NewFields<T>>> & Partial<ValuesOf<T, NewFields<T>>>;
 
 export function isRow(row: Row | Rows): row is Row {
   return Array.isArray(row);

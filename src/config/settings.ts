@@ -65,7 +65,7 @@ const MEMBER = {
   /** How many WAL segments are retained. 0 retains all. */
   maxWals: ["max-wals", "uint", 5, "How many WAL segments are retained. 0 retains all."],
   /** The `etcd` command takes it for its memory limit if it finds no lower one. An application passes the option `memoryLimit`. */
-  memoryLimitBytes: ["memory-limit-bytes", "uint", 0, "Memory limit of the process, if the member cannot detect it, as in an ECS task. A lower limit of its cgroup still applies. 0 states none.", { isNew: true }],
+  memoryLimitBytes: ["memory-limit-bytes", "uint", 0, "Memory limit of the process, if the member cannot detect it, as in an ECS task. A lower limit of its cgroup still applies. 0 states none.", { isOwn: true }],
   /** Locks the pages of the database in memory. */
   memoryMlock: ["memory-mlock", "bool", false, "Locks the database in memory. Needs Linux and the package koffi."],
   /** The database size at which writes are rejected. A negative value disables the quota. */
@@ -76,7 +76,7 @@ const MEMBER = {
   /** The number of pending operations that triggers an early database commit. */
   backendBatchLimit: ["backend-batch-limit", "int", 10_000, "Number of pending operations that triggers an early database commit. 0 means 10000.", { zero: "shown" }],
   /** Limits on the space of key prefixes, each like `/app/=500MB`. A `*` gives each segment its own limit. */
-  prefixQuotas: ["prefix-quotas", "list", [], "Limits on the space of key prefixes, including history, each like `/registry/*/=500MB`. A `*` gives each segment its own limit.", { isNew: true }],
+  prefixQuotas: ["prefix-quotas", "list", [], "Limits on the space of key prefixes, including history, each like `/registry/*/=500MB`. A `*` gives each segment its own limit.", { isOwn: true }],
   /** The maximum number of operations in one list of a transaction. */
   maxTxnOps: ["max-txn-ops", "uint", 128, "Maximum number of operations in one list of a transaction."],
   /** The maximum size of a request, as it is encoded in the Raft log. */
@@ -84,7 +84,7 @@ const MEMBER = {
   /** The maximum number of open HTTP/2 streams per client connection. 0 selects the default. */
   maxConcurrentStreams: ["max-concurrent-streams", "uint32", 0xffffffff, "Maximum number of open calls per client connection. Values above 131072, and 0, mean 131072."],
   /** Permanent rate limits, each like `user=backup;requests=100;bytes=2MB`. */
-  clientLimits: ["client-limits", "list", [], "Limits on this member, each like `user=NAME;requests=100;bytes=2MB` (per second) or `address=IP;connections=50;watchers=1000;leases=100`. `*` matches each user or address.", { isNew: true }],
+  clientLimits: ["client-limits", "list", [], "Limits on this member, each like `user=NAME;requests=100;bytes=2MB` (per second) or `address=IP;connections=50;watchers=1000;leases=100`. `*` matches each user or address.", { isOwn: true }],
   /** Clients that ping more often than this are disconnected. */
   grpcKeepaliveMinTimeMs: ["grpc-keepalive-min-time", "duration", 5 * SECOND, "Minimum interval between a client's keepalive pings."],
   /** The interval between the server's keepalive pings to a client. 0 disables them. */
@@ -116,7 +116,7 @@ const CLUSTERING = {
   /** Member and cluster IDs are derived from this token, which distinguishes clusters with the same URLs. */
   initialClusterToken: ["initial-cluster-token", "string", "etcd-cluster", "Distinguishes clusters whose members have the same URLs."],
   /** Bootstraps, joins and resizes the cluster from `initialCluster`, without `member add` or `member remove`. */
-  autoJoin: ["auto-join", "bool", false, "Bootstraps the cluster, replaces members that lost their data, and follows changes of --initial-cluster.", { isNew: true }],
+  autoJoin: ["auto-join", "bool", false, "Bootstraps the cluster, replaces members that lost their data, and follows changes of --initial-cluster.", { isOwn: true }],
   /** The client URLs that this member advertises in the member list. */
   advertiseClientUrls: ["advertise-client-urls", "urls", [DEFAULT_LISTEN_CLIENT_URL], "URLs at which clients reach this member.", { emptyIsDefault: false }],
   discovery: {
@@ -157,7 +157,7 @@ const CLUSTERING = {
   /** Enables Raft's pre-vote phase, so that a member that cannot win does not disrupt the leader. */
   preVote: ["pre-vote", "bool", true, "Enables Raft's pre-vote phase, so that a member that cannot win an election does not disrupt the leader."],
   /** Leadership moves to the healthy voter with the highest priority. */
-  leaderPriority: ["leader-priority", "int", 0, "Leadership moves to the healthy voter with the highest priority. May be negative.", { isNew: true }],
+  leaderPriority: ["leader-priority", "int", 0, "Leadership moves to the healthy voter with the highest priority. May be negative.", { isOwn: true }],
   // These two flags are parsed together, because the mode gives the number its meaning; see
   // cli/etcd/auto-compaction.ts.
   /** Whether `autoCompactionRetention` is a time (`periodic`) or a number of revisions (`revision`). */
@@ -168,7 +168,7 @@ const CLUSTERING = {
   "--auto-compaction-mode": ["auto-compaction-mode", "word", "periodic", "`periodic` or `revision`.", { values: ["periodic", "revision"] }],
   "--v2-deprecation": ["v2-deprecation", "string", "", "Accepted for compatibility, but has no effect."],
   /** Starts even if the cluster has keys of the v2 API, which are then lost. */
-  discardV2Keys: ["discard-v2-keys", "bool", false, "Migrates from etcd 3.4 or 3.5 even if the cluster has keys of the v2 API. Those keys are lost.", { isNew: true }],
+  discardV2Keys: ["discard-v2-keys", "bool", false, "Migrates from etcd 3.4 or 3.5 even if the cluster has keys of the v2 API. Those keys are lost.", { isOwn: true }],
   /** The maximum number of learners in the cluster. */
   maxLearners: ["max-learners", "int", 1, "Maximum number of learners in the cluster."],
 } as const satisfies Rows;
@@ -176,21 +176,21 @@ const CLUSTERING = {
 // biome-ignore format: a table, one setting a line
 const BACKUPS = {
   /** The directory for scheduled backups. "" disables them, unless `backupUrl` is set. */
-  backupDir: ["backup-dir", "string", "", "Existing directory for scheduled backups, which members may share. If empty, none are saved to disk.", { isNew: true }],
+  backupDir: ["backup-dir", "string", "", "Existing directory for scheduled backups, which members may share. If empty, none are saved to disk.", { isOwn: true }],
   /** The S3 bucket for scheduled backups, as `s3://BUCKET/PREFIX`, instead of a directory. */
-  backupUrl: ["backup-url", "string", "", "S3 bucket for scheduled backups, as `s3://BUCKET/PREFIX`. Needs the package @aws-sdk/client-s3 and the AWS environment variables.", { isNew: true }],
+  backupUrl: ["backup-url", "string", "", "S3 bucket for scheduled backups, as `s3://BUCKET/PREFIX`. Needs the package @aws-sdk/client-s3 and the AWS environment variables.", { isOwn: true }],
   /** A backup is saved when the newest one has reached this age. */
-  backupIntervalMs: ["backup-interval", "duration", HOUR, "A backup is saved when the newest one has reached this age.", { isNew: true }],
+  backupIntervalMs: ["backup-interval", "duration", HOUR, "A backup is saved when the newest one has reached this age.", { isOwn: true }],
   /** How many backups of this cluster are retained. Older ones are deleted. */
-  backupKeep: ["backup-keep", "uint", 24, "Number of this cluster's backups to retain. Older ones are deleted.", { isNew: true }],
+  backupKeep: ["backup-keep", "uint", 24, "Number of this cluster's backups to retain. Older ones are deleted.", { isOwn: true }],
   /** Archives every committed write between the full backups, for point-in-time recovery. */
-  backupContinuous: ["backup-continuous", "bool", false, "Also archives the writes between backups, so that any point in time can be restored. Needs --backup-dir or --backup-url.", { isNew: true }],
+  backupContinuous: ["backup-continuous", "bool", false, "Also archives the writes between backups, so that any point in time can be restored. Needs --backup-dir or --backup-url.", { isOwn: true }],
   /** With "gzip", backups are compressed, and their names end in `.gz`. */
-  backupCompression: ["backup-compression", "enum", "none" as BackupCompression, "`gzip` compresses backups, and `none` does not.", { values: ["none", "gzip"], isNew: true }],
+  backupCompression: ["backup-compression", "enum", "none" as BackupCompression, "`gzip` compresses backups, and `none` does not.", { values: ["none", "gzip"], isOwn: true }],
   /** Public keys of age (`age1...`). If there are any, backups are encrypted to all of them. */
-  backupRecipients: ["backup-recipients", "list", [], "Public keys of age (`age1...`) to encrypt backups to. The private key of any one of them decrypts a backup.", { isNew: true }],
+  backupRecipients: ["backup-recipients", "list", [], "Public keys of age (`age1...`) to encrypt backups to. The private key of any one of them decrypts a backup.", { isOwn: true }],
   /** A file with more public keys, one per line. It is read when the member starts. */
-  backupRecipientsFile: ["backup-recipients-file", "string", "", "File with public keys of age to encrypt backups to, one per line. It is read at startup.", { isNew: true }],
+  backupRecipientsFile: ["backup-recipients-file", "string", "", "File with public keys of age to encrypt backups to, one per line. It is read at startup.", { isOwn: true }],
 } as const satisfies Rows;
 
 // biome-ignore format: a table, one setting a line
@@ -261,7 +261,7 @@ const MONITORING = {
   /** Serves CPU and heap profiles under /debug/pprof/. */
   enablePprof: ["enable-pprof", "bool", false, "Serves CPU and heap profiles under /debug/pprof/."],
   /** Serves the web console under /console/. */
-  enableConsole: ["enable-console", "bool", false, "Serves the web console under /console/ of the client URLs.", { isNew: true }],
+  enableConsole: ["enable-console", "bool", false, "Serves the web console under /console/ of the client URLs.", { isOwn: true }],
   /** `extensive` adds latency histograms for gRPC calls. */
   metrics: ["metrics", "enum", "basic" as MetricsDetail, "`extensive` adds latency histograms for gRPC calls.", { values: ["basic", "extensive"] }],
   /** Additional URLs that serve only /metrics and the health endpoints. */
@@ -282,9 +282,9 @@ const LOGGING = {
   /** JSON with maxsize (MB), maxage (days), maxbackups, localtime and compress. */
   logRotation: ["log-rotation-config-json", "string", ROTATION, "Log rotation settings, with sizes in MB and ages in days."],
   /** The file to which the audit log is appended, or `stdout` or `stderr`. "" disables it. */
-  auditLog: ["audit-log", "string", "", "Records writes, logins, denied calls and administrative changes in this file, or on `stdout` (also `-`) or `stderr`.", { isNew: true }],
+  auditLog: ["audit-log", "string", "", "Records writes, logins, denied calls and administrative changes in this file, or on `stdout` (also `-`) or `stderr`.", { isOwn: true }],
   /** Reads and watches that overlap these key prefixes are recorded in the audit log too. `*` means all keys. */
-  auditLogReadPrefixes: ["audit-log-read-prefixes", "list", [], "Key prefixes whose reads and watches --audit-log records too. `/a/*` is the same as `/a/`, and `*` means all keys.", { isNew: true }],
+  auditLogReadPrefixes: ["audit-log-read-prefixes", "list", [], "Key prefixes whose reads and watches --audit-log records too. `/a/*` is the same as `/a/`, and `*` means all keys.", { isOwn: true }],
   /** Unary requests that take longer than this are logged. */
   warningUnaryRequestDurationMs: ["warning-unary-request-duration", "duration", 300, "Logs a warning for requests that take longer than this. 0 means 300ms.", { zero: "default" }],
 } as const satisfies Rows;
@@ -330,7 +330,7 @@ const UNSAFE = {
   /** Unsafe: starts a new one-member cluster with this member's data. */
   forceNewCluster: ["force-new-cluster", "bool", false, "Starts a new one-member cluster with this member's data. The other members must be permanently stopped. Prefer `etcdutl recover`, which cannot be left on by mistake."],
   /** Allows `forceNewCluster` even while members of the old cluster still respond. */
-  forceNewClusterBesideOthers: ["force-new-cluster-beside-others", "bool", false, "Allows --force-new-cluster even while other members respond. They exit if they reach this member at its former peer URL.", { isNew: true }],
+  forceNewClusterBesideOthers: ["force-new-cluster-beside-others", "bool", false, "Allows --force-new-cluster even while other members respond. They exit if they reach this member at its former peer URL.", { isOwn: true }],
   /** Unsafe: disables fsync, so acknowledged writes can be lost. For tests. */
   unsafeNoFsync: ["unsafe-no-fsync", "bool", false, "Disables fsync, so acknowledged writes can be lost."],
 } as const satisfies Rows;

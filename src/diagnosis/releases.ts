@@ -12,17 +12,11 @@ export interface MemberRelease {
   readonly release: string;
 }
 
-/** All releases before 0.6.0 have this version. */
-const EARLY_VERSION = "0.1.0";
-
 /** Returns "etcd-ts 0.9.0" or "etcd 3.7.4", for example, and "" if the member's metrics were not read. */
 export function releaseOf(member: MemberFacts): string {
   // Without /metrics, only the version in the status is known, which both programs report alike.
   if (member.metricsFailure !== undefined) return "";
   const [build] = labelOf(member, "etcd_build_info", "build").split("+");
-  // The first releases have no such metric, but they name Node's version where etcd names Go's.
-  const isNode = labelOf(member, "etcd_server_go_version", "server_go_version").startsWith("v");
-  if (build === EARLY_VERSION || (build === "" && isNode)) return "etcd-ts before 0.6.0";
   if (build !== "") return `etcd-ts ${build}`;
   const version = labelOf(member, "etcd_server_version", "server_version");
   return version === "" ? "" : `etcd ${version}`;

@@ -41,7 +41,7 @@ export async function openAuditLog(
     : new DataReserve(resolve(path), { dataDirectories, remedy: "or move the audit log" });
   const rotation = enableLogRotation ? parseRotation(logRotation) : undefined;
   const output = await openAuditOutput(path, logger, { rotation, reserve });
-  for (const prefix of config.auditLogReadPrefixes ?? []) {
+  for (const prefix of config.auditLogReadPrefixes) {
     const doubt = doubtAbout(prefix);
     if (doubt !== undefined) logger.warn(`audit log: ${doubt}`, { prefix });
   }

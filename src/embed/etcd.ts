@@ -33,10 +33,9 @@ import { checkConfig } from "./config-check.js";
 import { createMember, type MemberParts } from "./create-member.js";
 import { checkNames, EMBED_OPTIONS, type EmbedOptions, type StartOptions } from "./embed-options.js";
 import { createHttp, type Poller } from "./http.js";
-import { type Member, memberOf } from "./legacy/member.js";
-import { bindWithOptionalPeerPort } from "./legacy/peer-port.js";
 import { connectionsMax, Listeners } from "./listeners.js";
 import { OpenClients } from "./open-clients.js";
+import { bindWithOptionalPeerPort } from "./peer-port.js";
 import { Recipes } from "./recipes.js";
 import { logServing, logStart } from "./start-log.js";
 
@@ -179,11 +178,6 @@ export class Etcd {
       if (identity === undefined) throw cause;
       return Etcd.attempt(config, settings, options, logger, auditLog, identity);
     }
-  }
-
-  /** @deprecated Query the server with a client: `client.maintenance.status()`, `client.cluster.list()`. */
-  get member(): Member {
-    return memberOf(this.config, this.logger, this.server);
   }
 
   /**

@@ -4,7 +4,7 @@ import { afterEach, expect, test } from "vitest";
 import type { EtcdSettings } from "#config";
 import { ZapShapedLogger } from "#observability";
 import { healthpb, rpcpb, StatusCode } from "#proto";
-import { freePort, TestClient } from "../../test/support/index.js";
+import { freePort, serverOf, TestClient } from "../../test/support/index.js";
 import { Etcd } from "./etcd.js";
 
 const open: { close(): Promise<void> | void }[] = [];
@@ -30,7 +30,7 @@ test("a failed member closes its client streams, so that clients move to another
   renewals.send({ ID: 1n });
   const health = client.serverStream(healthpb.Health.method.watch, {});
   for (const stream of [watch, renewals, health]) await stream.message();
-  etcd.member.fail(new Error("the disk is gone"));
+  serverOf(etcd).fail(new Error("the disk is gone"));
   // A stream that is still open at the end of the grace period loses its connection and gets no such message.
   const status = { code: StatusCode.Unavailable, message: "etcdserver: server stopped" };
   for (const stream of [watch, renewals, health]) expect((await stream.all()).status).toMatchObject(status);
@@ -42,7 +42,7 @@ test("a failed member fails its health checks, and its metrics show no leader", 
   const get = (path: string): Promise<Response> => fetch(`${url}/${path}`);
   const checks = ["health", "health?serializable=true", "livez", "readyz"];
   for (const check of checks) expect((await get(check)).status).toBe(200);
-  etcd.member.fail(new Error("the disk is gone"));
+  serverOf(etcd).fail(new Error("the disk is gone"));
   for (const check of checks) {
     const answer = await get(check);
     expect(answer.status).toBe(503);
@@ -57,6 +57,6 @@ test("a failed member stops listening, as if its process had exited", async () =
   const { etcd } = await start({ listenPeerUrls: [peerUrl] });
   const urls = [peerUrl, `http://127.0.0.1:${etcd.clientPort()}`];
   for (const url of urls) expect((await fetch(`${url}/version`)).status).toBe(200);
-  etcd.member.fail(new Error("the disk is gone"));
+  serverOf(etcd).fail(new Error("the disk is gone"));
   for (const url of urls) await expect(fetch(`${url}/version`)).rejects.toThrow("fetch failed");
 });

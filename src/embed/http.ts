@@ -52,10 +52,9 @@ export function createHttp(
   registerBackups(metrics, backups);
   metrics.add(auditMetrics(server.auditLog?.queue));
   metrics.add(certificateMetrics(certificates));
-  const samples =
-    config.enableConsole === true
-      ? new MemberSamples(metricsSources(server, metrics, checks, certificates))
-      : undefined;
+  const samples = config.enableConsole
+    ? new MemberSamples(metricsSources(server, metrics, checks, certificates))
+    : undefined;
   // The gateway is created at the first JSON request, so that its modules are not loaded at startup.
   let gateway: JsonGateway | undefined;
   const certificatesNameUsers = (): boolean => config.clientTls.clientCertAuth && state.auth.enabled;

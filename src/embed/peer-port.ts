@@ -1,9 +1,9 @@
-// The first release had no peer listener, so its applications run several members side by side without choosing
-// peer ports. A member that is configured like theirs starts without that listener if the default port is taken.
+// Applications and their tests embed several single members side by side without choosing peer ports. Such a
+// member has no peers, so it starts without a peer listener if the default port is taken.
 
 import { errorCode, type Logger } from "#base";
 import { DEFAULT_LISTEN_PEER_URL, type EtcdConfig } from "#config";
-import type { Listeners } from "../listeners.js";
+import type { Listeners } from "./listeners.js";
 
 export interface Bound {
   readonly listeners: Listeners;
@@ -39,6 +39,6 @@ function expectsPeers(config: EtcdConfig): boolean {
     config.initialClusterState !== "new" ||
     config.discovery.token !== "" ||
     config.discoverySrv !== "" ||
-    config.autoJoin === true
+    config.autoJoin
   );
 }

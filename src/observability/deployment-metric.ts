@@ -13,7 +13,7 @@ const INSTALLED_FILES = "installed.sha256";
 export function deploymentMetric(config: EtcdConfig): MetricRows {
   const { certFile } = config.clientTls;
   const kind = ownDeployment({
-    usesAutoJoin: config.autoJoin === true,
+    usesAutoJoin: config.autoJoin,
     peerUrls: config.initialAdvertisePeerUrls,
     isInstalledBySetup: certFile !== "" && existsSync(join(dirname(certFile), INSTALLED_FILES)),
   });

@@ -39,7 +39,7 @@ export function createPeerHost(
       ...peerStatusOf(id, replica.node, member !== undefined, isPublished),
       ...tasks.history.peerStatusFor(claim),
       ...tasks.archive,
-      leaderPriority: config.leaderPriority ?? 0,
+      leaderPriority: config.leaderPriority,
       isDiskFull: tasks.fullDisk.problem !== undefined,
       isStuck: replica.health.isStuck,
       disconnectedFrom: disconnected.map((other) => hexId(other.id)),

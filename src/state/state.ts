@@ -72,7 +72,7 @@ export class State {
     const { bounds, config, logger, random } = environment;
     const { maxLearners, maxRequestBytes, watchProgressNotifyIntervalMs } = config;
     this.logger = logger;
-    this.discardsV2Keys = config.discardV2Keys === true;
+    this.discardsV2Keys = config.discardV2Keys;
     const persistsCheckpoints = featureEnabled(config, "LeaseCheckpointPersist");
     this.members = new Membership(backend, maxLearners);
     this.leases = new Lessor(backend, {

@@ -127,7 +127,8 @@ test("members know each other after all founding members have been replaced in t
     await members[old + 1].client().cluster.add([urls[old + 3]]);
     const joining = { initialClusterState: "existing", initialCluster: listed(old, old + 4) } as const;
     members.push(await start(`m${old + 3}`, urls[old + 3], joining));
-    await members[old + 1].client().cluster.remove(members[old].member.cluster.localId);
+    const { header } = await members[old].client().maintenance.status();
+    await members[old + 1].client().cluster.remove(header.memberId);
     await members[old].stop();
   }
   for (const member of members.slice(3)) {

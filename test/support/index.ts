@@ -10,6 +10,7 @@ export { runInOwnNetwork } from "./network-namespace.js";
 export * from "./place.js";
 export * from "./ports.js";
 export * from "./programs.js";
+export { serverOf } from "./server-of.js";
 export * from "./services.js";
 export * from "./shortcuts.js";
 export * from "./targets.js";

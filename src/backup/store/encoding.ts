@@ -21,7 +21,9 @@ export const PLAIN: Encoding = {
   },
 };
 
-type EncodingSettings = Pick<EtcdConfig, "backupCompression" | "backupRecipients" | "backupRecipientsFile">;
+type EncodingSettings = Partial<
+  Pick<EtcdConfig, "backupCompression" | "backupRecipients" | "backupRecipientsFile">
+>;
 
 /**
  * Returns the encoding that the settings select. It reads the file of recipients.

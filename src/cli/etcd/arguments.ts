@@ -82,25 +82,8 @@ export function parseArguments(
   // The file may be a pipe, which can be read only once.
   let content: Buffer | undefined;
   const readOnce: ReadFile = (path) => (content ??= readFile(path));
-  const parse = (given: FlagValues): ParsedArguments =>
-    skippingInvalidLeftovers((oldFlags) => configure(given, oldFlags, env, readOnce));
-  const joined = parse(values);
-  if (joined.kind === "config") return joined;
-  const lastOnly = parse(parseGoFlags(FLAGS_UNTIL_0_8, args).values);
-  if (lastOnly.kind !== "config") return joined;
-  const error = joined.kind === "invalid" ? joined.reason : CONFLICT_TEXT;
-  const notice = warning("the values of a repeated flag are not valid together", { error });
-  return { ...lastOnly, notices: [notice, ...lastOnly.notices] };
+  return skippingInvalidLeftovers((oldFlags) => configure(values, oldFlags, env, readOnce));
 }
-
-/**
- * Until 0.8.0, only --prefix-quotas added up, and the earlier values of the other flags were never checked. A
- * command line that is valid only in that way must still start a member.
- */
-const FLAGS_UNTIL_0_8 = ACCEPTED_FLAGS.map((flag) => ({
-  ...flag,
-  isAdditive: flag.name === "prefix-quotas",
-}));
 
 /**
  * etcd ignores the variables and file keys of flags that it has removed, whatever their values, so working
@@ -155,7 +138,7 @@ function configure(
     checkJournal(config, env);
     notices.push(...warnings(values, config));
     checkConfig(config);
-    notices.push(...overriddenLimits(config.clientLimits ?? []).map((message) => warning(message)));
+    notices.push(...overriddenLimits(config.clientLimits).map((message) => warning(message)));
     if (file !== "") notices.push(fileNotice(file));
     return { kind: "config", config, notices };
   } catch (error) {

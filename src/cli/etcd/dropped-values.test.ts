@@ -75,13 +75,10 @@ test.each([
   expect(warningsOf(line)).toEqual(parts.map((part) => expect.stringContaining(part)));
 });
 
-test.each([
-  ["an invalid earlier value", "nonsense", {}],
-  ["a variable that equals the last value", "user=b;leases=1", { ETCD_CLIENT_LIMITS: "user=a;leases=1" }],
-])("a member starts with the last value despite %s, as in 0.8.0", (_, earlier, env) => {
-  const line = `--client-limits=${earlier} --client-limits=user=a;leases=1`;
-  expect(parse(line, env)).toMatchObject({ config: { clientLimits: ["user=a;leases=1"] } });
-  expect(warningsOf(line, env)).toEqual([expect.stringContaining("--client-limits is given more than once")]);
+test("an invalid earlier value of a flag that adds up is an error", () => {
+  expect(parse("--client-limits=nonsense --client-limits=user=a;leases=1")).toMatchObject({
+    kind: "invalid",
+  });
 });
 
 test("flags and variables that etcd lacks are reported if a configuration file overrules them", () => {

@@ -8,13 +8,13 @@ import { ETCD_FLAGS } from "./flags.js";
 /** The flags that etcd has are reported only if they are lists, which an operator may expect to add up. */
 export function repetitionWarnings(given: FlagValues): string[] {
   const replaced = ETCD_FLAGS.filter(({ name }) => given.replaced.has(name));
-  const warnings = replaced.flatMap(({ name, type, isAdditive, isNew }) => {
+  const warnings = replaced.flatMap(({ name, type, isAdditive, isOwn }) => {
     const fault = `--${name} is given more than once, and its earlier values are ignored`;
     if (name === "backup-recipients" && given.list(name).length === 0) return CLEARED_RECIPIENTS;
-    // Such a flag is replaced only by an empty value, or if its values are not valid together.
+    // Such a flag is replaced only by an empty value.
     if (isAdditive) return fault;
     if (type === "list") return `${fault}. To use all of them, give it once, with commas between the values`;
-    return isNew ? fault : [];
+    return isOwn ? fault : [];
   });
   return given.joined.has("backup-recipients") ? [...warnings, JOINED_RECIPIENTS] : warnings;
 }
@@ -31,7 +31,7 @@ const JOINED_RECIPIENTS =
 
 /** A configuration file overrules all flags and variables, as in etcd. Those that etcd lacks are reported. */
 export function overruledByFile(given: FlagValues, env: Environment): string[] {
-  return ETCD_FLAGS.filter(({ isNew }) => isNew).flatMap((flag) => {
+  return ETCD_FLAGS.filter(({ isOwn }) => isOwn).flatMap((flag) => {
     const variable = envName("ETCD", flag);
     if (!given.has(flag.name) && !env[variable]) return [];
     const source = given.has(flag.name) ? `--${flag.name}` : variable;

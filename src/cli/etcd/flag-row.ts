@@ -6,7 +6,7 @@ import { type EtcdConfig, type Extras, isRow, type Kind, type Row, type Rows } f
 import { type Flag, type FlagType, type FlagValue, flag } from "../flags/index.js";
 import * as values from "./flag-values.js";
 
-export interface EtcdFlag extends Flag, Pick<Extras, "inFile" | "isFileList" | "isNew"> {
+export interface EtcdFlag extends Flag, Pick<Extras, "inFile" | "isFileList" | "isOwn"> {
   /** The heading under which the help lists the flag. */
   readonly group: string;
   /**
@@ -74,7 +74,7 @@ function flagOf(group: string, row: Row, setting: string | undefined): EtcdFlag 
     ...syntax,
     ...(kind === "word" ? { parse: values.anyCase(...(extras.values ?? [])) } : {}),
     // etcd's own flags keep its errors.
-    ...(kind === "uint" && extras.isNew && name.endsWith("-bytes")
+    ...(kind === "uint" && extras.isOwn && name.endsWith("-bytes")
       ? { parse: values.explainedUint(name) }
       : {}),
     ...extras,
@@ -83,7 +83,7 @@ function flagOf(group: string, row: Row, setting: string | undefined): EtcdFlag 
     setting,
     help,
     // Of etcd's own flags, only the feature gates add up.
-    isAdditive: kind === "gates" || (kind === "list" && extras.isNew === true),
+    isAdditive: kind === "gates" || (kind === "list" && extras.isOwn === true),
     // No release has let an empty value drop quotas, so units rely on passing a variable that may be empty.
     isClearable: name !== "prefix-quotas",
     default: zero === "shown" ? 0 : (write(fallback) as FlagValue),

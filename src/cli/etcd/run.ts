@@ -82,7 +82,7 @@ async function startOrExit(config: EtcdConfig, logger: ZapShapedLogger, signal: 
       logger,
       signal,
       requirePeerPort: true,
-      memoryLimit: findMemoryLimit(config.memoryLimitBytes ?? 0, logger),
+      memoryLimit: findMemoryLimit(config.memoryLimitBytes, logger),
       // The member no longer acknowledges writes, and everything that it has acknowledged is on disk, so
       // there is nothing to clean up. A removed member exits with 0, so that its supervisor does not restart
       // it.

@@ -30,7 +30,7 @@ export class Auditor implements AuditContext {
     readonly authorizer: Pick<Authorizer, "auth" | "epoch" | "identify">,
     config: EtcdConfig,
   ) {
-    this.prefixes = new ReadPrefixes(config.auditLogReadPrefixes ?? []);
+    this.prefixes = new ReadPrefixes(config.auditLogReadPrefixes);
     this.txnPartsMax = txnPartsMax(config.maxTxnOps);
   }
 

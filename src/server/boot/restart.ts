@@ -97,6 +97,6 @@ function checkNoV2Keys({ backend, clock, config, logger }: MemberFiles, log: Mem
   if (!mayServeV2(Membership.load(backend).version)) return;
   const keys = findV2Keys(log.snapshot?.data, log.contents.entries, clock.wallTime());
   if (keys.length === 0) return;
-  if (config.discardV2Keys !== true) throw new ConfigError(v2KeysProblem(dataDirOf(config), keys));
+  if (!config.discardV2Keys) throw new ConfigError(v2KeysProblem(dataDirOf(config), keys));
   logger.warn("discarding the keys of the v2 API", { count: keys.length });
 }

@@ -48,7 +48,7 @@ export class ClientResources {
     this.tracker = new ConnectionTracker(this.ledger);
     const log = (): LimitedLog => new LimitedLog(logger, clock);
     this.logs = { connections: log(), watchers: log(), leases: log(), streams: log() };
-    for (const limit of (config.clientLimits ?? []).map(parseLimit)) {
+    for (const limit of config.clientLimits.map(parseLimit)) {
       const target = targetOf(limit);
       if (limit.caps !== undefined) this.caps.set(target, { ...this.caps.get(target), ...limit.caps });
     }

@@ -50,7 +50,7 @@ export class Throttling {
   ) {
     this.clock = clock;
     this.logger = logger;
-    this.permanent = permanentLimits(config.clientLimits ?? []);
+    this.permanent = permanentLimits(config.clientLimits);
     this.refresh();
   }
 

@@ -57,7 +57,7 @@ export class PlaceLeader implements BackgroundTask {
     private readonly askPeerStatus: AskPeerStatus,
     private readonly environment: Pick<Environment, "clock" | "config" | "failure" | "logger">,
   ) {
-    this.placement = new Placement(environment.config.leaderPriority ?? 0, isCorrupt);
+    this.placement = new Placement(environment.config.leaderPriority, isCorrupt);
   }
 
   onLeadership(): void {

@@ -3,7 +3,6 @@
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
-import * as net from "node:net";
 import * as os from "node:os";
 import * as path from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
@@ -169,22 +168,6 @@ describe("the lock of a process", () => {
     }
     // Tools that copy the directory can copy it.
     expect(fs.lstatSync(path.join(deep, "lock")).isFile()).toBe(true);
-  });
-
-  test("respects the socket lock of an earlier release, and replaces a stale one", async () => {
-    const disk = new NodeDisk();
-    const file = path.join(temporary, "lock");
-    const earlier = net.createServer();
-    await new Promise<void>((resolve) => earlier.listen(file, resolve));
-    expect(await disk.lock(file)).toBeUndefined();
-    // The file of a killed process stays.
-    fs.linkSync(file, `${file}.left`);
-    await new Promise((resolve) => earlier.close(resolve));
-    fs.renameSync(`${file}.left`, file);
-    const lock = await disk.lock(file);
-    expect(lock).toBeDefined();
-    expect(fs.lstatSync(file).isFile()).toBe(true);
-    await lock?.release();
   });
 
   test.runIf(isLinux)(

@@ -121,24 +121,20 @@ describe.runIf(IS_LINUX)("on Linux", () => {
   test.each<[NodeJS.Platform, string]>([
     ["linux", "x".repeat(120)],
     ["darwin", "short"],
-  ])(
-    "on %s, an earlier release's socket holds the lock for as long as it listens (%#)",
-    async (platform, name) => {
-      const { directory } = place();
-      const file = `${directory}/${name}/lock`;
-      const earlier = await listenAt(`${directory}/socket`);
-      fs.mkdirSync(`${directory}/${name}`);
-      fs.renameSync(`${directory}/socket`, file);
-      pretendPlatform(platform);
-      expect(await attempt(file)).toBe("held");
-      await once(earlier.close(), "close");
-      expect([await attempt(file), fs.lstatSync(file).isFile(), openDescriptors(directory)]).toEqual([
-        "free",
-        true,
-        [],
-      ]);
-    },
-  );
+  ])("on %s, the stale socket of an earlier release is replaced (%#)", async (platform, name) => {
+    const { directory } = place();
+    const file = `${directory}/${name}/lock`;
+    const earlier = await listenAt(`${directory}/socket`);
+    fs.mkdirSync(`${directory}/${name}`);
+    fs.renameSync(`${directory}/socket`, file);
+    pretendPlatform(platform);
+    await once(earlier.close(), "close");
+    expect([await attempt(file), fs.lstatSync(file).isFile(), openDescriptors(directory)]).toEqual([
+      "free",
+      true,
+      [],
+    ]);
+  });
 });
 
 test("on macOS, no socket is bound", async () => {

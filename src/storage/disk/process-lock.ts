@@ -9,12 +9,11 @@
 //    names belong to a network namespace, so two containers with a shared volume do not see each other's.
 // 2. flock(2) on the file (flock.ts), which all containers see.
 //
-// macOS and the BSDs use only the second lock, and Windows uses a named pipe. Releases up to 0.2.0 had a
-// socket in place of the file, which counts as held if it accepts connections.
+// macOS and the BSDs use only the second lock, and Windows uses a named pipe. A data directory of 0.2.0 or
+// earlier has a socket in place of the file, which is replaced.
 //
 // The lock file of a --wal-dir is beside it, where only root may be able to create one. So that directory gets a
-// flock too, and the file may then be missing. Releases up to 0.7.0 do not lock the directory, but they bind the same
-// socket, and cannot run without the file.
+// flock too, and the file may then be missing.
 
 import * as fs from "node:fs";
 import * as net from "node:net";
@@ -35,7 +34,8 @@ export async function lockPath(lockFile: string, guarded?: string): Promise<Disk
     if (process.platform === "win32")
       return (await held.bind(`\\\\.\\pipe\\etcd-${name}`)) ? held : undefined;
     const isFree = process.platform !== "linux" || (await held.bind(`\0etcd-${name}`));
-    if (isFree && (await clearSocket(lockFile)) && held.lock(lockFile, guarded)) return held;
+    if (isFree && fs.lstatSync(lockFile, { throwIfNoEntry: false })?.isSocket()) fs.rmSync(lockFile);
+    if (isFree && held.lock(lockFile, guarded)) return held;
   } catch (error) {
     await held.release();
     throw error;
@@ -88,32 +88,4 @@ class HeldLock implements DiskLock {
   }
 }
 
-/** Removes the socket of an earlier release. Returns false if a running process is listening on it. */
-async function clearSocket(file: string): Promise<boolean> {
-  if (fs.lstatSync(file, { throwIfNoEntry: false })?.isSocket() !== true) return true;
-  // The path of a socket may not exceed 107 bytes, so the directory is reached through a descriptor.
-  const directory = process.platform === "linux" ? fs.openSync(path.dirname(file), "r") : -1;
-  try {
-    const address = directory < 0 ? file : `/proc/self/fd/${directory}/${path.basename(file)}`;
-    if (await isListening(address)) return false;
-    fs.rmSync(file, { force: true });
-    return true;
-  } finally {
-    if (directory >= 0) fs.closeSync(directory);
-  }
-}
-
-/** Whether a process is listening on the socket. Any error but ECONNREFUSED and ENOENT counts as yes. */
-function isListening(address: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = net.connect({ path: address });
-    socket.once("connect", () => {
-      socket.destroy();
-      resolve(true);
-    });
-    socket.once("error", ({ code = "" }: NodeJS.ErrnoException) => resolve(!UNHELD.has(code)));
-  });
-}
-
 const DENIED = new Set(["EACCES", "EPERM", "EROFS"]);
-const UNHELD = new Set(["ECONNREFUSED", "ENOENT"]);

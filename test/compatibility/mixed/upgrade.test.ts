@@ -9,9 +9,9 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { utf8, utf8Text } from "#base";
 import { rpcpb } from "#proto";
+import { LAST_RELEASE, RELEASE_BEFORE } from "../../../scripts/last-release.mjs";
 import { runOurs, runOurUtl } from "../../e2e/cli/in-process.js";
 import {
-  have,
   initialClusterOf,
   newMember,
   newPlaces,
@@ -22,9 +22,10 @@ import {
 } from "../../support/index.js";
 import { runTool } from "../interop/tool.js";
 import { buildRelease } from "../releases/checkout.js";
-import { expectShortcutsBeside, expectWitnessesBeside } from "./round-trips.js";
 
-const [V050, V060, V070, V080, V090] = ["97b6ed83", "12d1ac42", "07d5101a", "091711aa", "4c2e4226"];
+const RELEASES = [LAST_RELEASE.commit, RELEASE_BEFORE.commit];
+/** The last release whose backups have no label. */
+const V050 = "97b6ed83";
 const { KV, Lease, Cluster, Maintenance } = rpcpb;
 const EVERYTHING = { key: utf8("\0"), rangeEnd: utf8("\0") };
 /** A member after these is a standby. */
@@ -35,8 +36,7 @@ const root = mkdtempSync(join(tmpdir(), "etcd-test-upgrade-"));
 const programOf = (release: string, name: string): string => join(root, release, "bin", name);
 const serverOf = (release: string) => ({ command: [process.execPath, programOf(release, "etcd")] });
 
-for (const release of [V050, V060, V070, V080, V090])
-  beforeAll(() => buildRelease(release, join(root, release)));
+for (const release of [V050, ...RELEASES]) beforeAll(() => buildRelease(release, join(root, release)));
 afterAll(() => rmSync(root, { recursive: true }));
 
 interface Point {
@@ -47,16 +47,17 @@ interface Point {
 // With so few entries kept, a restarted member needs a snapshot, which the other version may send.
 const SNAPSHOTS = ["--snapshot-count=20", "--snapshot-catchup-entries=5"];
 
-test.each([
-  // A standby is restarted with the voters' flags here, and must not have --auto-join.
-  [V090, "continuous backup and a standby", []],
-  [V090, "--auto-join, quotas and snapshots", ["--auto-join", "--prefix-quotas=key=100MB", ...SNAPSHOTS]],
-  [V080, "continuous backup and a standby", []],
-  [V080, "--auto-join, quotas and snapshots", ["--auto-join", "--prefix-quotas=key=100MB", ...SNAPSHOTS]],
-  [V070, "continuous backup and a standby", []],
-  [V060, "--auto-join and snapshots too", ["--auto-join", ...SNAPSHOTS]],
-  [V050, "--auto-join and snapshots too", ["--auto-join", ...SNAPSHOTS]],
-])(
+test.each(
+  RELEASES.flatMap((release): [string, string, string[]][] => [
+    // A standby is restarted with the voters' flags here, and must not have --auto-join.
+    [release, "continuous backup and a standby", []],
+    [
+      release,
+      "--auto-join, quotas and snapshots",
+      ["--auto-join", "--prefix-quotas=key=100MB", ...SNAPSHOTS],
+    ],
+  ]),
+)(
   "an upgrade from %s, a rollback and another upgrade lose nothing, with %s",
   async (release, what, flags) => {
     const released = serverOf(release);
@@ -94,11 +95,6 @@ test.each([
     expect(code, stderr).toBe(0);
   },
 );
-
-test("round trips are saved beside 0.6.0 where that is safe", () => expectShortcutsBeside(serverOf(V060)));
-
-test("five voters read and renew leases beside 0.7.0, whichever release leads", () =>
-  expectWitnessesBeside(serverOf(V070)));
 
 test("the backups of 0.5.0 expire after an upgrade, except those of other data with the same cluster ID", async () => {
   const [location, elsewhere] = [1, 2].map(() => mkdtempSync(join(root, "backups-")));
@@ -142,25 +138,6 @@ test("the backups of 0.5.0 expire after an upgrade, except those of other data w
   expect(await doctor()).toContain("EtcdBackupsUnmanaged");
   for (const name of [stranger, compressed]) rmSync(join(location, name));
   await expect.poll(doctor, WAIT).not.toContain("EtcdBackupsUnmanaged");
-});
-
-test.runIf(have("mount"))("before an upgrade, doctor finds the hung disk of an idle member", async () => {
-  const released = serverOf(V050);
-  const disk = mkdtempSync(join(root, "disk-"));
-  execFileSync("mkfs.ext4", ["-q", `${disk}.img`, "400M"], { stdio: "ignore" });
-  execFileSync("mount", ["-o", "loop", `${disk}.img`, disk]);
-  onTestFinished(() => void execFileSync("umount", ["--lazy", disk]));
-  const places = await newPlaces(["m0", "m1", "m2"]);
-  await using hung = newMember(released, [], join(disk, "data"), places[0]);
-  await using second = newMember(released, [], undefined, places[1]);
-  await using third = newMember(released, [], undefined, places[2]);
-  await Promise.all([hung, second, third].map((member) => member.start()));
-  const doctor = () =>
-    runOurs({ args: ["doctor", "-w", "json", "--patience=0s", `--endpoints=${second.endpoint}`] });
-  expect((await doctor()).stdout).not.toContain("EtcdDiskHung");
-  execFileSync("fsfreeze", ["--freeze", disk]);
-  const { stdout } = await doctor().finally(() => execFileSync("fsfreeze", ["--unfreeze", disk]));
-  expect(stdout).toContain("EtcdDiskHung");
 });
 
 /** Puts new keys with one lease, through every member in turn. */
@@ -210,7 +187,7 @@ class Writers {
 /** Checks that every member has the writes and the same hash, and returns the point that was compared. */
 async function expectWhole(cluster: TestCluster, acknowledged: readonly string[]): Promise<Point> {
   let point: Point | undefined;
-  for (const member of cluster.members.slice(0, VOTERS)) {
+  for (const member of cluster.members) {
     const client = new TestClient(member.endpoint);
     const { header, kvs } = await client.must(KV.method.range, EVERYTHING);
     const present = new Set(kvs.map(({ key, modRevision }) => `${utf8Text(key)}@${modRevision}`));
@@ -221,16 +198,7 @@ async function expectWhole(cluster: TestCluster, acknowledged: readonly string[]
     point ??= { revision, hash };
     expect(hash).toBe(point.hash);
   }
-  // A standby of an earlier release serves neither hashes nor linearizable reads.
-  for (const standby of cluster.members.slice(VOTERS))
-    await expect.poll(() => keysAt(standby, point!), WAIT).toEqual(await keysAt(cluster.members[0], point!));
   return point!;
-}
-
-async function keysAt({ endpoint }: ProcessMember, { revision }: Point): Promise<unknown> {
-  const client = new TestClient(endpoint);
-  const request = { ...EVERYTHING, revision, serializable: true };
-  return (await client.must(KV.method.range, request).finally(() => client.close())).kvs;
 }
 
 async function addStandby(cluster: TestCluster, release: string, flags: readonly string[]): Promise<void> {

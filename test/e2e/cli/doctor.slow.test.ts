@@ -19,6 +19,7 @@ import {
   initialClusterOf,
   newMember,
   newPlaces,
+  serverOf,
 } from "../../support/index.js";
 import { Authority } from "../client/certificates.js";
 import { runOurs } from "./in-process.js";
@@ -168,7 +169,7 @@ test("a member that has lost its newest write is found on an idle cluster, and o
   await second.client().kv.get("k");
   const lost = new PutRequest();
   lost.key = Buffer.from("only here");
-  second.etcd.member.store.applyPut(lost, undefined);
+  serverOf(second.etcd).state.store.applyPut(lost, undefined);
   const causes = (await findingsAt(first.endpoint)).map(({ cause }) => cause);
   expect(causes).toContain("the members have different data at the same Raft index");
 });
@@ -292,7 +293,7 @@ test("mismatched members, diverged data and alarms are found, and the command fo
     // A write that only one member has, and one behind it that all have.
     const lost = new PutRequest();
     lost.key = Buffer.from("only here");
-    second.etcd.member.store.applyPut(lost, undefined);
+    serverOf(second.etcd).state.store.applyPut(lost, undefined);
     await client.kv.put("everywhere", "1");
     const { header } = await client.maintenance.status();
     for (const alarm of [rpcpb.AlarmType.NOSPACE, rpcpb.AlarmType.CORRUPT]) {

@@ -138,9 +138,13 @@ test("make-mirror survives a lost connection, and fails when the source cancels 
 });
 
 test.each([
-  [["--help", "get"], "Gets the key or a range of keys\n", ""],
-  [["--endpoints", "a:1", "--help", "lease"], "Lease related commands\n", ""],
-  [["--help", "--endpoints", "a:1"], "A simple command line client for etcd3.\n", ""],
+  [["--help", "get"], "Reads a key, a prefix or a range\n", ""],
+  [["--endpoints", "a:1", "--help", "lease"], "Grants, renews, lists and revokes leases\n", ""],
+  [
+    ["--help", "--endpoints", "a:1"],
+    "Reads and writes the keys of an etcd cluster, and administers it.\n",
+    "",
+  ],
   [["help", "nope", "get"], "", "Unknown help topic [`nope` `get`]\n"],
 ])("%j prints help", async (args, stdout, stderr) => {
   const outcome = await runOurs({ args });

@@ -10,7 +10,7 @@ import { MessageType, type RaftMessage, rpcpb } from "#proto";
 import { RawNode, StepResult } from "#raft";
 import { until } from "#testing";
 import { LeaderLag } from "../../../src/server/leader-lag.js";
-import { newMember, newPlaces, shortcutsOf, TestClient } from "../../support/index.js";
+import { newMember, newPlaces, serverOf, shortcutsOf, TestClient } from "../../support/index.js";
 import { runOurUtl } from "../cli/in-process.js";
 
 const { Auth, KV, Lease, Maintenance, Watch } = rpcpb;
@@ -45,12 +45,15 @@ async function start(flags: readonly string[] = [], isOnDisk = false) {
     rmSync(root, { recursive: true });
   });
   await Promise.all(members.map((member) => member.start()));
-  members.sort((a, b) => Number(a.etcd.member.isLeader) - Number(b.etcd.member.isLeader));
+  members.sort(
+    (a, b) => Number(serverOf(a.etcd).replica.isLeader) - Number(serverOf(b.etcd).replica.isLeader),
+  );
   const clients = members.map(({ endpoint }) => new TestClient(endpoint));
   onTestFinished(() => {
     for (const client of clients) client.close();
   });
-  const { node } = members[2].etcd.member.driver;
+  const leader = serverOf(members[2].etcd).replica;
+  const { node } = leader.driver;
   await until(() => node.status().members.every(({ match }) => match === node.last.index));
 
   /** Makes a call while the leader lacks the commit of `write`. It learns of it once the call waits for it. */
@@ -63,9 +66,7 @@ async function start(flags: readonly string[] = [], isOnDisk = false) {
     let isDone = false;
     waits.mockClear();
     const result = call(written).finally(() => (isDone = true));
-    await until(
-      () => isDone || waits.mock.calls.length > 0 || members[2].etcd.member.readStatistics.confirmedCount > 0,
-    );
+    await until(() => isDone || waits.mock.calls.length > 0 || leader.reads.confirmedCount > 0);
     lost.clear();
     return result;
   }

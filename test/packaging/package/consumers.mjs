@@ -125,10 +125,10 @@ const SAME_EXPORTS = `
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 const require = createRequire(import.meta.url);
-const MODULES = { "": "client/index", "/parts": "client/parts", "/proto": "proto/public", "/compat/etcd3": "compat/etcd3/index" };
+const MODULES = { "": "client/public", "/parts": "client/parts", "/proto": "proto/public", "/compat/etcd3": "compat/etcd3/index" };
 const namesIn = (module) => Object.keys(module).sort();
 for (const name of ["etcd-ts", "etcd-ts-client"]) {
-  for (const [entry, path] of Object.entries(name === "etcd-ts" ? { ...MODULES, "/embed": "embed/index", "/raft": "raft/index" } : MODULES)) {
+  for (const [entry, path] of Object.entries(name === "etcd-ts" ? { ...MODULES, "/embed": "embed/public", "/raft": "raft/public" } : MODULES)) {
     assert.deepEqual(namesIn(await import(name + entry)), namesIn(await import("../node_modules/etcd-ts/dist/" + path + ".js")));
   }
   const [client, parts, proto] = await Promise.all(["", "/parts", "/proto"].map((entry) => import(name + entry)));

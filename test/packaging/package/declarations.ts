@@ -1,37 +1,34 @@
-// The type declarations of a built release without private members, which would make each class differ from
-// that of any other release.
-//
-//   node declarations.ts FOLDER_OF_THE_BUILT_RELEASE released/RELEASE.tar.gz     (Node 22.18 or later)
-//
-// keeps those of a release: the folder `then`, and `check.ts`, which compiles if the ones in a folder `today`
-// fit them.
+// Reads the type declarations of a built package without private members, which would make each class differ
+// from that of any other release.
 
-import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, join, relative, resolve } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
 
-const ENTRIES = ["client/index", "embed/index", "raft/index", "proto/public", "compat/etcd3/index"];
-/** The inside of servers and callers, and symbols, which are never the same. */
+/** The inside of callers, and symbols, which are never the same. */
 const INSIDE: readonly (readonly [RegExp, string])[] = [
-  [/^( +(?:readonly|get) (?:member|balancer)(?:\(\))?: ).*;$/gm, "$1any;"],
+  [/^( +(?:readonly|get) balancer(?:\(\))?: ).*;$/gm, "$1any;"],
   [/^ +#private;$/gm, ""],
-  [/^ +isFor(?:Voters|Others)\(.*;$/gm, ""],
   [/^ +readonly \[RecoverableError\].*;$/gm, ""],
   // Recipes take less than a whole client, which is what programs give them.
   [/type \{ BaseClient \} from "(.*)base-client\.js"/g, 'type { Client as BaseClient } from "$1client.js"'],
   // As private ones, which have no parameters there.
   [/(protected constructor)\([^;]*\);/g, "$1();"],
 ];
-/**
- * Left out: a symbol, options that hold whole clients, whose type grows, and a class that no program could
- * construct.
- */
-const UNCHECKED = ["RecoverableError", "MirrorOptions", "compat/etcd3/index Election"];
 
-/** Copies the declarations that the package's entries need from the folder `dist` to `to`. */
-export function copyDeclarations(dist: string, to: string): void {
+/** Returns the declaration file of each entry point, such as "./client", relative to `dist`. */
+export function entryPointsOf(checkout: string): Map<string, string> {
+  const manifest = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8"));
+  const entries = Object.entries<{ import?: { types: string } }>(manifest.exports);
+  return new Map(
+    entries.flatMap(([name, { import: esm }]) =>
+      esm && name !== "." ? [[name, relative("dist", esm.types)]] : [],
+    ),
+  );
+}
+
+/** Copies the declarations that the entry points of a built checkout need. */
+export function copyDeclarations(checkout: string, to: string): void {
+  const dist = join(checkout, "dist");
   const seen = new Set<string>();
   const visit = (file: string): void => {
     if (seen.has(file) || !existsSync(file)) return;
@@ -49,7 +46,7 @@ export function copyDeclarations(dist: string, to: string): void {
     mkdirSync(dirname(copy), { recursive: true });
     writeFileSync(copy, text);
   };
-  for (const entry of ENTRIES) visit(join(dist, `${entry}.d.ts`));
+  for (const file of entryPointsOf(checkout).values()) visit(join(dist, file));
 }
 
 function targetOf(dist: string, file: string, name: string): string | undefined {
@@ -83,40 +80,8 @@ export function exportsOf(dist: string, file: string): Map<string, string> {
     for (const [, name, as] of list.matchAll(/(\w+)(?: as (\w+))?(?=,|\s*$)/g))
       names.set(as ?? name, inner.get(name) ?? "");
   }
-  for (const [, from] of text.matchAll(/^export \* from ["']([^"']+)["']/gm))
+  for (const [, name] of text.matchAll(/^export \* as (\w+) from/gm)) names.set(name, "namespace");
+  for (const [, from] of text.matchAll(/^export (?:type )?\* from ["']([^"']+)["']/gm))
     for (const [name, kind] of exportsOf(dist, targetOf(dist, file, from)!)) names.set(name, kind);
   return names;
-}
-
-/** Today's values must fit the old types, and the old options today's functions. */
-async function checkOf(dist: string, entry: string): Promise<string> {
-  const isChecked = (name: string): boolean =>
-    !UNCHECKED.includes(name) && !UNCHECKED.includes(`${entry} ${name}`);
-  const values = Object.keys(await import(pathToFileURL(join(dist, `${entry}.js`)).href)).filter(isChecked);
-  const options = [...exportsOf(dist, join(dist, `${entry}.d.ts`))]
-    .filter(([name, kind]) => /^(interface|type)/.test(kind) && /(Options|Config|Settings|Txn)$/.test(name))
-    .filter(([name]) => isChecked(name))
-    .map(([name, kind]) => name + (kind.endsWith("<") ? "<unknown>" : ""));
-  const [now, then] = ["now", "then"].map((when) => `${when}_${entry.replace(/\W.*/, "")}`);
-  return [
-    `import type * as ${now} from "./today/${entry}.js";`,
-    `import type * as ${then} from "./then/${entry}.js";`,
-    ...values.map((name) => `check<typeof ${then}.${name}, typeof ${now}.${name}>();`),
-    ...options.map((name) => `check<${now}.${name}, ${then}.${name}>();`),
-  ].join("\n");
-}
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const [release, archive] = process.argv.slice(2);
-  const dist = join(resolve(release), "dist");
-  const folder = mkdtempSync(join(tmpdir(), "declarations-"));
-  copyDeclarations(dist, join(folder, "then"));
-  const parts = ["declare function check<Wanted, _Found extends Wanted>(): void;"];
-  for (const entry of ENTRIES) parts.push(await checkOf(dist, entry));
-  writeFileSync(join(folder, "check.ts"), parts.join("\n"));
-  const constant = ["--owner=0", "--group=0", "--sort=name", "--mtime=@0"];
-  execFileSync("tar", [...constant, "-czf", resolve(archive), "-C", folder, "."]);
-  rmSync(folder, { recursive: true });
-  // A released module may keep the process running.
-  process.exit();
 }

@@ -1,77 +1,123 @@
-// Programs that were written for a release keep working. `released/RELEASE` or `released/RELEASE.tar.gz` has
-// its exports with their types: the built package must fit them. `released/program.mjs` uses every exported
-// function and class as that release had them, and `results.json` is what it printed there. A result that was
-// wrong is corrected there; a removed API is restored in the module's `legacy` directory.
+// Programs that follow the last release's documentation keep working: its examples run with today's package,
+// and today's package fits its declarations. The exceptions are the upgrade steps of the changelog.
 
-import { execFile, execFileSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { promisify } from "node:util";
-import { expect, test } from "vitest";
-import { ETCD_VERSION } from "#proto";
-import { copyDeclarations, exportsOf } from "./declarations.js";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { LAST_RELEASE } from "../../../scripts/last-release.mjs";
+import { checkOut, ROOT } from "../../compatibility/releases/checkout.js";
+import { expectExamplesToRun } from "../../e2e/client/page-examples.js";
+import { UserProject } from "../../e2e/client/programs.js";
+import { copyDeclarations, entryPointsOf, exportsOf } from "./declarations.js";
 
-const ROOT = resolve(import.meta.dirname, "../../..");
-const FOLDER = join(import.meta.dirname, "released");
-const RELEASES = ["4bf73d9", "9cc1c08", "fafbd25b"];
+const REMOVED_EXPORTS = [
+  "DatabaseImage",
+  "DbImage",
+  "ImageTransfer",
+  "VOTE_RESULT_NAMES",
+  "describeStatus",
+  "raftBugs",
+];
 
-/** What means something else in a later release, which counts. */
-const REPLACED: Readonly<Record<string, readonly string[]>> = {
-  // The checks of the members' data are on since 9cc1c08.
-  "4bf73d9": ["embed gates"],
-  "9cc1c08": [],
-  fafbd25b: [],
-};
+/** The other upgrade steps: the name in the changelog, the release's declaration file, and the change to it. */
+const STEPS: readonly (readonly [name: string, file: string, before: RegExp, after: string])[] = [
+  ["Etcd.member", "embed/etcd", /^ +get member\(\).*/m, ""],
+  ["Watcher.fail", "client/watcher", /^ +fail\(.*/m, ""],
+  ["checkInitialCluster", "embed/legacy/initial-cluster", /^export .*\): void;/m, ""],
+  ["EtcdConfig", "config/row", /Partial<(ValuesOf<T, NewFields<T>>)>/, "$1"],
+];
 
-const recorded = JSON.parse(readFileSync(join(FOLDER, "results.json"), "utf8"));
+/** A symbol, options that hold whole clients, whose type grows, and a class that no program can construct. */
+const INCOMPARABLE = ["./compat/etcd3 RecoverableError", "./client MirrorOptions", "./compat/etcd3 Election"];
 
-async function run(program: string, ...args: string[]): Promise<string> {
-  const options = { cwd: ROOT, maxBuffer: 2 ** 26 };
-  const done = await promisify(execFile)(process.execPath, [program, ...args], options).catch(
-    (error: Error & { stdout: string }) => Promise.reject(new Error(`${error.message}\n${error.stdout}`)),
-  );
-  return done.stdout;
+const folder = mkdtempSync(join(tmpdir(), "etcd-test-last-release-"));
+const release = join(folder, "release");
+
+function expectToCompile(...args: string[]): void {
+  const tsc = join(ROOT, "node_modules/typescript/bin/tsc");
+  expect(spawnSync(process.execPath, [tsc, ...args], { encoding: "utf8" })).toMatchObject({
+    status: 0,
+    stdout: "",
+  });
 }
 
-test("the built package fits the types of every export of the releases", async () => {
-  expect(await run("node_modules/typescript/bin/tsc", "-p", FOLDER)).toBe("");
+function exportsIn(checkout: string, entry: string): Map<string, string> {
+  return exportsOf(join(checkout, "dist"), join(checkout, "dist", entryPointsOf(checkout).get(entry)!));
+}
+
+function edit(file: string, before: RegExp, after: string): void {
+  const text = readFileSync(file, "utf8");
+  expect(text, file).toMatch(before);
+  writeFileSync(file, text.replace(before, after));
+}
+
+beforeAll(() => {
+  checkOut(LAST_RELEASE.commit, release);
+  expectToCompile("-p", join(release, "tsconfig.build.json"), "--noCheck", "--emitDeclarationOnly");
+});
+afterAll(() => rmSync(folder, { recursive: true }));
+
+test("the examples of the release's manual compile and run", () => expectExamplesToRun(release));
+
+test("the release's example programs compile", async () => {
+  const examples = join(release, "examples");
+  const sources = readdirSync(examples).map(
+    (name) => [name, readFileSync(join(examples, name), "utf8")] as const,
+  );
+  await using project = await UserProject.compile(new Map(sources));
+  expect(readdirSync(project.folder)).toContain("worker-pool.js");
 });
 
-test.each(["fafbd25b", "97b6ed83", "12d1ac42", "07d5101a", "091711aa", "4c2e4226"])(
-  "the built package fits the declarations of release %s",
-  async (release) => {
-    const folder = mkdtempSync(join(tmpdir(), "declarations-"));
-    try {
-      execFileSync("tar", ["-xzf", join(FOLDER, `${release}.tar.gz`), "-C", folder]);
-      // The value follows etcd's patch releases, so its literal type is no part of the promise.
-      const versions = join(folder, "then/proto/version.d.ts");
-      writeFileSync(versions, readFileSync(versions, "utf8").replace(/(?<=ETCD_VERSION) = ".*"/, ": string"));
-      copyDeclarations(join(ROOT, "dist"), join(folder, "today"));
-      symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"));
-      // Parameters are compared in both directions: the type of a class grows, and it is a parameter of others.
-      const compilerOptions = { strictFunctionTypes: false, types: ["node"] };
-      const config = { extends: join(FOLDER, "tsconfig.json"), compilerOptions, include: ["check.ts"] };
-      writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(config));
-      expect(await run("node_modules/typescript/bin/tsc", "-p", folder)).toBe("");
-    } finally {
-      rmSync(folder, { recursive: true });
-    }
-  },
-);
+test("the changelog has an upgrade step for each exception", () => {
+  const [section] = readFileSync(join(ROOT, "CHANGELOG.md"), "utf8").split(`\n## ${LAST_RELEASE.version}\n`);
+  const names = [...REMOVED_EXPORTS, ...STEPS.map(([name]) => name)];
+  expect(names.filter((name) => !section.includes(`\`${name}\``))).toEqual([]);
+});
+
+test("every other export of the release is still there", () => {
+  const missing = [...entryPointsOf(release).keys()].flatMap((entry) => {
+    const today = exportsIn(ROOT, entry);
+    return [...exportsIn(release, entry).keys()].filter((name) => !today.has(name));
+  });
+  expect(missing.sort()).toEqual(REMOVED_EXPORTS);
+});
+
+test("today's values fit the release's types, and the release's options fit today's functions", () => {
+  copyDeclarations(release, join(folder, "then"));
+  copyDeclarations(ROOT, join(folder, "today"));
+  for (const [, file, before, after] of STEPS) edit(join(folder, `then/${file}.d.ts`), before, after);
+
+  const checks = [...entryPointsOf(release)].flatMap(([entry, file]) => {
+    const then = `import("./then/${file.replace(/d\.ts$/, "js")}")`;
+    const today = `import("./today/${entryPointsOf(ROOT)
+      .get(entry)!
+      .replace(/d\.ts$/, "js")}")`;
+    return [...exportsIn(release, entry)].flatMap(([name, kind]) => {
+      if (REMOVED_EXPORTS.includes(name) || INCOMPARABLE.includes(`${entry} ${name}`)) return [];
+      if (!/^(interface|type)/.test(kind)) return `check<typeof ${then}.${name}, typeof ${today}.${name}>();`;
+      const type = kind.endsWith("<") ? `${name}<unknown>` : name;
+      return /(Options|Config|Settings|Txn)$/.test(name) ? `check<${today}.${type}, ${then}.${type}>();` : [];
+    });
+  });
+  expect(checks.length).toBeGreaterThan(400);
+  const check = "declare function check<Wanted, _Found extends Wanted>(): void;";
+  writeFileSync(join(folder, "check.ts"), [check, ...checks].join("\n"));
+  symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"));
+  const compilerOptions = {
+    ...{ lib: ["es2023", "esnext.disposable"], module: "nodenext", types: ["node"], noEmit: true },
+    // Parameters are compared in both directions: the type of a class grows, and it is a parameter of others.
+    ...{ strict: true, strictFunctionTypes: false, skipLibCheck: true },
+  };
+  writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions, files: ["check.ts"] }));
+  expectToCompile("-p", folder);
+});
 
 test("etcd-ts/compat/etcd3 has every name that the package etcd3 exports", () => {
-  const namesIn = (folder: string): string[] => [...exportsOf(folder, join(folder, "index.d.ts")).keys()];
-  const ours = new Set(namesIn(join(ROOT, "dist/compat/etcd3")));
-  const theirs = namesIn(join(ROOT, "node_modules/etcd3/lib"));
+  const ours = exportsIn(ROOT, "./compat/etcd3");
+  const library = join(ROOT, "node_modules/etcd3/lib");
+  const theirs = [...exportsOf(library, join(library, "index.d.ts")).keys()];
   expect(theirs.length).toBeGreaterThan(190);
   expect(theirs.filter((name) => !ours.has(name))).toEqual([]);
-});
-
-test.each(RELEASES)("a program for release %s has the results that it had there", async (release) => {
-  const { results } = JSON.parse(await run(join(FOLDER, "program.mjs"), release, ROOT));
-  const expected = { ...recorded.both, ...recorded[release] };
-  for (const name of REPLACED[release]) delete expected[name];
-  if ("proto ETCD_VERSION" in expected) expected["proto ETCD_VERSION"] = ETCD_VERSION;
-  expect(results).toMatchObject(expected);
 });

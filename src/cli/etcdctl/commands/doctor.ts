@@ -25,7 +25,7 @@ import { flag } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { examine, openReader, stepTimeoutMs } from "../doctor/facts.js";
 import { withHashes } from "../doctor/hashes.js";
-import { hidesIdleHungDisk, withWrites } from "../doctor/writes.js";
+import { withWrites } from "../doctor/writes.js";
 
 export const DOCTOR: CtlCommand = {
   long: `Examines every member of the cluster and prints what is wrong, the most urgent finding first. Each finding
@@ -78,8 +78,6 @@ explains how to replace it with etcd-ts.
 const POLL_INTERVAL_MS = 1000;
 /** If new transient faults keep appearing, the command gives up after this many grace periods. */
 const GRACE_PERIODS_MAX = 4;
-/** How long after a write the metrics of a member show that its WAL hangs. */
-const HUNG_DISK_SHOWS_MS = 2500;
 
 const EXIT_CODES: Readonly<Record<Health, number>> = {
   healthy: 0,
@@ -124,7 +122,6 @@ async function examineUntilSettled(context: Context): Promise<Report> {
   const patience = new Patience(flags.ms("patience"));
   let client: Client | undefined;
   let giveUpAtMs: number | undefined;
-  let disksShowAtMs: number | undefined;
   for (;;) {
     let examined = await examine(context, client, options);
     client = examined.client;
@@ -133,9 +130,8 @@ async function examineUntilSettled(context: Context): Promise<Report> {
       examined = await withWrites(examined, stepTimeoutMs(context));
     const { nowMs } = examined.facts;
     giveUpAtMs ??= nowMs + GRACE_PERIODS_MAX * flags.ms("patience");
-    disksShowAtMs ??= examined.facts.members.some(hidesIdleHungDisk) ? Date.now() + HUNG_DISK_SHOWS_MS : 0;
     const { pending } = patience.judge(diagnose(examined.facts), nowMs);
-    if ((pending.length > 0 && nowMs < giveUpAtMs) || nowMs < disksShowAtMs) {
+    if (pending.length > 0 && nowMs < giveUpAtMs) {
       await sleep(POLL_INTERVAL_MS);
       continue;
     }

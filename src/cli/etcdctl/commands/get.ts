@@ -31,8 +31,6 @@ export const CONSISTENCY_FLAG: Flag = flag(
 
 export const GET: CtlCommand = {
   args: "[options] <key> [range_end]",
-  // The tests of earlier releases expect this first line of the help.
-  long: "Gets the key or a range of keys",
   flags: [
     CONSISTENCY_FLAG,
     flag("order", "", "direction of the sort: ASCEND (the default) or DESCEND"),

@@ -96,8 +96,6 @@ const OTHERS: readonly Command<Context>[] = [
 export const ROOT: Command<Context> = {
   name: "etcdctl",
   short: "Reads and writes the keys of an etcd cluster, and administers it.",
-  // The tests of earlier releases expect this first line of the help.
-  long: "A simple command line client for etcd3.",
   sharedFlags: GLOBAL_FLAGS,
   // Declaring --help at the root makes `--help get` show the help of `get`.
   flags: [{ ...HELP_FLAG, hidden: true }],

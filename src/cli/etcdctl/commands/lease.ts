@@ -17,8 +17,6 @@ const METHOD = rpcpb.Lease.method;
 
 export const LEASE: CtlCommand = {
   args: "<subcommand>",
-  // The tests of earlier releases expect this first line of the help.
-  long: "Lease related commands",
   children: [
     {
       name: "grant",

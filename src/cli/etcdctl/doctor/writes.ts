@@ -35,11 +35,3 @@ export async function withWrites(examined: Examined, timeoutMs: number): Promise
   const members = await Promise.all(facts.members.map(withWrite));
   return { client, facts: { ...facts, members }, gaps };
 }
-
-/** Members of 0.5.0 complete that write without their own disk, so only their later metrics show that it hangs. */
-export function hidesIdleHungDisk({ metrics }: MemberFacts): boolean {
-  return (
-    metrics.etcd_disk_wal_write_pending_seconds !== undefined &&
-    metrics.etcd_server_writes_stuck === undefined
-  );
-}
