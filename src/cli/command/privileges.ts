@@ -2,7 +2,7 @@
 // such a path with a link at any moment, so no check beforehand is enough: the tool takes that user's
 // identity instead, and the kernel then denies whatever the user could not have done.
 
-import { existsSync, lstatSync, readlinkSync, realpathSync, statSync } from "node:fs";
+import { existsSync, lstatSync, readlinkSync, realpathSync, type Stats, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 
 const WRITABLE_BY_OTHERS = 0o022;
@@ -52,7 +52,7 @@ export function become(account: Account | undefined): () => void {
 export type AsCaller = <T>(step: () => Promise<T>) => Promise<T>;
 
 /**
- * Runs `work` with the permissions of the user who owns the data directory.
+ * Runs `work` with the permissions of the user who runs the member.
  * @param work gets the path by which to reach the directory, and `asCaller` if the user is another one
  */
 export async function asOwnerOf(
@@ -69,9 +69,7 @@ export async function asOwnerOf(
   const previous = process.cwd();
   process.chdir(dataDir);
   try {
-    // The top directory of a volume often belongs to root.
-    const owner = [lstatSync("."), lstatSync("member")].find(({ uid }) => uid !== 0);
-    const account = owner && { uid: owner.uid, gid: owner.gid, groups: [owner.gid] };
+    const account = accountOfMember();
     let restore = become(account);
     const asCaller: AsCaller = async (step) => {
       restore();
@@ -85,4 +83,22 @@ export async function asOwnerOf(
   } finally {
     process.chdir(previous);
   }
+}
+
+/**
+ * Returns the user who runs the member in the working directory, or undefined for root. That user has created
+ * `member`, and trusts the owner of the directory above it at every start. A link proves nothing of the kind, and
+ * neither does a directory that others may write, or one without data, such as a renamed lost+found.
+ */
+function accountOfMember(): Account | undefined {
+  const [top, member] = [lstatSync("."), lstatSync("member")];
+  const owner = holdsData(member) ? member : [top, member].find(({ uid }) => uid !== 0);
+  return owner && owner.uid !== 0 ? { uid: owner.uid, gid: owner.gid, groups: [owner.gid] } : undefined;
+}
+
+function holdsData(member: Stats): boolean {
+  if (!member.isDirectory() || (member.mode & WRITABLE_BY_OTHERS) !== 0) return false;
+  // The name may lead elsewhere by now, so the parent of `snap` must be the directory that was examined.
+  const parent = statSync("member/snap/..", { throwIfNoEntry: false });
+  return parent?.ino === member.ino && parent.dev === member.dev;
 }
