@@ -271,7 +271,7 @@ describe("the schedule", () => {
         message: "postponing a backup until the next interval, because 10 extra ones were saved",
         "backup-url": URL,
         remedy:
-          "find out why the history ID or the archive directory keeps changing, such as a leftover --force-new-cluster; until the backup is saved, new writes cannot be restored",
+          "find out why the history ID or the archive directory keeps changing; until the backup is saved, new writes cannot be restored",
       },
     ]);
   });

@@ -315,7 +315,7 @@ export class Backups {
         {
           ...this.settings.where,
           remedy:
-            "find out why the history ID or the archive directory keeps changing, such as a leftover --force-new-cluster; until the backup is saved, new writes cannot be restored",
+            "find out why the history ID or the archive directory keeps changing; until the backup is saved, new writes cannot be restored",
         },
       );
     this.isPostponing = isPostponing;

@@ -328,7 +328,7 @@ const FEATURES = {
 // biome-ignore format: a table, one setting a line
 const UNSAFE = {
   /** Unsafe: starts a new one-member cluster with this member's data. */
-  forceNewCluster: ["force-new-cluster", "bool", false, "Starts a new one-member cluster with this member's data. The other members must be permanently stopped. Prefer `etcdutl recover`, which cannot be left on by mistake."],
+  forceNewCluster: ["force-new-cluster", "bool", false, "Starts a new one-member cluster with this member's data. The other members must be permanently stopped. It acts once. Prefer `etcdutl recover`."],
   /** Allows `forceNewCluster` even while members of the old cluster still respond. */
   forceNewClusterBesideOthers: ["force-new-cluster-beside-others", "bool", false, "Allows --force-new-cluster even while other members respond. They exit if they reach this member at its former peer URL.", { isOwn: true }],
   /** Unsafe: disables fsync, so acknowledged writes can be lost. For tests. */

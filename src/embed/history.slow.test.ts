@@ -562,21 +562,38 @@ test("a learner without its database can be forced", async () => {
   expect(await keysOf(await start("d", 1, { forceNewCluster: true }))).toEqual(["k"]);
 });
 
-test("a leftover --force-new-cluster that was rejected does not remove the others when they are down", async () => {
+test.each([
+  { flag: "is ignored while it stays in the settings", prepare: async () => {}, members: 2 },
+  {
+    flag: "acts again after a start without it",
+    prepare: async () => stop(await startAll("d", [0, 1])),
+    members: 1,
+  },
+  {
+    flag: "acts again once its mark is deleted",
+    prepare: async () => rmSync(join(root, "d0/member/forced")),
+    members: 1,
+  },
+])("--force-new-cluster $flag", async ({ prepare, members }) => {
   const force = () => start("d", 0, { forceNewCluster: true });
   initialCluster = `m0=${urls[0]}`;
   await stop([await start("d", 0)]);
   const forced = await force();
+  const history = await historyOf([forced]);
   await forced.client().cluster.add([urls[1]]);
   initialCluster += `,m1=${urls[1]}`;
-  const added = await start("d", 1, { initialClusterState: "existing" });
-  await stop([forced]);
-  await expect(force()).rejects.toThrow("these still answer");
-  await stop([added]);
-  for (let starts = 0; starts < 2; starts++) await expect(force()).rejects.toThrow("is left over");
+  await stop([forced, await start("d", 1, { initialClusterState: "existing" })]);
+  await prepare();
 
-  await stop(await startAll("d", [0, 1]));
-  expect((await (await force()).client().cluster.list()).members).toHaveLength(1);
+  const starting = force();
+  if (members > 1) {
+    // The other member stays down until this one has opened its WAL, as after a power failure.
+    await expect.poll(async () => (await fetch(`${urls[0]}/version`)).ok, { timeout: 20_000 }).toBe(true);
+    await start("d", 1);
+  }
+  const restarted = await starting;
+  expect((await restarted.client().cluster.list()).members).toHaveLength(members);
+  expect((await historyOf([restarted])).id === history.id).toBe(members > 1);
 });
 
 test("the override of --force-new-cluster leaves the others running only at another address, and its advice says so", async () => {
@@ -672,14 +689,13 @@ test("--force-new-cluster that a quorum has rejected does not take one lost requ
   expect(requests).toBeGreaterThan(1);
 });
 
-test("--force-new-cluster is also left over on a member that has joined with it", async () => {
+test("--force-new-cluster is also ignored on a member that has joined with it", async () => {
   initialCluster = `m0=${urls[0]}`;
   const first = await start("d", 0);
   await first.client().cluster.add([urls[1]], { learner: true });
   initialCluster += `,m1=${urls[1]}`;
   const force = () => start("d", 1, { initialClusterState: "existing", forceNewCluster: true });
   await stop([await force()]);
-  await expect(force()).rejects.toThrow("these still answer");
-  await stop([first]);
-  await expect(force()).rejects.toThrow("is left over");
+  await force();
+  expect((await first.client().cluster.list()).members).toHaveLength(2);
 });

@@ -162,7 +162,7 @@ export class Joiner {
     const identity = { clusterId: booted.clusterId, id: booted.localId };
     const owner = ownerOf(booted, this.record.owner);
     const ownership = ownershipOf(owner, this.self, this.list);
-    const isSurvivor = this.environment.config.forceNewCluster || isJustRecovered(booted.origin);
+    const isSurvivor = booted.isForced === true || isJustRecovered(booted.origin);
     if (ownership === "foreign" && !this.isTakingOver && !isSurvivor) {
       this.outdated = identity;
       this.owner = owner;

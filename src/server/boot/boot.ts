@@ -43,7 +43,7 @@ export interface BootOptions
 }
 
 /** A member whose files are open, from which `openServer` creates a running server. */
-export interface Booted extends Pick<LocalMember, "parentIndex"> {
+export interface Booted extends Pick<LocalMember, "isForced" | "parentIndex"> {
   readonly clusterId: bigint;
   readonly localId: MemberId;
   /** The members of the running cluster that this member has just joined; otherwise empty. */
@@ -113,7 +113,7 @@ async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<
   await defragmentIfWorthwhile(backend, config.bootstrapDefragThresholdMegabytes, logger);
   const log = await openOrCreateLog({ ...parts, ask, onForcing }, options);
   await dataDir.pinWal();
-  const { clusterId, localId, learned, parentIndex } = log;
+  const { clusterId, localId, learned, isForced, parentIndex } = log;
   const { bbolt } = databasePaths(snapDirectory);
   const caches = restartCachePaths(memberDirectory);
   const keptIndex = new KeptIndex(disk, caches.index, bbolt, logger);
@@ -131,6 +131,7 @@ async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<
     keptTokens,
     historyFile,
     removalMark,
+    isForced,
     parentIndex,
   };
 }

@@ -1,21 +1,22 @@
-// Recognizes a --force-new-cluster that was meant for one start and has stayed on. Once the cluster has grown
-// again, or has recovered without this member, the flag is rejected, and a supervisor restarts the member in a
-// loop while the others take writes. At the first moment at which they are all silent, it would remove them and
-// continue without those writes.
+// Makes --force-new-cluster act once. A flag that has stayed in the settings would otherwise remove the other
+// members at the first start at which they are all silent, and continue without their writes. The same holds for
+// a flag that never succeeded, because the cluster has recovered without this member, if a supervisor restarts the
+// member in a loop.
 //
 // The state is the name of an empty file in `member`, so a repeated rejection needs no disk space:
 //
-//   forced            the last successful start had the flag
+//   forced            the flag has acted, and is ignored until a start without it
 //   forced-waiting    a running quorum has rejected the flag, first at the file's modification time
-//   forced-rejected   the flag is left over: it was rejected after it had succeeded, or after it had waited too long
+//   forced-rejected   the flag is left over: a quorum has rejected it for too long
 
 import type { Disk } from "#base";
 
-/** A script may retry the flag for this long while it stops the other members, as it could with 0.5.0. */
+/** A script may retry the flag for this long while it stops the other members. */
 const RETRY_MS = 5 * 60_000;
 
 export class ForceMark {
-  private readonly forced: string;
+  /** Exists once the flag has acted. */
+  readonly forced: string;
   private readonly waiting: string;
   private readonly rejected: string;
 
@@ -26,6 +27,10 @@ export class ForceMark {
     this.forced = `${directory}/forced`;
     this.waiting = `${directory}/forced-waiting`;
     this.rejected = `${directory}/forced-rejected`;
+  }
+
+  hasActed(): Promise<boolean> {
+    return this.exists(this.forced);
   }
 
   isLeftOver(): Promise<boolean> {
@@ -43,11 +48,10 @@ export class ForceMark {
 
   /** @param isByQuorum true if the members that have responded can commit writes without this one */
   async onRejected(isByQuorum: boolean, wallMs: number): Promise<void> {
-    if (await this.exists(this.forced)) return this.markLeftOver(this.forced);
     if (!isByQuorum || (await this.isLeftOver())) return;
     const first = await this.disk.stat(this.waiting);
     if (first === undefined) await this.create(this.waiting);
-    else if (wallMs - first.modifiedMs >= RETRY_MS) await this.markLeftOver(this.waiting);
+    else if (wallMs - first.modifiedMs >= RETRY_MS) await this.markLeftOver();
   }
 
   /** To be called at a start without the flag. */
@@ -64,8 +68,8 @@ export class ForceMark {
     await this.disk.syncDirectory(this.directory);
   }
 
-  private async markLeftOver(path: string): Promise<void> {
-    await this.disk.rename(path, this.rejected);
+  private async markLeftOver(): Promise<void> {
+    await this.disk.rename(this.waiting, this.rejected);
     await this.disk.syncDirectory(this.directory);
   }
 

@@ -144,10 +144,11 @@ export async function forceNewCluster(
   // A log that has seen no election is recognized by its term.
   const skipped = ids.size > 1 && term > BOOTSTRAP_TERM ? RECOVERY_TERMS : 0;
   const hardState = new HardState(term + skipped, vote, last + added.length);
-  await mark.onForced();
   await parts.removalMark.clear();
   await parts.historyFile.withdraw();
   await wal.save(hardState, added);
+  // After a crash before this, the flag acts again. The member has not served in between.
+  await mark.onForced();
   logger.warn("forcing a new cluster of one member", {
     "local-member-id": localId.toString(16),
     "discarded-entries": contents.entries.length - kept.length,
@@ -155,7 +156,12 @@ export async function forceNewCluster(
   });
   // Other members may have committed different entries after `committed`.
   const parentIndex = ids.size === 1 ? last : committed;
-  return { ...log, parentIndex, contents: { ...contents, hardState, entries: [...kept, ...added] } };
+  return {
+    ...log,
+    isForced: true,
+    parentIndex,
+    contents: { ...contents, hardState, entries: [...kept, ...added] },
+  };
 }
 
 interface Replayed {

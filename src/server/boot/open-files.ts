@@ -63,6 +63,8 @@ export interface LocalMember
   extends Pick<Origin, "clusterId" | "localId" | "wal" | "contents" | "snapshot" | "peers"> {
   /** The members of a running cluster that this one joins. */
   readonly learned: readonly Member[];
+  /** Whether --force-new-cluster has acted at this start. */
+  readonly isForced?: boolean | undefined;
   /** After --force-new-cluster, the `parentIndex` of the new history. */
   readonly parentIndex?: number | undefined;
 }

@@ -35,14 +35,18 @@ export async function openOrCreateLog(parts: BootContext, sources: ClusterSource
     checkNoDataWithoutLog(backend, dataDir, config.name);
     await parts.removalMark.clear();
     const cluster = await clusterOf(parts, sources);
-    // The flag has no effect without data, but it is left over at the next start, as on a member that was forced.
+    // The flag has no effect without data, and must not take effect at the next start either.
     await (config.forceNewCluster ? mark.onForced() : mark.clear());
     if (log !== undefined) return resumeFirstStart(parts, cluster, log);
     return sources.autoJoin === undefined ? firstStart(parts, cluster) : createLog(parts, cluster);
   }
   const restarted = await restart(parts, log);
-  if (config.forceNewCluster) return forceNewCluster(parts, restarted);
-  await mark.clear();
+  if (!config.forceNewCluster) await mark.clear();
+  else if (!(await mark.hasActed())) return forceNewCluster(parts, restarted);
+  else
+    parts.logger.warn("ignoring --force-new-cluster, because the previous start had it too", {
+      remedy: `remove the flag; to force a new cluster again, start once without it, or delete ${mark.forced}`,
+    });
   return restarted;
 }
 

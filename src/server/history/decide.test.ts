@@ -112,7 +112,7 @@ describe("at startup", () => {
     });
   });
 
-  test("the record stays bounded when --force-new-cluster is left on", () => {
+  test("the record stays bounded however often --force-new-cluster acts", () => {
     let record = stored;
     for (let i = 0; i < 3 * ANCESTORS_MAX; i++) record = start({ stored: record, isForced: true }).record;
     expect(record.history?.ancestors).toHaveLength(ANCESTORS_MAX);

@@ -51,7 +51,7 @@ export class MemberHistory implements BackgroundTask {
   constructor(
     private readonly booted: Pick<
       Booted,
-      "clusterId" | "localId" | "historyFile" | "joined" | "origin" | "parentIndex"
+      "clusterId" | "localId" | "historyFile" | "isForced" | "joined" | "origin" | "parentIndex"
     >,
     private readonly state: Pick<State, "alarms" | "auth" | "leases" | "members" | "store">,
     private readonly replica: Replica,
@@ -85,7 +85,7 @@ export class MemberHistory implements BackgroundTask {
       stored: copy ?? file,
       inDatabase: historyOfDatabase(origin.backend),
       blankBase: this.blankBase(),
-      isForced: this.environment.config.forceNewCluster && origin.contents !== undefined,
+      isForced: this.booted.isForced === true,
       parentIndex: this.booted.parentIndex,
       joined: this.booted.joined?.clusterRecord,
     };

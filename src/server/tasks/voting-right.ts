@@ -60,7 +60,7 @@ export class VotingRight implements BackgroundTask {
   private leaderlessSince = 0;
 
   constructor(
-    private readonly booted: Pick<Booted, "clusterId" | "joined" | "learned"> & {
+    private readonly booted: Pick<Booted, "clusterId" | "isForced" | "joined" | "learned"> & {
       readonly origin: Pick<Booted["origin"], "snapshot">;
     },
     private readonly members: Membership,
@@ -72,7 +72,7 @@ export class VotingRight implements BackgroundTask {
 
   start(): void {
     const { replica, members, booted } = this;
-    const { clock, config } = this.environment;
+    const { clock } = this.environment;
     const lastAtStart = replica.node.last;
     this.atStart = {
       lastAtStart,
@@ -83,7 +83,7 @@ export class VotingRight implements BackgroundTask {
     };
     this.startedAt = clock.now();
     // With --force-new-cluster, the operator has declared the other members lost.
-    if (config.forceNewCluster) this.isDecided = true;
+    if (booted.isForced) this.isDecided = true;
     else replica.abstain();
     this.onTick(this.startedAt);
   }
@@ -137,8 +137,8 @@ export class VotingRight implements BackgroundTask {
    * have no quorum without it and cannot overrule it.
    */
   private suspect({ id, peerUrls }: PeerAddress): void {
-    const { clock, config, failure } = this.environment;
-    if (config.forceNewCluster || !this.isStranger(id) || this.timeouts >= PROOF_TIMEOUTS) return;
+    const { clock, failure } = this.environment;
+    if (this.booted.isForced || !this.isStranger(id) || this.timeouts >= PROOF_TIMEOUTS) return;
     const now = clock.now();
     if (now - this.askedAt < ASK_AGAIN_MS) return;
     this.askedAt = now;

@@ -171,7 +171,7 @@ async function forcedNewCluster(site: Site): Promise<void> {
     await site.wait(1000 + random.below(500));
   }
   survivor.configure({ forceNewCluster: false });
-  // The flag may also still be there when the others have joined. The member must then refuse to start.
+  // The flag may also return when the others have joined. The member must then refuse to start.
   const isForgotten = lost.length > 0 && random.below(3) === 0;
   await site.roll([survivor]);
   if (lost.length > 0 && random.below(2) === 0) site.replaceVolume(lost[0], volumes[0]);
