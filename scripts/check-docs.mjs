@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Fails the build when the manual has gone stale in a way that a script can see: a relative link in a
-// Markdown file or in an alert leads to no file or heading, a page names a test suite that does not exist, or
-// docs/troubleshooting.md lists an error text that the source does not contain.
+// Markdown file or in an alert leads to no file or heading, a page names a test suite that does not exist, the
+// index lacks a page, or docs/troubleshooting.md lists an error text that the source does not contain.
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -10,6 +10,7 @@ import { SUITES } from "./suites.mjs";
 
 const root = resolve(dirname(fileURLToPath(import.meta.url)), "..");
 const DIRECTORIES = ["docs", "src", "tools", "contrib", "examples"];
+const INDEX = join("docs", "README.md");
 const ALERTS = "contrib/prometheus/alerts.yml";
 const TROUBLESHOOTING = "docs/troubleshooting.md";
 
@@ -52,6 +53,13 @@ function unknownErrorTexts(sourceFiles) {
     .map((text) => `${TROUBLESHOOTING}: no file in src/ contains the error text "${text}"`);
 }
 
+function missingInIndex(pages) {
+  const listed = captures(read(INDEX), /\]\(([^)]+)\)/g).map((link) => join("docs", link));
+  return pages
+    .filter((page) => dirname(page) === "docs" && page !== INDEX && !listed.includes(page))
+    .map((page) => `${INDEX}: the index lacks ${page}`);
+}
+
 function unknownSuites(file) {
   return captures(read(file), /npm run suite ([a-z][a-z\d-]*)/g)
     .filter((name) => !Object.hasOwn(SUITES, name))
@@ -69,6 +77,7 @@ const pages = files.filter((file) => file.endsWith(".md") && !file.startsWith(jo
 const problems = [
   ...pages.flatMap((page) => brokenLinks(page, captures(proseOf(page), /\]\(([^)\s]+)\)/g))),
   ...pages.flatMap(unknownSuites),
+  ...missingInIndex(pages),
   ...brokenLinks(ALERTS, captures(read(ALERTS), /\b(docs\/[\w/-]+\.md#[\w-]+)/g), "."),
   ...unknownErrorTexts(files.filter((file) => /^src\/.*(?<!\.test)\.ts$/.test(file))),
 ];

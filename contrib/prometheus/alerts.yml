@@ -15,7 +15,7 @@ groups:
           risk: clients see different data, and the writes of one side never reach the other
           remedy: "delete nothing: the side with fewer members may have the only copy of the data. Read your keys on each side, and take the wrong side out of the clients' endpoints"
           command: etcdctl endpoint status -w table
-          guide: docs/troubleshooting.md#two-leaders-or-two-histories
+          guide: docs/troubleshooting.md#two-leaders-or-two-history-ids
       - alert: EtcdNoQuorum
         expr: |-
           (sum by (job) ((up{job="etcd"} unless on (job, instance) (last_over_time(etcd_server_is_learner{job="etcd"}[1d]) == 1)) or 0 * up{job="etcd"})
@@ -668,7 +668,7 @@ groups:
           risk: it tolerates no more failures than a cluster with one member fewer
           remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}choose an odd number with helm upgrade RELEASE CHART --reuse-values --set replicas=NUMBER{{ else if query `last_over_time(etcd_server_deployment{job="etcd", kind="setup"}[1d])` }}on the administrator''s machine, give etcdutl setup one more machine or remove one with --remove NAME, and then run etcdutl apply{{ else if query `last_over_time(etcd_server_deployment{job="etcd", kind="auto-join"}[1d])` }}add or remove one member, by changing --initial-cluster on all of them{{ else }}add or remove one member{{ end }}'
           command: etcdctl member list --consistency=s
-          guide: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}docs/helm.md#resize{{ else if query `last_over_time(etcd_server_deployment{job="etcd", kind="auto-join"}[1d])` }}docs/auto-join.md#growing-and-shrinking{{ else }}docs/installing.md#a-three-member-cluster{{ end }}'
+          guide: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}docs/helm.md#resize{{ else if query `last_over_time(etcd_server_deployment{job="etcd", kind="auto-join"}[1d])` }}docs/auto-join.md#growing-and-shrinking{{ else }}docs/by-hand.md#a-three-member-cluster{{ end }}'
       - alert: EtcdLearnerReady
         expr: |-
           (etcd_server_is_learner{job="etcd"} == 1 unless on (job, instance) (last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) etcd_server_standby{job="etcd"})) * on (job, instance) group_left (server_id) etcd_server_id{job="etcd"} unless on (job, instance) (etcd_server_has_leader{job="etcd"} == 0 or (etcd_server_is_learner{job="etcd"} == 1

@@ -144,7 +144,7 @@ function row(flag: EtcdFlag): string {
 const EXAMPLE = ETCD_FLAGS.find(({ name }) => name === "snapshot-count") as EtcdFlag;
 const INTRODUCTION = `# Configuration of \`etcd\`
 
-The flags have the same names and meanings as in etcd 3.7. [Changing a setting](tuning.md#changing-a-setting) shows how to set one with
+The flags have the same names and meanings as in etcd 3.7. [Changing a setting](cluster-operations.md#changing-a-setting) shows how to set one with
 \`etcdutl setup\` or Helm.
 
 - **Flags**: Write \`--name value\` or \`--name=value\`. Boolean flags need the \`=\`, as in \`--pre-vote=false\`. Durations look like \`100ms\`, \`5s\` or

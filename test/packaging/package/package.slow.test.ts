@@ -76,13 +76,7 @@ describe("the published package", () => {
   test("has the code that runs, and nothing else", () => {
     const files = readdirSync(join(user, "node_modules/etcd-ts"), { recursive: true, encoding: "utf8" });
     expect(files).toEqual(
-      expect.arrayContaining([
-        "README.md",
-        "LICENSE",
-        "docs/operating.md",
-        "bin/etcd",
-        "dist/embed/index.js",
-      ]),
+      expect.arrayContaining(["README.md", "LICENSE", "docs/README.md", "bin/etcd", "dist/embed/index.js"]),
     );
     expect(
       files.filter((name) =>
