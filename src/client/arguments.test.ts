@@ -154,16 +154,6 @@ test("a misspelled client option is rejected with a suggestion", () => {
   );
 });
 
-test("an options object may have unrelated properties", async () => {
-  const cluster = new FakeCluster();
-  const service = { endpoints: ["127.0.0.1:1"], region: "eu", serviceName: "orders", port: 80 };
-  new Client(service).close();
-  const client = cluster.client();
-  await client.kv.get("a", { prefix: true, prefixes: ["a", "b"], region: "eu" } as object);
-  expect(cluster.calls).toEqual(["1 Range"]);
-  client.close();
-});
-
 test("a method that returns a promise never throws synchronously", async () => {
   const client: Untyped = new FakeCluster().client();
   for (const call of [

@@ -141,15 +141,17 @@ export class BaseClient implements AsyncDisposable {
    * Stops what `lock`, `lead`, `register` and `work` have started, hands it over to other processes, and then
    * closes the client. Other calls keep working until then.
    *
-   * Leaderships and registrations end at once, and workers start no more jobs. When the running jobs have ended,
-   * or after `graceMs`, the signals of the remaining jobs and of locks are aborted. A lock, leadership or job is
-   * released when its function has returned. The shutdown waits for that until `graceMs` is over, and for at
-   * least two seconds. What is still in use then, and a lock without a function, stays until its TTL has passed.
+   * Leaderships and registrations end at once, and workers start no more jobs. Calls in flight, running jobs and
+   * `lock` calls with a function get `graceMs` to finish. Then the signals of the remaining jobs and locks are
+   * aborted. The jobs of a worker with `graceMs: Infinity` always finish, and locks last until then.
+   *
+   * A lock, leadership or job is released when its function has returned. The shutdown waits for that until
+   * `graceMs` is over, and for at least two seconds. What is still in use then stays until its TTL has passed.
    * In an outage, the releases take up to three more seconds.
    */
   async shutdown(options: ShutdownOptions = {}): Promise<void> {
     const graceMs = graceOf(options);
-    if (!this.isClosed) await Shutdown.of(this).drain(graceMs);
+    if (!this.isClosed) await Shutdown.of(this).drain(graceMs, this.caller.calls);
     this.close();
   }
 

@@ -1,7 +1,7 @@
 // `byKey` builds a value codec that picks a schema by the name of the key. With it, the keys under one prefix
 // can hold values of different types, and TypeScript infers the type of each value from its key.
 
-import { type Codec, checkCodec, json } from "./codec.js";
+import { type Codec, checkCodec, decodeValue, encodeValue, json } from "./codec.js";
 import { isSchema, type StandardSchema } from "./schema.js";
 
 /** How to decode a value: a schema or parse function for JSON, or a codec. */
@@ -63,15 +63,8 @@ export function byKey<F extends Formats>(formats: F): KeyedCodec<F> {
   return {
     formats,
     usesKey: true,
-    // No release has passed the key on to a format without `usesKey`, so there is nothing to guess.
-    encode: (value, key) => {
-      const codec = codecAt(key);
-      return codec.usesKey ? codec.encode(value, key) : codec.encode(value);
-    },
-    decode: (bytes, key) => {
-      const codec = codecAt(key);
-      return codec.usesKey ? codec.decode(bytes, key) : codec.decode(bytes);
-    },
+    encode: (value, key) => encodeValue(codecAt(key), value, key),
+    decode: (bytes, key) => decodeValue(codecAt(key), bytes, key),
   };
 }
 

@@ -30,8 +30,17 @@ import {
   resolveConfig,
 } from "./config.js";
 import { type CallMetadata, Credentials, WITHOUT_TOKEN } from "./credentials.js";
-import { canceled, deadlineExceeded, EtcdError, errorOf, nameCall, statusText } from "./errors.js";
+import {
+  canceled,
+  deadlineExceeded,
+  EtcdError,
+  errorOf,
+  nameCall,
+  recordOrigin,
+  statusText,
+} from "./errors.js";
 import { isDeadline, isLeaderless } from "./failure-kinds.js";
+import { InFlight } from "./in-flight.js";
 import { decodeToken, encodeLogin } from "./kv-messages.js";
 import type { Link } from "./link.js";
 import type { LinkStream } from "./link-stream.js";
@@ -93,6 +102,8 @@ export class Caller {
   readonly balancer: Balancer;
   /** Obtains and refreshes the authentication token. */
   readonly credentials: Credentials;
+  /** The calls that a shutdown waits for. Watches and lease renewals are not among them. */
+  readonly calls = new InFlight();
 
   constructor(
     /** The client's configuration, with all defaults filled in. */
@@ -101,7 +112,7 @@ export class Caller {
     this.balancer = new Balancer(config, metadataOf(new WeakRef(this)));
     this.credentials = new Credentials(config, (name, password) => this.requestToken(name, password));
     ABANDONED.register(this, this.balancer, this);
-    hideProperties(this, "config", "balancer", "credentials");
+    hideProperties(this, "config", "balancer", "credentials", "calls");
   }
 
   /**
@@ -136,6 +147,7 @@ export class Caller {
     const call = this.begin(path, options, this.config.callTimeoutMs);
     const observed = observe(path);
     let link: Link | undefined;
+    this.calls.enter();
     try {
       for (;;) {
         if (call.last !== undefined) await this.backOff(call, call.last);
@@ -157,8 +169,11 @@ export class Caller {
     } catch (error) {
       const endpoint = link?.endpoint ?? call.endpoint;
       if (error instanceof EtcdError) nameCall(error, path, endpoint, request);
+      recordOrigin(error, this.balancer.endpointNames);
       observed?.end(endpoint, error);
       throw error;
+    } finally {
+      this.calls.leave();
     }
   }
 
@@ -186,6 +201,7 @@ export class Caller {
     options: CallOptions = {},
   ): AsyncGenerator<Uint8Array, void> {
     for (let rejections = 0, hasResponded = false; ; rejections++) {
+      this.calls.enter();
       try {
         const inbox = new MessageInbox();
         for await (const message of inbox.exchange(await this.stream(path, inbox, options), request)) {
@@ -200,6 +216,8 @@ export class Caller {
         const isRejected =
           this.credentials.isRefusal(error.text, options.metadata) || this.isForOthers(error.text, options);
         if (hasResponded || !isRejected || rejections >= TOKEN_REJECTIONS_MAX) throw error;
+      } finally {
+        this.calls.leave();
       }
     }
   }
@@ -289,6 +307,7 @@ export class Caller {
         const detail = `latest balancer error: ${cause.detail}`;
         this.report(call.path, "", call.attempt, statusText(error.code, detail));
       }
+      recordOrigin(error, this.balancer.endpointNames);
       throw error;
     }
   }

@@ -44,7 +44,7 @@ type Waiting = LockOptions & {
   readonly wait?: true | undefined;
 };
 
-const VIEW_OPTIONS: OptionNames<ViewOptions<unknown>> = { codec: true, signal: true, onRetry: "added" };
+const VIEW_OPTIONS: OptionNames<ViewOptions<unknown>> = { codec: true, signal: true, onRetry: true };
 
 /**
  * A client of an etcd cluster. It connects on the first call. An idle client does not keep the process alive.
@@ -56,9 +56,9 @@ export class Client extends BaseClient {
    * Callers get the lock in order of arrival, and keep waiting through outages. `options.signal` cancels only
    * the wait. With `wait: false` the call returns undefined if the lock is taken.
    *
-   * `lock.signal` is aborted when the lock is lost or the client shuts down, so pass it to everything that
-   * `work` does. If that happens before `work` has finished, the call rejects, because `work` may have been cut
-   * short, and after a loss another holder may have been running at the same time.
+   * `lock.signal` is aborted when the lock is lost or a shutdown's grace period is over, so pass it to
+   * everything that `work` does. If that happens before `work` has finished, the call rejects, because `work` may
+   * have been cut short, and after a loss another holder may have been running at the same time.
    *
    * Without `work`, the call returns the lock itself, for use with `await using`.
    */
@@ -85,9 +85,12 @@ export class Client extends BaseClient {
    * is the leader at any time.
    *
    * `leadership.signal` is aborted when the leadership is lost or `options.signal` is aborted, and `work`
-   * must then return. After a loss the caller campaigns again. The promise resolves when `work` returns while
-   * the caller is still the leader, when `options.signal` is aborted, or when a shutdown has drained the
-   * client's jobs. It rejects if the shutdown had begun before the call.
+   * must then return. After a loss, or a retryable error of this cluster, the caller campaigns again, and
+   * reports why to `options.onRetry`, or else in a process warning.
+   *
+   * The promise resolves when `work` returns while the caller is still the leader, when `options.signal` is
+   * aborted, or when a shutdown's grace period has ended. It rejects if `work` throws any other error, or if the
+   * shutdown had begun before the call.
    * @param value what observers of the election see, for example this machine's host name
    */
   lead(

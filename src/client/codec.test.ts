@@ -23,6 +23,43 @@ describe.each([
   test("says where a value is invalid", () => {
     expect(() => codec.decode(bytesOf({ size: "4" }))).toThrow(/^size: .*number/);
   });
+
+  test("does not write what it could not read", () => {
+    expect(() => codec.encode({ size: "4" } as never)).toThrow(/could not be read back: size: .*number/);
+  });
+});
+
+test.each<[unknown, string]>([
+  [Number.NaN, "the value is NaN"],
+  [{ a: [{ b: -Infinity }] }, "the field a.0.b is -Infinity"],
+  [new Map([[1, 2]]), "the value is of the type Map"],
+  [{ tags: new Set("a") }, "the field tags is of the type Set"],
+  [{ error: new Error("lost") }, "the field error is of the type Error"],
+  [{ data: new Uint8Array(1) }, "the field data is of the type Uint8Array"],
+  [{ later: Promise.resolve() }, "the field later is of the type Promise"],
+  [{ at: new Date("never") }, "the field at is an invalid Date"],
+  [[1, undefined], "the field 1 is undefined"],
+  [{ run: () => {} }, "the field run is a function"],
+  [undefined, "the value must be serializable as JSON"],
+])("JSON would change %o, so it is not written", (value, text) => {
+  expect(() => json().encode(value)).toThrow(text);
+});
+
+test("undefined fields, `toJSON` and instances of classes are written as by JSON.stringify", () => {
+  class Order {
+    items = [null, -0, "a", true];
+    note = undefined;
+  }
+  const tags = Object.assign(new Set("a"), { toJSON: () => ["a"] });
+  const value = { order: new Order(), at: new Date(0), tags, bare: Object.create(null) as object };
+  expect(json().encode(value)).toBe(JSON.stringify(value));
+});
+
+test("a schema that transforms its input checks what is stored", () => {
+  const codec = json(z.object({ at: z.iso.datetime().transform((text) => new Date(text)) }));
+  const value = { at: new Date(0) };
+  expect(codec.decode(Buffer.from(codec.encode(value)))).toEqual(value);
+  expect(() => json(z.string().transform((text) => text.length)).encode(3)).toThrow("could not be read back");
 });
 
 test("the parse functions of earlier releases keep their types, including untyped ones", () => {
@@ -46,6 +83,7 @@ test("an asynchronous schema is rejected by the compiler and at the first value"
   expect(open).toBeTypeOf("function");
   const slow = z.string().refine(async () => false);
   for (const codec of [json(slow), json(slow.parseAsync) as unknown as Codec<string>]) {
+    expect(() => codec.encode("bad")).toThrow("must be synchronous");
     const result = decoded(codec, "f/a", bytesOf("bad"));
     expect(result).toMatchObject({
       error: { message: expect.stringMatching(/^the value of f\/a .*synchronous/) },

@@ -1,16 +1,16 @@
 // Codecs convert an application's values to the bytes that etcd stores, and back. Namespaces, views and work
 // queues accept one. This file defines the interface and the built-in codecs `text`, `bytes` and `json`.
 
-import { utf8Text } from "#base";
+import { errorText, utf8Text } from "#base";
 import { type BytesLike, checkFunction, mustBe } from "./check.js";
-import { declaresKey } from "./legacy/key-parameter.js";
-import { isSchema, parseBy, type StandardSchema } from "./schema.js";
+import { jsonText } from "./json-text.js";
+import { atOnce, isSchema, parseBy, type StandardSchema } from "./schema.js";
 
 /** Converts values to bytes and back. */
 export interface Codec<T> {
   /**
-   * Whether `encode` and `decode` get the key as a second argument. Set it if either has a second parameter:
-   * library functions such as `Buffer.from` give that another meaning. Otherwise the client guesses, and warns.
+   * Whether `encode` and `decode` get the key as a second argument. The default is false, because library
+   * functions such as `Buffer.from` give a second argument another meaning.
    */
   readonly usesKey?: boolean | undefined;
   /**
@@ -33,11 +33,11 @@ export function checkCodec(codec: Codec<unknown>): void {
 }
 
 export function encodeValue<T>(codec: Codec<T>, value: T, key: string | undefined): BytesLike {
-  return (codec.usesKey ?? declaresKey(codec.encode)) ? codec.encode(value, key) : codec.encode(value);
+  return codec.usesKey ? codec.encode(value, key) : codec.encode(value);
 }
 
 export function decodeValue<T>(codec: Codec<T>, bytes: Uint8Array, key: string | undefined): T {
-  return (codec.usesKey ?? declaresKey(codec.decode)) ? codec.decode(bytes, key) : codec.decode(bytes);
+  return codec.usesKey ? codec.decode(bytes, key) : codec.decode(bytes);
 }
 
 /** Wraps a codec so that each key passes through `nameOf` first, for use under a different prefix. */
@@ -66,25 +66,31 @@ export type NotSynchronous<P> = 0 extends 1 & P
     : { readonly mustBeSynchronous: P };
 
 /**
- * Stores values as JSON.
- * @param schema validates each decoded value and determines its type. It is either a function that returns
- *   the value or throws, or a synchronous Standard Schema, such as one from zod, valibot or arktype. Without
- *   it, any JSON value is assumed to be a `T`.
+ * Stores values as JSON. A write throws a TypeError if JSON would change the value, as with a Map or NaN, or
+ * if the schema would reject it at the next read.
+ * @param schema validates each value and determines its type. It is either a function that returns the value
+ *   or throws, or a synchronous Standard Schema, such as one from zod, valibot or arktype. Without it, any
+ *   JSON value is assumed to be a `T`.
  */
 export function json<T>(schema: StandardSchema<T>): Codec<T>;
 export function json<P extends PromiseLike<unknown>>(parse: (value: unknown) => P): NotSynchronous<P>;
 export function json<T = unknown>(parse?: (value: unknown) => T): Codec<T>;
-export function json<T>(
-  schema: StandardSchema<T> | ((value: unknown) => T) = (value) => value as T,
-): Codec<T> {
+export function json<T>(schema?: StandardSchema<T> | ((value: unknown) => T)): Codec<T> {
+  if (schema === undefined) return { encode: jsonText, decode: (value) => JSON.parse(utf8Text(value)) as T };
   const parse = isSchema(schema) ? (value: unknown) => parseBy(schema, value) : schema;
   checkFunction(parse, "parse");
+  const read = (written: string): T => parse(JSON.parse(written)) as T;
   return {
     encode: (value) => {
-      const written = JSON.stringify(value);
-      if (written === undefined) throw mustBe("the value", "serializable as JSON", value);
+      const written = jsonText(value);
+      // A schema may transform its input, so it is given what a reader would get, and not the value itself.
+      try {
+        atOnce(read(written));
+      } catch (cause) {
+        throw new TypeError(`the value could not be read back: ${errorText(cause)}`, { cause });
+      }
       return written;
     },
-    decode: (value) => parse(JSON.parse(utf8Text(value))) as T,
+    decode: (value) => read(utf8Text(value)),
   };
 }

@@ -40,7 +40,7 @@ const COMPACT_OPTIONS = { physical: true, ...CALL_OPTIONS };
 export interface TtlOptions {
   /**
    * Deletes the key after this many seconds, unless it is written again. The call grants a lease for the key,
-   * so it costs two writes. It has no effect together with `lease`.
+   * so it costs two writes. It cannot be combined with `lease`.
    */
   ttl?: number | undefined;
 }
@@ -91,8 +91,7 @@ export class KvClient extends ServiceClient {
     value: BytesLike,
     options: PutOptions & TtlOptions & CallOptions = {},
   ): Promise<PutResponse> {
-    if (options?.ttl !== undefined && options.lease === undefined)
-      return this.putWithTtl(key, value, options);
+    if (options?.ttl !== undefined) return this.putWithTtl(key, value, options);
     const request = codec.encodePut(putRequest(key, value, options));
     return codec.decodePutResponse(await this.caller.unary("/etcdserverpb.KV/Put", request, options));
   }
@@ -104,6 +103,7 @@ export class KvClient extends ServiceClient {
     { ttl, ...options }: PutOptions & TtlOptions & CallOptions,
   ): Promise<PutResponse> {
     const request = putRequest(key, value, options);
+    if (options.lease !== undefined) throw new TypeError("put cannot have both `ttl` and `lease`");
     if (request.ignoreLease) throw new TypeError("put cannot have both `ttl` and `ignoreLease`");
     const began = performance.now();
     request.lease = await this.grant(secondsOf(ttl as number, "ttl"), options);

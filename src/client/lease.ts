@@ -9,6 +9,7 @@ import { CALL_OPTIONS, type CallOptions } from "./config.js";
 import { EtcdError } from "./errors.js";
 import { type KeepAliveResponse, keepAliveOnce, type LeaseKeepAlive, LeaseKeeper } from "./lease-keeper.js";
 import { headerOf, type WithHeader } from "./messages.js";
+import { checkOptions } from "./options.js";
 
 /** The response of `lease.grant`. */
 export interface LeaseGrantResponse {
@@ -119,6 +120,7 @@ export class LeaseClient extends ServiceClient {
       signal?: AbortSignal | undefined;
     } = {},
   ): LeaseKeepAlive {
+    checkOptions(options, { signal: true }, "keepAlive");
     return this.keeper.keep(leaseIdOf(id), options.signal);
   }
 
@@ -127,6 +129,7 @@ export class LeaseClient extends ServiceClient {
    * @throws EtcdError with row ErrLeaseNotFound if the lease does not exist
    */
   async keepAliveOnce(id: LeaseId, options: CallOptions = {}): Promise<KeepAliveResponse> {
+    checkOptions(options, CALL_OPTIONS, "keepAliveOnce");
     return keepAliveOnce(this.caller, leaseIdOf(id), options);
   }
 

@@ -1,32 +1,42 @@
-import { expect, onTestFinished, test, vi } from "vitest";
-import { rulesOf } from "./recipes/work/rules.js";
+import { expect, onTestFinished, test } from "vitest";
+import type { Client } from "./client.js";
+import { op } from "./kv.js";
+import { Election } from "./recipes/election.js";
 import { FakeCluster } from "./testkit.js";
 
-test("an unknown option is ignored with one warning", async () => {
-  const emitWarning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  onTestFinished(() => emitWarning.mockRestore());
-  for (let i = 0; i < 2; i++) {
-    const client = new FakeCluster().client([1], { tls: { rootCA: "" } as object });
-    const options = { timeoutMs: 5, signal: AbortSignal.abort() };
-    await expect(client.lock("a", options)).rejects.toThrow("context canceled");
-    await client.kv.get("a", { limit: 1, notGiven: undefined } as object);
-    client.close();
-  }
-  const code = "ETCD_UNKNOWN_OPTION";
-  expect(emitWarning.mock.calls).toEqual([
-    [expect.stringContaining('unknown option "rootCA" of tls. The options are: ca, cert,'), { code }],
-    [expect.stringMatching(/unknown option "timeoutMs" of .*lock\. The options are: .*signal/), { code }],
-  ]);
+function connect(): { client: Client; cluster: FakeCluster } {
+  const cluster = new FakeCluster();
+  const client = cluster.client();
+  onTestFinished(() => client.close());
+  return { client, cluster };
+}
+
+test.each<[string, (client: Client, options: object) => unknown]>([
+  ["ifNotExists", (client, options) => client.kv.put("a", "b", options)],
+  ["expiresIn", (client, options) => client.namespace("").put("a", "b", options)],
+  ["conditions", (client, options) => client.kv.txn({ ...options, success: [op.put("a", "b")] })],
+  ["prevValue", (client, options) => client.kv.delete("a", options)],
+  ["timeoutMs", (client, options) => client.lock("a", options)],
+  ["timeoutMs", (client, options) => new Election(client, "a").leader(options)],
+  ["onLost", (client, options) => client.lease.keepAlive(7n, options)],
+  ["attempts", (client, options) => client.work("a/", options, () => {})],
+  ["rootCA", (_client, tls) => new FakeCluster().client([1], { tls })],
+])("the unknown option %s is rejected before anything is sent", async (name, call) => {
+  const { client, cluster } = connect();
+  await expect(async () => call(client, { [name]: 1 })).rejects.toThrow(
+    `has no option "${name}"; its options are `,
+  );
+  expect(cluster.calls).toEqual([]);
 });
 
-test("a name that resembles an option of a later release causes only a warning", () => {
-  const emitWarning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  onTestFinished(() => emitWarning.mockRestore());
-  const settings = { retries: 1, jobTimeout: 30_000, onRetries: 2 };
-  expect(rulesOf(settings).timeoutMs(0)).toBe(Number.POSITIVE_INFINITY);
-  expect(emitWarning.mock.calls.map(([message]) => message)).toEqual([
-    expect.stringMatching(/"jobTimeout" of work.*jobTimeoutMs/),
-    expect.stringContaining('"onRetries" of work'),
-  ]);
-  expect(() => rulesOf({ retrys: 0 } as object)).toThrow('did you mean "retries"?');
+test("a misspelt option is rejected even beside the right one", async () => {
+  await expect(connect().client.kv.delete("a", { prefix: false, prefx: true } as object)).rejects.toThrow(
+    'did you mean "prefix"?',
+  );
+});
+
+test("an unknown option that is undefined is not given", async () => {
+  const { client, cluster } = connect();
+  await client.kv.get("a", { limit: 1, notGiven: undefined } as object);
+  expect(cluster.calls).toHaveLength(1);
 });

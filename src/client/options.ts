@@ -1,16 +1,12 @@
-// Checks the names of options. An option that is clearly a mistake is rejected: a misspelt `prefix` would
-// otherwise delete one key instead of many and report success. Any other unknown property is ignored with a
-// warning, because an application may pass an object that it also uses for something else.
+// Checks the names of options. An unknown option is rejected, because a call that ignored it would do something
+// else than the application has asked for: a put with `ifNotExists` would overwrite the key, and a delete with
+// a misspelt `prefix` would delete one key instead of many. Both would report success.
 
 import { editDistance } from "#base";
 import { mustBe } from "./check.js";
-import { warnOnce } from "./warn-once.js";
 
-/**
- * The names of all options of `T`. Leaving one out is a compile error. An option that is added to a released
- * function is marked "added", so that a similar name is not rejected: existing applications may pass it.
- */
-export type OptionNames<T> = { readonly [Name in keyof Required<T>]: true | "added" };
+/** The names of all options of `T`. Leaving one out is a compile error. */
+export type OptionNames<T> = { readonly [Name in keyof Required<T>]: true };
 
 /** The names that other etcd clients use for our options. */
 const ALSO_KNOWN_AS: readonly (readonly [name: string, here: string])[] = [
@@ -32,24 +28,18 @@ const ALSO_KNOWN_AS: readonly (readonly [name: string, here: string])[] = [
 /**
  * @param known an object whose keys are the valid option names
  * @param what the function or object that takes the options, for the message
- * @throws TypeError for a misspelt option; the message suggests the intended one
+ * @throws TypeError for an unknown option, unless its value is undefined
  */
 export function checkOptions(options: object, known: object, what: string): void {
   if (typeof options !== "object" || options === null)
     throw mustBe(`the options of ${what}`, "an object", options);
-  const isGiven = (name: string): boolean => options[name as keyof typeof options] !== undefined;
   for (const name in options) {
-    if (name in known || !isGiven(name)) continue;
-    const original = Object.entries(known).flatMap(([option, mark]) => (mark === "added" ? [] : option));
-    const meant = meantBy(name, original);
-    if (meant !== undefined && !isGiven(meant))
-      throw new TypeError(
-        `${what} has no option ${JSON.stringify(name)}; did you mean ${JSON.stringify(meant)}?`,
-      );
-    warnOnce(
-      "ETCD_UNKNOWN_OPTION",
-      `etcd-ts ignores the unknown option ${JSON.stringify(name)} of ${what}. The options are: ${Object.keys(known).join(", ")}.`,
-    );
+    if (name in known || options[name as keyof typeof options] === undefined) continue;
+    const names = Object.keys(known);
+    const meant = meantBy(name, names);
+    const remedy =
+      meant === undefined ? `its options are ${names.join(", ")}` : `did you mean ${JSON.stringify(meant)}?`;
+    throw new TypeError(`${what} has no option ${JSON.stringify(name)}; ${remedy}`);
   }
 }
 

@@ -94,7 +94,7 @@ export { Lock, Mutex, type MutexOptions } from "./recipes/mutex.js";
 export { type ChangesOptions, Namespace } from "./recipes/namespace.js";
 export { Registration } from "./recipes/register.js";
 export type { SessionOptions } from "./recipes/session.js";
-export { Transaction, type TransactionOptions } from "./recipes/transaction.js";
+export { type LeaseOptions, Transaction, type TransactionOptions } from "./recipes/transaction.js";
 export { type KeyedView, View } from "./recipes/view.js";
 export type { JobCounts } from "./recipes/work/counts.js";
 export type { EnqueueOptions } from "./recipes/work/enqueue.js";

@@ -1,21 +1,21 @@
-// The orderly end of a client, in two steps. First workers stop claiming jobs, leaderships and registrations end,
-// and the running jobs drain. Then the remaining jobs and the locks, which jobs may use, are interrupted.
+// The orderly end of a client, in two steps. First workers stop claiming jobs, and leaderships and registrations
+// end, while calls, jobs and the functions of locks get a grace period. Then the remaining jobs and the locks are
+// interrupted.
 //
 // Each recipe releases its own keys once the application's function has returned. The shutdown itself releases
 // nothing, so it cannot hand over what is still in use: such keys stay until their lease expires.
 
+import { setImmediate } from "node:timers/promises";
 import { getOrCreate, sharedByCopies, withDeadline } from "#base";
 import { mustBe } from "./check.js";
+import { InFlight } from "./in-flight.js";
 import { checkOptions, type OptionNames } from "./options.js";
 import { warnOnce } from "./warn-once.js";
 import { GLOBAL_TIMERS, linkedSignal } from "./within.js";
 
 /** The options of `client.shutdown`. */
 export interface ShutdownOptions {
-  /**
-   * How long running jobs may take to finish, and how long the shutdown waits for the functions of locks and
-   * elections. Default: 5 s.
-   */
+  /** How long calls in flight, running jobs and the functions of locks may take to finish. Default: 5 s. */
   graceMs?: number | undefined;
 }
 
@@ -28,9 +28,9 @@ const STOP_MS_MIN = 2000;
 /** The same for the holder of a lock without a function. It is shorter, because some holders never unlock. */
 const UNLOCK_MS = 500;
 
-const SHUTDOWNS = sharedByCopies("shutdowns", () => new WeakMap<object, Shutdown>());
+const SHUTDOWNS = sharedByCopies("clientShutdowns", () => new WeakMap<object, Shutdown>());
 
-/** @throws TypeError for a misspelt option or an invalid value */
+/** @throws TypeError for an unknown option or an invalid value */
 export function graceOf(options: ShutdownOptions): number {
   checkOptions(options, SHUTDOWN_OPTIONS, "shutdown");
   const { graceMs = GRACE_MS } = options;
@@ -39,12 +39,17 @@ export function graceOf(options: ShutdownOptions): number {
 }
 
 export class Shutdown {
+  /** What gets the grace period: workers, `lock` calls with a function, and recipes that make several calls. */
+  readonly running = new InFlight();
+  /** The workers whose jobs are never aborted. The shutdown waits for them without a deadline. */
+  readonly endless = new InFlight();
+  /** What holds a key, and gets a little time after its signal was aborted. */
+  readonly recipes = new InFlight();
+  /** The shutdown waits for these even after its grace period, so each must have its own deadline. */
+  readonly releases = new InFlight();
   private readonly beginning = new AbortController();
+  private readonly graceEnd = new AbortController();
   private readonly interruption = new AbortController();
-  /** Each promise of these three sets resolves when its worker, recipe or release has ended. */
-  private readonly workers = new Set<Promise<void>>();
-  private readonly recipes = new Set<Promise<void>>();
-  private readonly releases = new Set<Promise<void>>();
   private draining: Promise<void> | undefined;
 
   static of(client: object): Shutdown {
@@ -56,7 +61,12 @@ export class Shutdown {
     return this.beginning.signal;
   }
 
-  /** Aborted when the workers have stopped, or the grace period is over. */
+  /** Aborted when nothing is running any more, or the grace period is over. */
+  get graceOver(): AbortSignal {
+    return this.graceEnd.signal;
+  }
+
+  /** Like `graceOver`, but not before the `endless` workers have stopped, because their jobs may use locks. */
   get interrupted(): AbortSignal {
     return this.interruption.signal;
   }
@@ -67,24 +77,9 @@ export class Shutdown {
     return aborted && (error === reason || (error as Error | undefined)?.cause === reason);
   }
 
-  /** Delays the interruption, within the grace period, until the returned function is called. */
-  enterWorker(): () => void {
-    return pendingIn(this.workers);
-  }
-
-  /** Makes a shutdown wait, for a limited time, until the returned function is called. */
-  enter(): () => void {
-    return pendingIn(this.recipes);
-  }
-
   /** Makes a shutdown wait briefly for the holder of a lock to begin its release. */
   awaitUnlock(isUnlocking: Promise<void>): void {
-    void withDeadline(isUnlocking, GLOBAL_TIMERS, UNLOCK_MS).then(this.enter());
-  }
-
-  /** Makes a shutdown wait for a release even after its grace period. The release must have its own deadline. */
-  enterRelease(): () => void {
-    return pendingIn(this.releases);
+    void this.recipes.during(() => withDeadline(isUnlocking, GLOBAL_TIMERS, UNLOCK_MS));
   }
 
   /** Runs a recipe that a shutdown waits for. Its signal is aborted by `signal`, and at the given `step`. */
@@ -94,32 +89,38 @@ export class Shutdown {
     step: AbortSignal = this.begun,
   ): Promise<T> {
     const linked = linkedSignal(signal, step);
-    const leave = this.enter();
+    this.recipes.enter();
     try {
       return await recipe(linked.signal);
     } finally {
       linked.stopListening();
-      leave();
+      this.recipes.leave();
     }
   }
 
-  /** Asks all recipes to stop, and waits for them. A second call joins the first, and cannot cut it short. */
-  drain(graceMs: number): Promise<void> {
-    this.draining ??= this.stopRecipes(graceMs);
+  /**
+   * Asks all recipes to stop, and waits for them and for the client's `calls`. A second call joins the first, and
+   * cannot cut it short.
+   */
+  drain(graceMs: number, calls: InFlight): Promise<void> {
+    this.draining ??= this.stopRecipes(graceMs, calls);
     return this.draining;
   }
 
-  private async stopRecipes(graceMs: number): Promise<void> {
+  private async stopRecipes(graceMs: number, calls: InFlight): Promise<void> {
     const reason = new DOMException("the client is shutting down", "AbortError");
     const deadline = performance.now() + graceMs;
+    const graceLeftMs = (): number => deadline - performance.now();
     this.beginning.abort(reason);
-    await withDeadline(emptied(this.workers), GLOBAL_TIMERS, graceMs);
+    await withDeadline(untilIdle(this.running, calls), GLOBAL_TIMERS, graceMs);
+    this.graceEnd.abort(reason);
+    if (!this.endless.isEmpty) await this.endless.emptied();
     this.interruption.abort(reason);
-    const stopMs = Math.max(deadline - performance.now(), STOP_MS_MIN);
-    await withDeadline(emptied(this.recipes), GLOBAL_TIMERS, stopMs);
-    await Promise.all(this.releases);
+    await withDeadline(this.recipes.emptied(), GLOBAL_TIMERS, Math.max(graceLeftMs(), STOP_MS_MIN));
+    await withDeadline(untilIdle(this.running, calls), GLOBAL_TIMERS, graceLeftMs());
+    await this.releases.emptied();
     // A recipe ends in the same turn of the event loop as its release.
-    await withDeadline(emptied(this.recipes), GLOBAL_TIMERS, 0, () =>
+    await withDeadline(this.recipes.emptied(), GLOBAL_TIMERS, 0, () =>
       warnOnce(
         "ETCD_SHUTDOWN_TIMEOUT",
         `etcd-ts has shut down while a lock, a leadership or a job was still in use after ${graceMs} ms. Others get it when its TTL has passed. Stop its work when its signal is aborted, or raise graceMs.`,
@@ -128,19 +129,10 @@ export class Shutdown {
   }
 }
 
-/** Adds a promise to the set. Returns the function that removes and resolves it. */
-function pendingIn(set: Set<Promise<void>>): () => void {
-  let resolve = (): void => {};
-  const pending = new Promise<void>((settle) => {
-    resolve = settle;
-  });
-  set.add(pending);
-  return () => {
-    set.delete(pending);
-    resolve();
-  };
-}
-
-async function emptied(set: Set<Promise<void>>): Promise<void> {
-  while (set.size > 0) await Promise.all(set);
+/** Resolves when nothing is in flight, and the code that awaited the last operation has not begun another. */
+async function untilIdle(...all: readonly InFlight[]): Promise<void> {
+  while (!all.every(({ isEmpty }) => isEmpty)) {
+    await Promise.all(all.map((each) => each.emptied()));
+    await setImmediate();
+  }
 }

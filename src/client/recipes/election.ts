@@ -17,6 +17,7 @@ import {
   OLDEST,
   prefixOf,
   recipeError,
+  WAIT_OPTIONS,
   type WaitOptions,
 } from "./claim.js";
 import { win } from "./contest.js";
@@ -114,6 +115,7 @@ export class Election {
     name: BytesLike,
     options: Pick<CallOptions, "metadata"> = {},
   ) {
+    checkOptions(options, { metadata: true }, "an election");
     this.prefix = prefixOf(name);
     this.metadata = options.metadata;
     hideProperties(this, "metadata");
@@ -126,6 +128,7 @@ export class Election {
    *   first
    */
   async campaign(session: SessionLease, value: BytesLike, options: WaitOptions = {}): Promise<Leadership> {
+    checkOptions(options, WAIT_OPTIONS, "campaign");
     const contest = { prefix: this.prefix, expired: "election: session is expired" };
     const { claim, created } = await win(session, contest, value, options);
     return new Leadership(claim, created, session.lost);
@@ -133,6 +136,7 @@ export class Election {
 
   /** Returns the current leader, or undefined if there is none. */
   async leader(options: WaitOptions = {}): Promise<Leader | undefined> {
+    checkOptions(options, WAIT_OPTIONS, "leader");
     const { kvs, header } = await this.oldest(options);
     return kvs.length === 0 ? undefined : { header, kv: kvs[0] };
   }
@@ -143,6 +147,7 @@ export class Election {
    * aborted or the client is closed.
    */
   async *observe(options: WaitOptions = {}): AsyncGenerator<Leader, void> {
+    checkOptions(options, WAIT_OPTIONS, "observe");
     const { signal } = options;
     try {
       for (;;) {

@@ -6,9 +6,10 @@
 import { ErrLeaseNotFound, type KeyValue } from "#proto";
 import type { BaseClient } from "../base-client.js";
 import { type BytesLike, checkFunction, mustBe, secondsOf } from "../check.js";
-import { canceled, EtcdError } from "../errors.js";
+import { canceled, EtcdError, isOfOtherCluster } from "../errors.js";
 import { checkOptions, type OptionNames } from "../options.js";
 import { Shutdown } from "../shutdown.js";
+import { warnOnce } from "../warn-once.js";
 import { onAbort, whenAborted, within } from "../within.js";
 import { guarded } from "./callbacks.js";
 import { type Claim, ClaimGoneError, prefixOf, recipeError } from "./claim.js";
@@ -43,8 +44,8 @@ export interface LockOptions extends HoldOptions {
   holders?: number | undefined;
 }
 
-const HOLD_OPTIONS: OptionNames<HoldOptions> = { ttl: true, signal: true, onRetry: "added" };
-const LOCK_OPTIONS: OptionNames<LockOptions> = { ...HOLD_OPTIONS, wait: "added", holders: "added" };
+const HOLD_OPTIONS: OptionNames<HoldOptions> = { ttl: true, signal: true, onRetry: true };
+const LOCK_OPTIONS: OptionNames<LockOptions> = { ...HOLD_OPTIONS, wait: true, holders: true };
 const TTL_DEFAULT = 10;
 
 /**
@@ -58,7 +59,7 @@ const CAMPAIGN_AGAIN_MS = 500;
 
 /**
  * @param what the function that takes the options, for the message
- * @throws TypeError for a misspelt option or an invalid TTL
+ * @throws TypeError for an unknown option or an invalid TTL
  */
 export function checkHoldOptions(options: HoldOptions, what: string, known: object = HOLD_OPTIONS): void {
   checkOptions(options, known, what);
@@ -117,13 +118,14 @@ export async function endSession(
   session: BaseSession,
   deadline = performance.now() + RELEASE_MS,
 ): Promise<void> {
-  const leave = Shutdown.of(session.client).enterRelease();
+  const { releases } = Shutdown.of(session.client);
+  releases.enter();
   try {
     await within(session.close({ timeoutMs: REVOKE_MS }), deadline, undefined);
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
   } finally {
-    leave();
+    releases.leave();
   }
 }
 
@@ -250,7 +252,7 @@ export async function withLock<T>(
   work: (lock: Lock) => T | Promise<T>,
 ): Promise<T | undefined> {
   checkFunction(work, "work");
-  const leave = Shutdown.of(client).enter();
+  const { running, recipes } = Shutdown.of(client);
   const run = async (): Promise<T | undefined> => {
     const lock = await acquire(client, name, options);
     if (lock === undefined) return undefined;
@@ -263,12 +265,12 @@ export async function withLock<T>(
       await lock.unlock();
     }
   };
-  return run().finally(leave);
+  return recipes.during(() => running.during(run));
 }
 
 /**
  * Runs `work` whenever this caller leads, until `work` returns during a leadership or `signal` is aborted. If
- * `work` throws a retryable error of the cluster, the caller resigns and campaigns again.
+ * `work` throws a retryable error of this cluster, the caller resigns and campaigns again.
  */
 export async function lead(
   client: BaseClient,
@@ -287,7 +289,7 @@ export async function lead(
     leadInTerms(client, name, value, work, { ttl, onRetry, signal }),
   );
   // Neither must a job that was in this call already, so it goes on only once its own signal is aborted.
-  if (shutdown.begun.aborted) await whenAborted(shutdown.interrupted);
+  if (shutdown.begun.aborted) await whenAborted(shutdown.graceOver);
 }
 
 async function leadInTerms(
@@ -297,20 +299,32 @@ async function leadInTerms(
   work: (leadership: Leadership) => unknown,
   options: HoldOptions,
 ): Promise<void> {
-  const { signal } = options;
+  const { signal, onRetry = warnOfRetry } = options;
+  const report = (error: Error): void => {
+    if (!signal?.aborted && !client.isClosed) guarded("onRetry", onRetry)(error);
+  };
   while (!signal?.aborted) {
     const term = await campaign(client, name, value, options).catch((error: unknown) => {
       if (!signal?.aborted) throw error;
     });
+    if (term === undefined) return;
     try {
-      if (term !== undefined && (await serve(term, work))) return;
+      if (await serve(term, work)) return;
+      report(term.hold.signal.reason);
     } catch (error) {
       // In an outage, a call of the leader may fail before its lease does.
-      if (!isTransient(error)) throw error;
-      guarded("onRetry", options.onRetry)(error as Error);
+      if (!isTransient(error) || isOfOtherCluster(error as EtcdError, client.endpoints)) throw error;
+      report(error as Error);
       await pause(CAMPAIGN_AGAIN_MS, signal);
     }
   }
+}
+
+function warnOfRetry(error: Error): void {
+  warnOnce(
+    "ETCD_LEAD_RETRIED",
+    `client.lead will run its function again: ${error.message}. Pass onRetry to log this yourself.`,
+  );
 }
 
 /** One leadership, with the monitor that detects its loss. */

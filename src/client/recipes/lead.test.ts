@@ -1,6 +1,6 @@
 // Tests which errors of a leader's work end `client.lead`.
 
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { ErrNoLeader, ErrPermissionDenied, messageBytes, rpcpb } from "#proto";
 import { deadlineExceeded, errorOfRow } from "../errors.js";
 import { FakeCluster } from "../testkit.js";
@@ -24,7 +24,11 @@ function candidate() {
   };
   const client = cluster.client();
   onTestFinished(() => client.close());
-  return { client, resignations: () => cluster.calls.filter((call) => call.endsWith("LeaseRevoke")).length };
+  return {
+    client,
+    cluster,
+    resignations: () => cluster.calls.filter((call) => call.endsWith("LeaseRevoke")).length,
+  };
 }
 
 test.each([
@@ -46,5 +50,29 @@ test.each([
     isRetried
       ? { thrown: undefined, terms: 2, reported: [error], resignations: 2 }
       : { thrown: error, terms: 1, reported: [], resignations: 1 },
+  );
+});
+
+test.each([
+  { whose: "another", port: 7, terms: 1 },
+  { whose: "its own", port: 1, terms: 2 },
+])("the function runs $terms times if a call to $whose cluster fails", async ({ port, terms }) => {
+  const emitWarning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => emitWarning.mockRestore());
+  const { client, cluster } = candidate();
+  const second = cluster.client([port], { callTimeoutMs: 50 });
+  onTestFinished(() => second.close());
+  let started = 0;
+  const work = async (): Promise<void> => {
+    if (++started > 1) return;
+    cluster.down.add(port);
+    await second.kv.put("a", "b").finally(() => cluster.down.delete(port));
+  };
+  const thrown = await client.lead("cron", "a", work).catch((error: unknown) => error);
+  const cause = expect.stringContaining(`127.0.0.1:${port}`);
+  expect({ started, thrown, warnings: emitWarning.mock.calls }).toMatchObject(
+    terms === 1
+      ? { started: 1, thrown: { retryable: true, message: cause }, warnings: [] }
+      : { started: 2, thrown: undefined, warnings: [[cause, { code: "ETCD_LEAD_RETRIED" }]] },
   );
 });

@@ -6,13 +6,12 @@
 // or write to etcd with `whileHeld`.
 //
 // The cluster sees only the session, so the tasks that share one take turns inside the process
-// (lock-queue.ts). With the option `reentrant`, the task that holds the lock gets it again. As in Go, there
-// is no count: the first `unlock` releases the lock.
+// (lock-queue.ts). JavaScript has no task identity, so a call with the option `reentrant` gets the lock whichever
+// task of its session holds it. As in Go, there is no count: the first `unlock` releases the lock.
 
 import { getOrCreate, latin1Text, sharedByCopies } from "#base";
 import type { ResponseHeader } from "#proto";
 import type { BytesLike } from "../check.js";
-import { type Holder, traceHolder } from "../legacy/mutex-holder.js";
 import { checkOptions, type OptionNames } from "../options.js";
 import type { TxnOp } from "../txn.js";
 import { onAbort } from "../within.js";
@@ -30,13 +29,13 @@ import type { SessionLease } from "./session.js";
 
 export interface MutexOptions extends WaitOptions {
   /**
-   * What the call does while its own session holds the lock. With true it gets the lock, as in Go, and with
-   * false it waits. Without it, the client guesses whether the call comes from the holder, and warns.
+   * With true, the call gets the lock at once if its own session holds it, as in Go. The first `unlock` then
+   * releases the lock. By default the call waits until the holder has unlocked.
    */
   reentrant?: boolean | undefined;
 }
 
-const MUTEX_OPTIONS: OptionNames<MutexOptions> = { signal: true, reentrant: "added" };
+const MUTEX_OPTIONS: OptionNames<MutexOptions> = { signal: true, reentrant: true };
 
 /** A lock that is held. */
 export class Lock implements AsyncDisposable {
@@ -94,8 +93,6 @@ export class Lock implements AsyncDisposable {
 
 /** One call of `lock` or `tryLock`, from its start until its lock is released. */
 class LockCall {
-  /** Set only if the call lacks the option `reentrant`. */
-  holder: Holder | undefined;
   /** Set while the call holds the lock. */
   claim: Claim | undefined;
   stopListening = (): void => {};
@@ -121,8 +118,8 @@ export class Mutex {
   }
 
   /**
-   * Waits for the lock, also while another task of this session holds it. The task that holds it gets it
-   * again.
+   * Waits for the lock, also while another task of this session holds it. A holder that locks again
+   * waits for itself, unless it passes `reentrant`.
    * @throws EtcdError Canceled when `signal` is aborted; "mutex: session is expired" when the session ends
    *   first
    */
@@ -134,17 +131,15 @@ export class Mutex {
       await this.queue.acquire(this.name, call, options.signal, session.ended ?? session.lost, expired);
       return win(session, contest, "", options);
     };
-    const granted = this.acquire(call, options, "lock", waitAndWin) as Promise<Lock>;
-    return call.holder?.follow(granted) ?? granted;
+    return this.acquire(call, options, "lock", waitAndWin) as Promise<Lock>;
   }
 
-  /** Takes the lock if it is free or the calling task holds it. Returns undefined otherwise. */
+  /** Takes the lock if it is free, and returns undefined otherwise. */
   tryLock(options: MutexOptions = {}): Promise<Lock | undefined> {
     const call = new LockCall();
     const winIfFree = async (): Promise<Won | undefined> =>
       this.queue.tryAcquire(this.name, call) ? tryToWin(this.session, this.contest, options) : undefined;
-    const granted = this.acquire(call, options, "tryLock", winIfFree);
-    return call.holder?.follow(granted) ?? granted;
+    return this.acquire(call, options, "tryLock", winIfFree);
   }
 
   private async acquire(
@@ -154,11 +149,9 @@ export class Mutex {
     compete: () => Promise<Won | undefined>,
   ): Promise<Lock | undefined> {
     checkOptions(options, MUTEX_OPTIONS, method);
-    const owner = this.queue.current(this.name);
-    if (options.reentrant === undefined) call.holder = traceHolder(owner !== undefined);
+    const owner = options.reentrant ? this.queue.current(this.name) : undefined;
     try {
-      const mayReenter = owner !== undefined && (options.reentrant ?? owner.holder?.isRunning);
-      const again = mayReenter ? await this.reenter(owner, options) : undefined;
+      const again = owner === undefined ? undefined : await this.reenter(owner, options);
       if (again !== undefined) return again;
       const won = await compete();
       return won && this.hold(call, won);
@@ -200,7 +193,6 @@ export class Mutex {
   private finish(call: LockCall): void {
     call.claim = undefined;
     call.stopListening();
-    call.holder?.stop();
     this.queue.leave(this.name, call);
   }
 }

@@ -8,10 +8,18 @@ import { CALL_OPTIONS, type CallOptions } from "../config.js";
 import type { TtlOptions } from "../kv.js";
 import { checkOptions, type OptionNames } from "../options.js";
 import type { PutOptions } from "../range.js";
+import { Shutdown } from "../shutdown.js";
 import { type Change, changeOf, readValue } from "./change.js";
+import { WAIT_OPTIONS } from "./claim.js";
 import { keyOf, nameOf } from "./key-name.js";
 import { wholeOf } from "./pages.js";
-import { TRANSACTION_OPTIONS, type Transaction, type TransactionOptions, transact } from "./transaction.js";
+import {
+  type LeaseOptions,
+  TRANSACTION_OPTIONS,
+  type Transaction,
+  type TransactionOptions,
+  transact,
+} from "./transaction.js";
 import { type FollowOptions, type Scope, View } from "./view.js";
 
 /** Options of `Namespace.watch`. */
@@ -23,8 +31,9 @@ export interface ChangesOptions {
 }
 
 const CHANGES_OPTIONS: OptionNames<ChangesOptions> = { startRevision: true, signal: true };
-const VIEW_OPTIONS: OptionNames<FollowOptions> = { signal: true, onRetry: "added" };
-const PUT_OPTIONS = { lease: true, ttl: "added", ...CALL_OPTIONS };
+const VIEW_OPTIONS: OptionNames<FollowOptions> = { signal: true, onRetry: true };
+const UPDATE_OPTIONS = { lease: true, ...TRANSACTION_OPTIONS };
+const PUT_OPTIONS = { lease: true, ttl: true, ...CALL_OPTIONS };
 
 /** The keys under one prefix. All methods take and return key names without that prefix. */
 export class Namespace<T = string> {
@@ -84,7 +93,7 @@ export class Namespace<T = string> {
       signal?: AbortSignal | undefined;
     } = {},
   ): Promise<Map<string, T>> {
-    checkOptions(options, VIEW_OPTIONS, "list");
+    checkOptions(options, WAIT_OPTIONS, "list");
     const found = new Map<string, T>();
     for (const kv of (await wholeOf(this.client, this.keyOf(prefix), options)).kvs) {
       const key = nameOf(kv, this.prefix.length);
@@ -118,23 +127,25 @@ export class Namespace<T = string> {
   /**
    * Atomically replaces a value with the result of `change`, and returns the new value. If another client
    * writes the key first, `change` runs again with the newer value. It gets undefined for a missing key. If
-   * it returns its argument unmodified, nothing is written.
+   * it returns its argument unmodified, nothing is written. The key keeps its lease, unless `options.lease`
+   * names another one.
    */
-  update(
+  async update(
     key: string,
     change: (value: T | undefined) => T | Promise<T>,
-    options: TransactionOptions = {},
+    options: TransactionOptions & LeaseOptions = {},
   ): Promise<T> {
+    checkOptions(options, UPDATE_OPTIONS, "update");
+    const { lease, ...common } = options;
     return this.stm(async (transaction) => {
       const before = await transaction.get(key);
-      // The function may mutate its argument and return it, so the encodings have to be compared.
-      const written = typeof before === "object" ? this.copyOf(before, key) : undefined;
+      const isUnchanged = this.remember(before, key);
       const after = await change(before);
       if (after === undefined)
         throw new TypeError(`update of ${key}: the function must return the new value, not undefined`);
-      if (after !== before || written?.equals(this.copyOf(after, key)) === false) transaction.put(key, after);
+      if (lease !== undefined || !isUnchanged(after)) transaction.put(key, after, { lease });
       return after;
-    }, options);
+    }, common);
   }
 
   /**
@@ -147,12 +158,20 @@ export class Namespace<T = string> {
     options: TransactionOptions = {},
   ): Promise<R> {
     checkOptions(options, TRANSACTION_OPTIONS, "stm");
-    return transact(this.client, this.scope, work, options);
+    return Shutdown.of(this.client).running.during(() => transact(this.client, this.scope, work, options));
   }
 
-  /** Returns a copy of the value's current encoding. */
-  private copyOf(value: T, key: string): Buffer {
-    return Buffer.from(bytesOf(encodeValue(this.codec, value, key), "the value"));
+  /** Returns a test of whether a value is `before`, unmodified. An object may be mutated, so its encodings are compared. */
+  private remember(before: T | undefined, key: string): (after: T) => boolean {
+    if (typeof before !== "object") return (after) => after === before;
+    const encoded = (value: T): Uint8Array => bytesOf(encodeValue(this.codec, value, key), "the value");
+    try {
+      const written = Buffer.from(encoded(before));
+      return (after) => after === before && written.equals(encoded(after));
+    } catch {
+      // A schema may transform its input into what it cannot write. Only the write of the result may fail for that.
+      return () => false;
+    }
   }
 
   private get scope(): Scope<T> {

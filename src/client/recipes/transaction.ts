@@ -4,14 +4,14 @@
 //
 // All reads of one run use the same revision, so a run never sees half of another transaction.
 
-import { ErrCompacted } from "#proto";
+import { ErrCompacted, type LeaseId, NO_LEASE } from "#proto";
 import type { BaseClient } from "../base-client.js";
 import { encodeValue } from "../codec.js";
 import type { CallOptions } from "../config.js";
 import { EtcdError } from "../errors.js";
 import { op } from "../kv.js";
 import type { GetResponse } from "../kv-messages.js";
-import type { OptionNames } from "../options.js";
+import { checkOptions, type OptionNames } from "../options.js";
 import type { PutOptions } from "../range.js";
 import { compare, type TxnOp } from "../txn.js";
 import { readValue } from "./change.js";
@@ -33,11 +33,26 @@ export interface TransactionOptions extends Pick<CallOptions, "signal"> {
 
 export const TRANSACTION_OPTIONS: OptionNames<TransactionOptions> = { signal: true, repeatable: true };
 
+/** The option of `update`, and of a transaction's `put`, that decides when the key expires. */
+export interface LeaseOptions {
+  /** Attaches the key to this lease, or with `0n` to none. Default: a key that was read keeps its lease. */
+  lease?: LeaseId | undefined;
+}
+
+const LEASE_OPTIONS: OptionNames<LeaseOptions> = { lease: true };
+
+/** What a transaction knows of a key. */
+interface Known<T> {
+  readonly value: T | undefined;
+  /** The options with which a put leaves the key's lease as it is now. */
+  readonly sameLease: PutOptions | undefined;
+}
+
 /** The argument of the function passed to `stm`, through which it reads and writes. */
 export class Transaction<T> {
   /** Each key that was read, with its mod revision, which is 0 for a missing key. */
-  private readonly read = new Map<string, { readonly revision: number; readonly value: T | undefined }>();
-  private readonly written = new Map<string, { readonly operation: TxnOp; readonly value: T | undefined }>();
+  private readonly read = new Map<string, Known<T> & { readonly revision: number }>();
+  private readonly written = new Map<string, Known<T> & { readonly operation: TxnOp }>();
   /** The revision of all reads, taken from the first response. */
   private revision: number | undefined;
   /** True if the run took so long that its revision was compacted. */
@@ -53,23 +68,31 @@ export class Transaction<T> {
 
   /** Returns the value, or undefined if the key does not exist. It reflects this transaction's own writes. */
   async get(key: string): Promise<T | undefined> {
-    const known = this.written.get(key) ?? this.read.get(key);
+    const known = this.known(key);
     if (known !== undefined) return known.value;
     const { kvs } = await this.fetch(this.keyOf(key));
     const value = kvs.length === 0 ? undefined : readValue(this.scope.codec, key, kvs[0].value);
-    this.read.set(key, { revision: kvs[0]?.modRevision ?? 0, value });
+    // To name the lease instead, a user would need the permission to write all of its keys.
+    const sameLease = { ignoreLease: (kvs[0]?.lease ?? NO_LEASE) !== NO_LEASE };
+    this.read.set(key, { revision: kvs[0]?.modRevision ?? 0, value, sameLease });
     return value;
   }
 
-  /** Writes the key when the transaction commits. */
-  put(key: string, value: T, options?: Pick<PutOptions, "lease">): void {
-    const operation = op.put(this.keyOf(key), encodeValue(this.scope.codec, value, key), options);
-    this.written.set(key, { operation, value });
+  /**
+   * Writes the key when the transaction commits. If the transaction has read the key, the key keeps its lease.
+   * Otherwise it is replaced, as by any other `put`.
+   */
+  put(key: string, value: T, options: LeaseOptions = {}): void {
+    checkOptions(options, LEASE_OPTIONS, "put");
+    const { lease } = options;
+    const sameLease = lease === undefined ? this.known(key)?.sameLease : { lease };
+    const operation = op.put(this.keyOf(key), encodeValue(this.scope.codec, value, key), sameLease);
+    this.written.set(key, { operation, value, sameLease });
   }
 
   /** Deletes the key when the transaction commits. */
   delete(key: string): void {
-    this.written.set(key, { operation: op.delete(this.keyOf(key)), value: undefined });
+    this.written.set(key, { operation: op.delete(this.keyOf(key)), value: undefined, sameLease: undefined });
   }
 
   /** Returns false, and writes nothing, if a key that was read has changed. */
@@ -100,6 +123,10 @@ export class Transaction<T> {
       });
     }
     return reading;
+  }
+
+  private known(key: string): Known<T> | undefined {
+    return this.written.get(key) ?? this.read.get(key);
   }
 
   private keyOf(key: string): Uint8Array {

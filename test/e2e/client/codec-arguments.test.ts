@@ -34,12 +34,14 @@ test("functions whose second parameter is not a key are called with one argument
   expect(await roundTrips("library/", codec)).toEqual(["Ada", "Ada", "Ada"]);
 });
 
-test.each<[string, Codec<string>]>([
-  [
-    "named",
-    { encode: (value, key) => `${value} ${key}`, decode: (bytes, key) => `${utf8Text(bytes)} ${key}` },
-  ],
-  ["usesKey", { usesKey: true, encode: (a, b) => `${a} ${b}`, decode: (a, b) => `${utf8Text(a)} ${b}` }],
-])("a codec that asks for the key gets it: %s", async (name, codec) => {
-  expect(await roundTrips(`${name}/`, codec)).toEqual(["Ada put put", "Ada update update", "Ada stm stm"]);
+test.each([
+  { usesKey: true, read: ["Ada put put", "Ada update update", "Ada stm stm"] },
+  { usesKey: undefined, read: ["Ada - -", "Ada - -", "Ada - -"] },
+])("a codec gets the key only if it asks for it: $usesKey", async ({ usesKey, read }) => {
+  const codec: Codec<string> = {
+    usesKey,
+    encode: (value, key = "-") => `${value} ${key}`,
+    decode: (bytes, key = "-") => `${utf8Text(bytes)} ${key}`,
+  };
+  expect(await roundTrips(`${usesKey}/`, codec)).toEqual(read);
 });

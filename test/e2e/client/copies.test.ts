@@ -94,11 +94,11 @@ test("an error has its class and its row in every copy, and no other class", asy
 
 test("mutexes of two copies on one session exclude each other", async () => {
   await using session = await own.Session.create(client);
-  const first = await new own.Mutex(session, "mutex").lock({ reentrant: false });
+  const first = await new own.Mutex(session, "mutex").lock();
   const second = new other.Mutex(session, "mutex");
-  expect(await second.tryLock({ reentrant: false })).toBeUndefined();
+  expect(await second.tryLock()).toBeUndefined();
   await first.unlock();
-  expect(await second.tryLock({ reentrant: false })).toBeDefined();
+  expect(await second.tryLock()).toBeDefined();
 });
 
 test("every error class of the replacement for etcd3 is recognized by another copy", async () => {

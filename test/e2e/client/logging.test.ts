@@ -63,7 +63,7 @@ test("nothing that a client hands out shows a password, a token or a key", async
     lock: await withToken.lock("lock"),
     registration: await withToken.register("registered", "here"),
     session,
-    mutexLock: await new Mutex(session, "mutex").lock({ reentrant: false }),
+    mutexLock: await new Mutex(session, "mutex").lock(),
     election,
     leadership: await election.campaign(session, "me"),
     error: await client.kv.put("a", "b", { lease: 7n }).catch((error: unknown) => error),

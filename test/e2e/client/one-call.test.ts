@@ -103,6 +103,7 @@ test("lock and lead: a closed client holds nothing", async () => {
 test("lead: leads again after a loss, resigns on abort, and ends with its work", async () => {
   const abort = new AbortController();
   const terms: number[] = [];
+  const reported: string[] = [];
   const leading = client.lead(
     "e",
     "host-7",
@@ -113,11 +114,12 @@ test("lead: leads again after a loss, resigns on abort, and ends with its work",
       await until(() => signal.aborted);
       signal.throwIfAborted();
     },
-    { signal: abort.signal },
+    { signal: abort.signal, onRetry: ({ message }) => void reported.push(message) },
   );
   await until(() => terms.length === 2);
   abort.abort();
   await leading;
+  expect(reported).toEqual(["etcdclient: the leadership was lost: its key was deleted"]);
   expect(terms[1]).toBeGreaterThan(terms[0]);
   expect((await client.kv.get("e/", { prefix: true })).count).toBe(0);
   await client.lead("e", "host-8", async (leadership) => leadership.proclaim("done"));

@@ -38,20 +38,18 @@ test("the other options of a put apply", async () => {
   expect(await grantedTtlOf("options")).toBe(60);
 });
 
-test("beside `lease` it has no effect, as in earlier releases", async () => {
-  const { id } = await client.lease.grant(300);
-  await client.kv.put("both", "x", { lease: id, ttl: 5 });
-  expect(await grantedTtlOf("both")).toBe(300);
+test.each([
+  { ttl: 0 },
+  { ttl: 1.5 },
+  { ttl: "5" },
+  { ttl: 5, lease: 7n },
+  { ttl: 5, ignoreLease: true },
+  { ttl: 5, prevkv: true },
+])("%o is rejected before anything is sent", async (options) => {
+  const cluster = new FakeCluster();
+  await expect(cluster.client().kv.put("a", "b", options as never)).rejects.toThrow(TypeError);
+  expect(cluster.calls).toEqual([]);
 });
-
-test.each([{ ttl: 0 }, { ttl: 1.5 }, { ttl: "5" }, { ttl: 5, ignoreLease: true }, { ttl: 5, prevkv: true }])(
-  "%o is rejected before anything is sent",
-  async (options) => {
-    const cluster = new FakeCluster();
-    await expect(cluster.client().kv.put("a", "b", options as never)).rejects.toThrow(TypeError);
-    expect(cluster.calls).toEqual([]);
-  },
-);
 
 test("one timeout covers the grant and the put", async () => {
   const cluster = new FakeCluster();

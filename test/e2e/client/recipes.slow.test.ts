@@ -97,12 +97,14 @@ describe.each(selectedTargets())("recipes against %s", (target) => {
     expect((await new Mutex(second, "m/try").tryLock())?.revision).toBeGreaterThan(lock.revision);
   });
 
-  test("a session that holds a lock gets it again, and calls of client.lock wait for each other", async () => {
+  test("a session that holds a lock gets it again on request, and calls of client.lock wait for each other", async () => {
     await using session = await Session.create(client, { ttl: 10 });
     await using other = await Session.create(client, { ttl: 10 });
     const outer = await new Mutex(session, "m/inside").lock();
-    const inner = await new Mutex(session, "m/inside").lock();
-    expect((await new Mutex(session, "m/inside").tryLock())?.revision).toBe(outer.revision);
+    const inner = await new Mutex(session, "m/inside").lock({ reentrant: true });
+    expect((await new Mutex(session, "m/inside").tryLock({ reentrant: true }))?.revision).toBe(
+      outer.revision,
+    );
     expect(inner.revision).toBe(outer.revision);
     expect(outer.remainingMs).toBeGreaterThan(0);
     await inner.unlock();

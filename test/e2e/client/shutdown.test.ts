@@ -73,7 +73,7 @@ test("stops and releases locks, leaderships, registrations and their waiters, an
   await client.register("all/service", "here", { ttl });
   await until(async () => (await countAt("all/")) === 5);
 
-  await client.shutdown();
+  await client.shutdown({ graceMs: 100 });
   expect({
     keys: await countAt("all/"),
     writes: await countAt("last/"),
@@ -127,9 +127,11 @@ test("starts nothing new while it waits for a function, and a second call joins 
   const client = connect();
   await client
     .lock("held", { ttl }, async (lock) => {
-      void client.shutdown({ graceMs: 60_000 });
+      const began = performance.now();
+      void client.shutdown({ graceMs: 200 });
       void client.shutdown({ graceMs: 0 });
       await whenAborted(lock.signal);
+      expect(performance.now() - began).toBeGreaterThan(100);
       await expect(client.lock("other")).rejects.toMatchObject({ code: StatusCode.Canceled });
       await expect(client.register("other", "here")).rejects.toMatchObject({ code: StatusCode.Canceled });
       await expect(client.lead("other", "me", () => {})).rejects.toMatchObject({ code: StatusCode.Canceled });
@@ -278,15 +280,6 @@ test("a job's own error still counts during a shutdown", async () => {
   expect(await observer.countJobs("own/")).toMatchObject({ waiting: 0, failed: 1 });
 });
 
-test("does not give back the job of a worker whose jobs must never start twice", async () => {
-  const client = connect();
-  const { working } = await startJob(client, "once/", ({ signal }) => whenAborted(signal), {
-    graceMs: Infinity,
-  });
-  await Promise.all([client.shutdown({ graceMs: 200 }), working]);
-  expect(await observer.countJobs("once/")).toMatchObject({ waiting: 0, running: 1 });
-});
-
 test("rejects an invalid grace period, and stays open", async () => {
   const client = connect();
   for (const options of [{ graceMs: -1 }, { graceMs: Number.NaN }, { graceMs: "5" }, { gracems: 5 }])
@@ -299,6 +292,6 @@ test("ends although the member is frozen", async () => {
   await client.register("frozen", "here", { ttl });
   process.kill(member.pid, "SIGSTOP");
   onTestFinished(() => void process.kill(member.pid, "SIGCONT"));
-  await client.shutdown({ graceMs: Infinity });
+  await client.shutdown({ graceMs: 100 });
   expect(client.isClosed).toBe(true);
 });

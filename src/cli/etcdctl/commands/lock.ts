@@ -22,7 +22,7 @@ async function lock(context: Context): Promise<undefined> {
     throw badArgs("lock takes a lock name argument and an optional command to execute");
   }
   await inSession(context, { ttl: context.flags.number("ttl") }, async (session, interrupted) => {
-    const held = await new Mutex(session, rawBytes(name)).lock({ signal: interrupted, reentrant: false });
+    const held = await new Mutex(session, rawBytes(name)).lock({ signal: interrupted });
     if (command.length > 0) {
       const variables = {
         ETCD_LOCK_KEY: rawText(held.key),

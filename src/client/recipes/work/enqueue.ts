@@ -8,6 +8,7 @@ import { type Codec, checkCodec, json } from "../../codec.js";
 import { CALL_OPTIONS, type CallOptions } from "../../config.js";
 import { op } from "../../kv.js";
 import { checkOptions, type OptionNames } from "../../options.js";
+import { Shutdown } from "../../shutdown.js";
 import { idValue, type Position, PRIORITY_DEFAULT, PRIORITY_MAX, QueueKeys, TIME_MAX } from "./keys.js";
 import { Producer } from "./producer.js";
 
@@ -68,5 +69,6 @@ export async function enqueue<T>(
   const idKey = key === undefined ? undefined : keys.idKey(key);
   if (idKey !== undefined) puts.push(op.put(idKey, idValue(ticket, position)));
   const call = { timeoutMs, signal, requireLeader, endpoint, repeatable, metadata };
-  return Producer.of(client, keys, metadata).add({ ticket, idKey, puts }, call);
+  const producer = Producer.of(client, keys, metadata);
+  return Shutdown.of(client).running.during(() => producer.add({ ticket, idKey, puts }, call));
 }

@@ -62,8 +62,8 @@ export interface WorkOptions<T = unknown> {
   jobTimeoutMs?: number | ((job: T) => number) | undefined;
   /**
    * How long running jobs may continue after `signal` is aborted. They are then handed to other workers.
-   * `client.shutdown` applies its own `graceMs` instead, unless this one is `Infinity`.
-   * Default: 10 s.
+   * `client.shutdown` applies its own `graceMs` instead. With `Infinity`, it too waits until the jobs
+   * have finished. Default: 10 s.
    */
   graceMs?: number | undefined;
   /**
@@ -83,11 +83,11 @@ const WORK_OPTIONS: OptionNames<WorkOptions> = {
   ttl: true,
   retries: true,
   retryAfterMs: true,
-  jobTimeoutMs: "added",
+  jobTimeoutMs: true,
   graceMs: true,
   signal: true,
   onFailure: true,
-  onRetry: "added",
+  onRetry: true,
 };
 
 /**
@@ -127,7 +127,7 @@ export interface Rules<T> {
   readonly onRetry: (error: Error) => void;
 }
 
-/** @throws TypeError for a misspelt option or an invalid value */
+/** @throws TypeError for an unknown option or an invalid value */
 export function rulesOf<T>(options: WorkOptions<T>): Rules<T> {
   checkOptions(options, WORK_OPTIONS, "work");
   const { codec = json<T>(), concurrency = 1, ttl = 10, retries = 3, graceMs = 10_000 } = options;

@@ -48,7 +48,10 @@ export async function work<T>(
   const shutdown = Shutdown.of(client);
   await shutdown.cover(options.signal, (signal) => {
     onAbort(signal, () => worker.stop());
-    return worker.run().finally(shutdown.enterWorker());
+    const isEndless = rules.graceMs === Number.POSITIVE_INFINITY;
+    return shutdown.running.during(() =>
+      isEndless ? shutdown.endless.during(() => worker.run()) : worker.run(),
+    );
   });
 }
 
@@ -212,7 +215,7 @@ class Worker<T> {
     const stopListening = onAbort(session.ended, () =>
       run.interrupt(session.lost.reason ?? session.ended.reason),
     );
-    const stopAsking = onAbort(shutdown?.interrupted, () => run.askToStop(shutdown?.interrupted.reason));
+    const stopAsking = onAbort(shutdown?.graceOver, () => run.askToStop(shutdown?.graceOver.reason));
     try {
       await run.perform(this.isolation);
     } catch (error) {
