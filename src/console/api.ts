@@ -56,6 +56,21 @@ const CERTIFICATE_IGNORED =
 const RETRY_MS = 1000;
 const STORED = "etcd-console";
 
+const SECRET = "etcd-console-secret";
+
+// `etcdctl console` puts a secret into the URL. Other tabs need it too, and the address bar must not show it.
+const secret = new URLSearchParams(location.search).get("secret");
+if (secret !== null) {
+  localStorage.setItem(SECRET, secret);
+  history.replaceState(null, "", location.pathname + location.hash);
+}
+
+export function credentials(): Record<string, string> {
+  const token = session?.token;
+  const user = token === undefined ? {} : { Authorization: token };
+  return { "Console-Secret": localStorage.getItem(SECRET) ?? "", ...(user as object) };
+}
+
 export class ApiError extends Error {
   constructor(
     readonly code: number,
@@ -113,7 +128,10 @@ export async function signIn(user: string, password: string): Promise<void> {
  */
 export async function signInByCertificate(signal: AbortSignal): Promise<string> {
   const deadline = AbortSignal.timeout(TIMEOUT_SECONDS * 1000);
-  const response = await fetch("certificate", { signal: AbortSignal.any([signal, deadline]) });
+  const response = await fetch("certificate", {
+    headers: credentials(),
+    signal: AbortSignal.any([signal, deadline]),
+  });
   const { user } = (await response.json()) as { user: string };
   if (user === "") return "";
   let rejection = await ask("auth/user/get", { name: user }, signal);
@@ -295,6 +313,7 @@ function post(
     method: "POST",
     headers: {
       "Content-Type": "application/json",
+      "Console-Secret": localStorage.getItem(SECRET) ?? "",
       ...(isUnary && { "Grpc-Timeout": `${timeoutSeconds}S` }),
       ...(token !== undefined && { Authorization: token }),
     },

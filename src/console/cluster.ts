@@ -3,7 +3,7 @@
 // leader.
 
 import { type Figures, figureOf, SAMPLES_MAX, type Sampled } from "#diagnosis";
-import { events } from "./api.js";
+import { credentials, events } from "./api.js";
 
 const POLL_MS = 5000;
 const RECONNECT_MS = 1500;
@@ -28,7 +28,10 @@ class Cluster extends EventTarget {
     clearTimeout(this.timer);
     try {
       const after = Math.max(0, ...this.members.flatMap(({ samples }) => samples.at(-1)?.at ?? 0));
-      const response = await fetch(`samples?after=${after}`, { signal: AbortSignal.timeout(DEADLINE_MS) });
+      const response = await fetch(`samples?after=${after}`, {
+        headers: credentials(),
+        signal: AbortSignal.timeout(DEADLINE_MS),
+      });
       if (!response.ok) throw new Error(await response.text());
       const { members } = (await response.json()) as { members: readonly Sampled[] };
       this.members = members.map((member) => {

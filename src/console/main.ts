@@ -55,6 +55,8 @@ let certificateName = "";
 let hasFailed = false;
 /** Whether the last session expired. */
 let hasExpired = false;
+/** After a session with a password, the certificate's user must not take over. */
+let hasSignedIn = session !== undefined;
 
 /** `#/keys/rest` is the view `keys`. */
 function address(): [name: string, rest: string] {
@@ -79,7 +81,8 @@ async function show(isReload = false): Promise<void> {
   drawTop();
   try {
     hasUsers ??= await areUsersOn(signal);
-    if (hasUsers !== false && session === undefined) certificateName = await signInByCertificate(signal);
+    if (hasUsers !== false && session === undefined && !hasSignedIn)
+      certificateName = await signInByCertificate(signal);
     if (signal.aborted) return;
     drawTop();
     if (hasUsers && session === undefined) return showSignIn(root);
@@ -155,6 +158,9 @@ function showSignIn(root: HTMLElement): void {
       throw isWrong ? new Error("There is no such user, or the password is wrong.") : error;
     }
     hasExpired = false;
+    hasSignedIn = true;
+    setEditing(false);
+    await cluster.poll();
     // Cache the user's permissions now, because they cannot be read without a quorum. Views that need them
     // retry.
     void readableRanges(new AbortController().signal).catch(() => {});
@@ -250,6 +256,7 @@ document.querySelector(".skip")!.addEventListener("click", (event) => {
 });
 addEventListener("hashchange", () => void show());
 events.addEventListener("over", () => {
+  setEditing(false);
   hasUsers = undefined;
   hasExpired = true;
   void show(true);

@@ -1,6 +1,6 @@
 // The recent past of a member, as the web console's server sends it to the page.
 
-import type { EndpointResponse } from "./members.js";
+import type { EndpointResponse, Listed } from "./members.js";
 
 /** The server and the page each keep three hours of samples. */
 export const SAMPLES_MAX = 1080;
@@ -21,4 +21,17 @@ export type Figures = { readonly [Name in keyof typeof STORED]: number | null } 
 /** A member that has stopped responding keeps the metrics of its last response. */
 export interface Sampled extends EndpointResponse {
   readonly samples: readonly Figures[];
+  /** The member responded last time, but not yet in this round, so the other fields may be out of date. */
+  readonly isLate?: boolean;
+  /** Whether this member serves the console. */
+  readonly isOwn?: boolean;
+}
+
+/** One round of observations, from which the page derives its verdict. */
+export interface Round {
+  /** The member list by which the members were polled; undefined if it is unknown or the visitor may not read it. */
+  readonly listed?: readonly Listed[] | undefined;
+  readonly members: readonly Sampled[];
+  /** Whether the cluster tells this visitor who its members are. If not, the round leaves the others out. */
+  readonly isAdmitted: boolean;
 }

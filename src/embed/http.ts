@@ -12,8 +12,7 @@ import {
   deploymentMetric,
   directoriesOf,
   InodeMetrics,
-  MemberSamples,
-  metricsSources,
+  MemberConsole,
   processMetrics,
 } from "#observability";
 import type { Peers } from "#peer";
@@ -52,8 +51,8 @@ export function createHttp(
   registerBackups(metrics, backups);
   metrics.add(auditMetrics(server.auditLog?.queue));
   metrics.add(certificateMetrics(certificates));
-  const samples = config.enableConsole
-    ? new MemberSamples(metricsSources(server, metrics, checks, certificates))
+  const webConsole = config.enableConsole
+    ? new MemberConsole(server, metrics, checks, certificates)
     : undefined;
   // The gateway is created at the first JSON request, so that its modules are not loaded at startup.
   let gateway: JsonGateway | undefined;
@@ -80,8 +79,8 @@ export function createHttp(
     gateway: config.enableGrpcGateway ? { serve: serveJson } : undefined,
     more: [
       ...debugRoutes(replica, logger, config.enablePprof || config.logLevel === "debug"),
-      ...(samples === undefined ? [] : consoleRoutes(samples)),
+      ...(webConsole === undefined ? [] : consoleRoutes(webConsole)),
     ],
   });
-  return { http, pollers: samples === undefined ? [inodes] : [inodes, samples] };
+  return { http, pollers: webConsole === undefined ? [inodes] : [inodes, webConsole.samples] };
 }

@@ -2,8 +2,7 @@
 // endpoints, and the server side of the web console.
 
 export { consoleRoutes } from "./console/console-routes.js";
-export { metricsSources } from "./console/member-metrics.js";
-export { MemberSamples } from "./console/member-samples.js";
+export { MemberConsole } from "./console/member-console.js";
 export { type ConsoleOptions, type ServedConsole, serveConsole } from "./console/serve-console.js";
 export { debugRoutes } from "./debug-routes.js";
 export { deploymentMetric } from "./deployment-metric.js";

@@ -6,4 +6,5 @@ export { electionHandlers, lockHandlers } from "./concurrency.js";
 export * from "./grpc-proxy/start.js";
 export { InProcessClients, inProcessConnector } from "./in-process.js";
 export { JsonGateway } from "./json/gateway.js";
+export { messageToJson } from "./json/json-writer.js";
 export { type Gateway, type GatewayOptions, startGateway } from "./tcp-gateway.js";

@@ -1,20 +1,37 @@
 // The HTTP routes of the web console: the page's static files, which the build bundles from src/console, and
-// the members' metrics that it plots. The page gets everything else from the JSON gateway, with the token of
-// the user who is logged in.
+// what the page cannot ask the members itself, because it talks to one origin only. It gets everything else
+// from the JSON gateway, with the token of the user who is signed in.
 
 import { readFileSync } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { errorText, isBundled, LEAVE_EXTERNAL } from "#base";
+import type { Round } from "#diagnosis";
 import { type Exchange, type Route, respond, respondWithError } from "#server";
-import type { MemberSamples } from "./member-samples.js";
 
 export const CONSOLE_PATH = "/console/";
 
-const FILES: Readonly<Record<string, string>> = {
-  "index.html": "text/html; charset=utf-8",
-  "console.css": "text/css; charset=utf-8",
-  "console.js": "text/javascript; charset=utf-8",
+const TYPES: Readonly<Record<string, string>> = {
+  html: "text/html; charset=utf-8",
+  css: "text/css; charset=utf-8",
+  js: "text/javascript; charset=utf-8",
+  txt: "text/plain; charset=utf-8",
 };
+
+/** The Authorization header of the page's request, which has the token of its user. */
+export type Authorization = string | undefined;
+
+/** What a member, or `etcdctl console`, knows about the cluster. It decides what each visitor may see. */
+export interface ConsoleHost {
+  /** @param after the time of the newest sample that the page has, in Unix milliseconds */
+  round(after: number, authorization: Authorization): Promise<Round>;
+  /** Asks each member, except one that serves the console itself, for its clients. Each report is JSON. */
+  clients(authorization: Authorization): ReadonlyMap<string, Promise<string>>;
+  /** The common name of the client certificate that is used for the page's requests, or "". */
+  certificateName(): string;
+}
+
+/** How many clients and prefix quotas a member is asked for. */
+export const TOP_LIMIT = 50;
 
 /** The page may not load from or connect to other origins, and may not be framed. */
 const HEADERS: Readonly<Record<string, string>> = {
@@ -28,27 +45,34 @@ const HEADERS: Readonly<Record<string, string>> = {
   "Cache-Control": "no-cache",
 };
 
-/**
- * @param certificateName returns the common name of the client certificate used for the page's requests, or
- * ""
- */
-export function consoleRoutes(samples: MemberSamples, certificateName: () => string = () => ""): Route[] {
+export function consoleRoutes(host: ConsoleHost): Route[] {
   /** Serves JSON to the console's own page only. */
-  const own = (name: string, read: (url: URL) => unknown): Route => ({
+  const own = (name: string, read: (authorization: Authorization, url: URL) => unknown): Route => ({
     path: CONSOLE_PATH + name,
     method: "GET",
     serve: async ({ request, response, url }) => {
       if (!isOfOwnPage(request))
         return respondWithError(response, 403, "cross-site requests are not allowed");
-      respond(response, 200, "application/json", JSON.stringify(await read(url)));
+      const body = JSON.stringify(await read(request.headers.authorization, url));
+      response.setHeader("Cache-Control", "no-store");
+      respond(response, 200, "application/json", body);
     },
   });
   return [
     { path: CONSOLE_PATH.slice(0, -1), method: "GET", serve: ({ response }) => toConsole(response) },
-    own("samples", (url) => samples.since(Number(url.searchParams.get("after") ?? 0))),
-    own("certificate", () => ({ user: certificateName() })),
+    own("samples", (user, url) => host.round(Number(url.searchParams.get("after") ?? 0), user)),
+    own("clients", (user) => Promise.all([...host.clients(user)].map(outcomeOf))),
+    own("certificate", () => ({ user: host.certificateName() })),
     { path: CONSOLE_PATH, method: "GET", serve: serveFile },
   ];
+}
+
+async function outcomeOf([endpoint, report]: readonly [string, Promise<string>]): Promise<object> {
+  try {
+    return { endpoint, report: JSON.parse(await report) };
+  } catch (error) {
+    return { endpoint, failure: errorText(error) };
+  }
 }
 
 export function toConsole(response: ServerResponse): void {
@@ -68,7 +92,8 @@ export function isOfOwnPage({ headers }: IncomingMessage): boolean {
 
 function serveFile({ response, url }: Exchange): void {
   const name = url.pathname.slice(CONSOLE_PATH.length) || "index.html";
-  if (!Object.hasOwn(FILES, name)) return respondWithError(response, 404, "404 page not found");
+  const extension = /^[\w-]+\.(html|css|js|txt)$/.exec(name)?.[1];
+  if (extension === undefined) return respondWithError(response, 404, "404 page not found");
   if (isBundled())
     return respondWithError(
       response,
@@ -79,6 +104,8 @@ function serveFile({ response, url }: Exchange): void {
   try {
     content = readFileSync(new URL(`../../console/${name}`, import.meta.url));
   } catch (error) {
+    if (name !== "index.html" && (error as NodeJS.ErrnoException).code === "ENOENT")
+      return respondWithError(response, 404, "404 page not found");
     return respondWithError(
       response,
       500,
@@ -86,5 +113,5 @@ function serveFile({ response, url }: Exchange): void {
     );
   }
   for (const [header, value] of Object.entries(HEADERS)) response.setHeader(header, value);
-  respond(response, 200, FILES[name], content);
+  respond(response, 200, TYPES[extension], content);
 }

@@ -13,7 +13,7 @@ function source(endpoint: string, puts: number, overrides: Partial<MetricsSource
 
 /** What a page gets after the sampler has run for `ms`. */
 async function sampledAfter(ms: number, sources: readonly MetricsSource[]) {
-  const samples = new MemberSamples(() => sources, undefined, {
+  const samples = new MemberSamples(() => ({ listed: undefined, sources }), undefined, {
     setTimer: (delayMs, callback) => setTimeout(callback, delayMs),
     clearTimer: (timer) => clearTimeout(timer as NodeJS.Timeout),
   });
@@ -50,4 +50,15 @@ test("a scrape or a read that never returns fails at its deadline, and does not 
 test("a read that has not returned yet is not reported as successful", async () => {
   const [member] = await sampledAfter(0, [source("stalled", 1, { read: never })]);
   expect(member).toMatchObject({ failure: "", readFailure: undefined });
+});
+
+test("a member that freezes is late in the next round, and its last read no longer counts", async () => {
+  const [scrape, read] = [vi.fn(never), vi.fn(never)];
+  scrape.mockResolvedValueOnce({ text: "" } as never);
+  read.mockResolvedValueOnce(undefined as never);
+  const members = await sampledAfter(2000, [source("frozen", 1, { scrape, read }), source("sound", 1)]);
+  expect(members).toMatchObject([
+    { isLate: true, readFailure: undefined },
+    { isLate: false, readFailure: "" },
+  ]);
 });

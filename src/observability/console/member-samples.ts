@@ -1,6 +1,5 @@
 // Polls every member for the web console: its metrics, and whether a linearizable read through it succeeds. A
 // few hours of samples are kept on the server, so that a page can plot the past as soon as it is opened.
-// Anyone who can reach a member can read its /metrics and /health, so the samples disclose nothing new.
 
 import { BACKGROUND_CLOCK, type Clock, errorText, withDeadline } from "#base";
 import type { Page } from "#client";
@@ -9,6 +8,7 @@ import {
   type EndpointResponse,
   type Figures,
   figureOf,
+  type Listed,
   metricsIn,
   noResponse,
   readFailureOf,
@@ -24,28 +24,38 @@ const ROUND_MS = 10_000;
  * command.
  */
 const FRESH_MS = 1000;
-/** How long a page waits for slow members before it gets their previous state. */
-const WAIT_MS = 1000;
+/** How long a round waits for slow members before it reports them as late. */
+export const WAIT_MS = 1000;
 /** The default deadline of each request to a member. */
 export const DEADLINE_MS = 5000;
 
 /** A member that can be polled. */
 export interface MetricsSource {
   readonly endpoint: string;
+  /** Whether this member serves the console. */
+  readonly isOwn?: boolean;
   /** Fetches /metrics, and rejects if the member does not respond. */
   scrape(): Promise<Pick<Page, "text"> & Partial<Pick<Page, "certificateEndsMs">>>;
   /** Sends a linearizable read, and rejects with the reason if it fails. */
   read(): Promise<unknown>;
 }
 
+/** A member list, if it is known, and the members to poll for it. */
+export interface Roster {
+  readonly listed: readonly Listed[] | undefined;
+  readonly sources: readonly MetricsSource[];
+}
+
 interface MemberRecord {
+  readonly isOwn: boolean;
   /**
    * The result of the last scrape. After a failure it keeps the earlier metrics, which identify the member.
    */
   response: EndpointResponse;
   /** The result of the last read that has finished; see `MemberFacts.readFailure`. */
   readFailure?: string | undefined;
-  /** The read in flight. */
+  /** The scrape and the read in flight. */
+  scraping?: Promise<void> | undefined;
   reading?: Promise<void> | undefined;
   readonly samples: Figures[];
 }
@@ -53,19 +63,21 @@ interface MemberRecord {
 export class MemberSamples {
   private timer: NodeJS.Timeout | undefined;
   private records = new Map<string, MemberRecord>();
-  private first = Promise.resolve();
+  private listed: Roster["listed"];
+  private first: Promise<unknown> = Promise.resolve();
   private round = Promise.resolve();
   private freshUntilMs = 0;
 
-  /** @param sources returns the current members */
+  /** @param roster returns the current members */
   constructor(
-    private readonly sources: () => readonly MetricsSource[] | Promise<readonly MetricsSource[]>,
+    private readonly roster: () => Roster,
     private readonly deadlineMs = DEADLINE_MS,
     private readonly clock: Pick<Clock, "clearTimer" | "setTimer"> = BACKGROUND_CLOCK,
   ) {}
 
   start(): void {
-    this.first = this.refresh();
+    const round = this.refresh();
+    this.first = Promise.all([round, ...[...this.records.values()].map(({ scraping }) => scraping)]);
     this.timer = setInterval(() => void this.refresh(), ROUND_MS).unref();
   }
 
@@ -73,16 +85,22 @@ export class MemberSamples {
    * Polls the members, unless that has just happened, and returns the samples newer than `after` (Unix
    * milliseconds).
    */
-  async since(after: number): Promise<{ members: Sampled[] }> {
-    const round = this.refresh();
-    await this.first;
-    await withDeadline(round, this.clock, WAIT_MS);
-    const members = [...this.records.values()].map(({ response, readFailure, samples }) => ({
-      ...response,
-      readFailure,
-      samples: samples.filter(({ at }) => at > after),
+  async since(after: number): Promise<{ listed: Roster["listed"]; members: Sampled[] }> {
+    await Promise.all([this.first, this.refresh()]);
+    const members = [...this.records.values()].map((record) => ({
+      ...record.response,
+      // An earlier success says nothing about a member whose next read hangs.
+      readFailure: record.reading !== undefined && record.readFailure === "" ? undefined : record.readFailure,
+      isLate: record.scraping !== undefined && record.response.failure === "",
+      isOwn: record.isOwn,
+      samples: record.samples.filter(({ at }) => at > after),
     }));
-    return { members };
+    return { listed: this.listed, members };
+  }
+
+  /** The last response of each endpoint, without polling. */
+  get responses(): EndpointResponse[] {
+    return [...this.records.values()].map(({ response }) => response);
   }
 
   close(): void {
@@ -100,14 +118,13 @@ export class MemberSamples {
 
   private async pollAll(): Promise<void> {
     // Several members may advertise the same URL, such as http://localhost:2379, each on its own host.
-    const listed = await this.sources();
-    const sources = listed.filter(
-      ({ endpoint }, i) => i === listed.findIndex((one) => one.endpoint === endpoint),
-    );
+    const { listed, sources: all } = this.roster();
+    this.listed = listed;
+    const sources = all.filter(({ endpoint }, i) => i === all.findIndex((one) => one.endpoint === endpoint));
     const known = this.records;
     const records = sources.map(
-      ({ endpoint }): MemberRecord =>
-        known.get(endpoint) ?? { response: noResponse(endpoint, "no response yet"), samples: [] },
+      ({ endpoint, isOwn = false }): MemberRecord =>
+        known.get(endpoint) ?? { isOwn, response: noResponse(endpoint, "no response yet"), samples: [] },
     );
     this.records = new Map(records.map((record) => [record.response.endpoint, record]));
     // All samples of a round get the same time, so that the page can plot them on one axis.
@@ -116,13 +133,13 @@ export class MemberSamples {
   }
 
   /**
-   * Without a quorum every read runs into its deadline. The round does not wait for that, so metrics stay
-   * current.
+   * Requests to a frozen member, and all reads without a quorum, run into their deadline. The round does not
+   * wait for that, so the other results stay current.
    */
   private async poll(source: MetricsSource, record: MemberRecord, at: number): Promise<void> {
     record.reading ??= this.read(source, record);
-    await Promise.all([withDeadline(record.reading, this.clock, WAIT_MS), this.scrape(source, record)]);
-    if (record.response.failure === "") store(record, at);
+    record.scraping ??= this.scrape(source, record, at);
+    await withDeadline(Promise.all([record.reading, record.scraping]), this.clock, WAIT_MS);
   }
 
   private async read(source: MetricsSource, record: MemberRecord): Promise<void> {
@@ -133,7 +150,7 @@ export class MemberSamples {
     record.reading = undefined;
   }
 
-  private async scrape(source: MetricsSource, record: MemberRecord): Promise<void> {
+  private async scrape(source: MetricsSource, record: MemberRecord, at: number): Promise<void> {
     const beganMs = Date.now();
     try {
       const { text, certificateEndsMs } = await this.ask(source.scrape());
@@ -141,9 +158,11 @@ export class MemberSamples {
       const clockMs = 1000 * (metrics.etcd_clock_timestamp_seconds?.[0]?.value ?? 0);
       const clockAheadMs = clockMs === 0 ? 0 : clockAhead(clockMs, beganMs, Date.now());
       record.response = { endpoint: source.endpoint, failure: "", metrics, clockAheadMs, certificateEndsMs };
+      store(record, at);
     } catch (error) {
       record.response = { ...record.response, failure: errorText(error) };
     }
+    record.scraping = undefined;
   }
 
   private ask<T>(request: Promise<T>): Promise<T> {
@@ -158,4 +177,9 @@ function store({ response, samples }: MemberRecord, at: number): void {
   const values = Object.entries(STORED).map(([name, metric]) => [name, figureOf(response, metric) ?? null]);
   samples.push({ at, ...Object.fromEntries(values) });
   if (samples.length > SAMPLES_MAX) samples.shift();
+}
+
+export function listedOf(member: Omit<Listed, "id"> & { readonly id: bigint }): Listed {
+  const { id, name, clientUrls, peerUrls, isLearner } = member;
+  return { id: id.toString(16), name, clientUrls, peerUrls, isLearner };
 }

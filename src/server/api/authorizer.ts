@@ -47,6 +47,12 @@ export class Authorizer {
     return this.auth.identify(metadataOf(caller).token, commonName, this.clock.now());
   }
 
+  /** Whether a request with this token, and without a certificate, may use the methods that need a user. */
+  admits(token: string | undefined): boolean {
+    const identity = this.auth.identify(token, undefined, this.clock.now());
+    return identity !== undefined && this.auth.checkKnown(identity) === undefined;
+  }
+
   /** The auth revision, which changes with any permission; 0 while authentication is disabled. */
   get epoch(): number {
     return this.auth.enabled ? this.auth.revision : 0;

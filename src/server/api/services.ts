@@ -39,6 +39,7 @@ export class Services {
   readonly health: HealthService;
   /** Undefined without --prefix-quotas. */
   readonly quotas: Quotas | undefined;
+  readonly authorizer: Authorizer;
   readonly kv: KvService;
   readonly lease: LeaseService;
   readonly watch: WatchService;
@@ -59,6 +60,7 @@ export class Services {
     const { alarms, leases, members, store } = state;
     const scheduler = new Scheduler(replica, environment);
     const authorizer = new Authorizer(state, replica, scheduler, clock, config.clientTls.clientCertAuth);
+    this.authorizer = authorizer;
     const responder = new Responder(store, authorizer, replica, scheduler);
     const leaderGuard = new LeaderGuard(replica, clock, config.electionTimeoutMs);
     this.scheduler = scheduler;

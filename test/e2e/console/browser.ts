@@ -17,8 +17,12 @@ beforeAll(async () => {
 afterAll(() => browser?.close());
 afterEach(() => context?.close());
 
-/** @param view the part of the address that begins with # */
-export async function open(endpoint: string, view = ""): Promise<Page> {
+/**
+ * @param address a member's endpoint, or the URL that `etcdctl console` has printed
+ * @param view the part of the address that begins with #
+ */
+export async function open(address: string, view = ""): Promise<Page> {
+  const url = new URL(address.startsWith("http") ? address : `http://${address}/console/`);
   context = await browser.newContext();
   context.setDefaultTimeout(WAIT_MS);
   const page = await context.newPage();
@@ -28,10 +32,10 @@ export async function open(endpoint: string, view = ""): Promise<Page> {
     if (/Content.Security.Policy|TrustedHTML/.test(message.text())) complaints.push(message.text());
   });
   page.on("request", (request) => {
-    if (!request.url().startsWith(`http://${endpoint}/`) && !request.url().startsWith("data:"))
+    if (!request.url().startsWith(`${url.origin}/`) && !request.url().startsWith("data:"))
       complaints.push(`request to ${request.url()}`);
   });
-  await page.goto(`http://${endpoint}/console/${view}`);
+  await page.goto(url + view);
   return page;
 }
 

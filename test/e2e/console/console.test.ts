@@ -378,7 +378,7 @@ describe.runIf(have("chromium")).each(["process", "reference"] as const)(
         const client = new TestClient(member.endpoint);
         try {
           const { url, host } = served;
-          const page = await open(host);
+          const page = await open(url);
           await page.getByRole("row", { name: /default leader [0-9a-f]+ etcd(-ts)? \d/ }).waitFor();
           await page.goto(`${url}#/watch/`);
           await page.getByText("Waiting for changes").waitFor();

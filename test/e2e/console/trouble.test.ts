@@ -102,7 +102,7 @@ test.runIf(have("chromium"))(
     const served = await serveConsole(`--endpoints=https://${endpoint}`, ...files);
     try {
       await addUsers(client, "reader");
-      const page = await open(served.host, "#/keys");
+      const page = await open(served.url, "#/keys");
       await page
         .getByText("The client certificate's common name, test, is not a user of the cluster.")
         .waitFor();
@@ -117,7 +117,7 @@ test.runIf(have("chromium"))(
         { metadata },
       );
       await client.must(AUTH.userGrantRole, { user: "test", role: "reader" }, { metadata });
-      const named = await open(served.host, "#/keys");
+      const named = await open(served.url, "#/keys");
       await named.getByRole("link", { name: "a", exact: true }).waitFor();
       expect(await named.getByText("/secret/").count()).toBe(0);
       await named.getByRole("button", { name: "Change user" }).click();

@@ -9,12 +9,10 @@ import type { Context, CtlCommand } from "../context.js";
 
 export const CONSOLE: CtlCommand = {
   long: `Serves a web page that shows the cluster: findings, members, keys and their history, live changes, leases,
-users and roles. The command prints the page's URL, which is reachable only from this machine, and runs until
-it is interrupted.
+users and roles. The command prints the page's URL, and runs until it is interrupted. The URL works only on this
+machine, and contains a secret: whoever has it can use your access to the cluster until the command exits.
 
---endpoints and the TLS flags select the cluster. --user is ignored, because you sign in on the page. If
-authentication is disabled, or the client certificate names a user, then everyone on this machine has your
-access to the cluster for as long as the command runs.
+--endpoints and the TLS flags select the cluster. --user is ignored, because you sign in on the page.
 `,
   flags: [flag("port", 0, "port on 127.0.0.1 (0 picks a free one)", { type: "uint" })],
   run: serve,

@@ -1,0 +1,144 @@
+// What the web console knows about the cluster under `etcdctl console`. It starts from the given endpoints, and
+// learns the other members from the member list, which it reads with the token of each visitor. A visitor to
+// whom the cluster denies that list gets only the given endpoints.
+
+import { X509Certificate } from "node:crypto";
+import { BACKGROUND_CLOCK, withDeadline } from "#base";
+import { Client, type ClientConfig, EtcdError, fetchPage, pathOf } from "#client";
+import { idOf, type Listed, PROBE_PATH, type Round, withoutScheme } from "#diagnosis";
+import { clientspb, messageBytes, PROBE_KEY, StatusCode } from "#proto";
+import { messageToJson } from "#proxy";
+import { commonNameIn } from "#rpc";
+import { type Authorization, type ConsoleHost, TOP_LIMIT } from "./console-routes.js";
+import { listedOf, MemberSamples, type MetricsSource, WAIT_MS } from "./member-samples.js";
+
+const LIST_TIMEOUT_MS = 2000;
+/** With these, the cluster has not said whether the visitor may read the member list. */
+const NO_VERDICT: readonly number[] = [
+  StatusCode.Unavailable,
+  StatusCode.DeadlineExceeded,
+  StatusCode.Canceled,
+];
+
+export class RemoteConsole implements ConsoleHost {
+  /** Carries the page's requests. */
+  readonly client: Client;
+  /** The page shows failed probes as findings, so this client does not log them as well. */
+  private readonly prober: Client;
+  private readonly given: readonly string[];
+  private readonly samples: MemberSamples;
+  private listed: readonly Listed[] | undefined;
+  /** The visitors whose last request for the member list succeeded. They stay admitted during an outage. */
+  private readonly admitted = new Set<Authorization>();
+
+  constructor(
+    private readonly config: ClientConfig,
+    private readonly timeoutMs: number,
+  ) {
+    this.client = new Client(config);
+    this.prober = new Client({ ...config, onAttemptFailed: undefined });
+    this.given = this.client.endpoints;
+    const roster = () => ({
+      listed: this.listed,
+      sources: this.endpoints().map((one) => this.sourceOf(one)),
+    });
+    this.samples = new MemberSamples(roster, timeoutMs);
+  }
+
+  async start(): Promise<void> {
+    await this.list(undefined);
+    this.samples.start();
+  }
+
+  async round(after: number, authorization: Authorization): Promise<Round> {
+    await this.list(authorization);
+    const round = await this.samples.since(after);
+    this.failOver();
+    if (this.admitted.has(authorization)) return { ...round, isAdmitted: true };
+    return {
+      members: round.members.filter(({ endpoint }) => this.given.includes(endpoint)),
+      isAdmitted: false,
+    };
+  }
+
+  clients(authorization: Authorization): Map<string, Promise<string>> {
+    const { top } = clientspb.Clients.method;
+    const request = messageBytes(top.input, { limit: TOP_LIMIT, quotaLimit: TOP_LIMIT });
+    const ask = async (endpoint: string): Promise<string> => {
+      const options = { endpoint, timeoutMs: LIST_TIMEOUT_MS, ...metadataOf(authorization) };
+      return messageToJson(top.output, await this.prober.forward(pathOf(top), request, options));
+    };
+    const endpoints = this.admitted.has(authorization) ? this.endpoints() : this.given;
+    return new Map(endpoints.map((endpoint) => [endpoint, ask(endpoint)]));
+  }
+
+  /** Members with --client-cert-auth take the common name as the user name. */
+  certificateName(): string {
+    const { tls } = this.config;
+    const { cert } = tls?.certificates?.() ?? tls ?? {};
+    const first = Array.isArray(cert) ? cert[0] : cert;
+    return first === undefined ? "" : commonNameIn(new X509Certificate(first));
+  }
+
+  close(): void {
+    this.samples.close();
+    this.client.close();
+    this.prober.close();
+  }
+
+  /** Reads the member list as a visitor. It does not wait for a slow member, whose response counts next time. */
+  private async list(authorization: Authorization): Promise<void> {
+    const options = { serializable: true, timeoutMs: LIST_TIMEOUT_MS, ...metadataOf(authorization) };
+    const listing = this.prober.cluster.list(options).then(
+      ({ members }) => {
+        this.listed = members.map(listedOf);
+        this.admitted.add(authorization);
+      },
+      (error: unknown) => {
+        if (!(error instanceof EtcdError && NO_VERDICT.includes(error.code)))
+          this.admitted.delete(authorization);
+      },
+    );
+    await withDeadline(listing, BACKGROUND_CLOCK, WAIT_MS);
+  }
+
+  /** The given endpoints, and those of the other members. */
+  private endpoints(): string[] {
+    const given = this.given.map(withoutScheme);
+    const advertised = (this.listed ?? []).flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
+    return [...this.given, ...advertised.filter((url) => !given.includes(withoutScheme(url)))];
+  }
+
+  /**
+   * While no given endpoint responds, the page's requests go to the other members. An advertised URL such as
+   * localhost can lead to another cluster, so it is used only if a listed member has responded there.
+   */
+  private failOver(): void {
+    const responding = this.samples.responses.filter(({ failure }) => failure === "");
+    const members = responding.filter((one) =>
+      this.listed?.some(({ id, isLearner }) => id === idOf(one) && !isLearner),
+    );
+    const hasGiven = responding.some(({ endpoint }) => this.given.includes(endpoint));
+    const endpoints = hasGiven || members.length === 0 ? this.given : members.map(({ endpoint }) => endpoint);
+    if (endpoints.join() === this.client.endpoints.join()) return;
+    for (const client of [this.client, this.prober]) client.setEndpoints(endpoints);
+  }
+
+  private sourceOf(endpoint: string): MetricsSource {
+    const { config, timeoutMs } = this;
+    return {
+      endpoint,
+      scrape: () => fetchPage(endpoint, "/metrics", config.tls, timeoutMs),
+      // A throttle of this address delays the call, but never /health.
+      read: () =>
+        Promise.any([
+          this.prober.kv.get(PROBE_KEY, { endpoint, timeoutMs }),
+          fetchPage(endpoint, PROBE_PATH, config.tls, timeoutMs),
+        ]).catch((failure: AggregateError) => Promise.reject(failure.errors[0])),
+    };
+  }
+}
+
+function metadataOf(authorization: Authorization): { metadata?: Record<string, string> } {
+  return authorization === undefined ? {} : { metadata: { authorization } };
+}
