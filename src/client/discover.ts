@@ -3,7 +3,7 @@
 // several clusters in one domain.
 
 import { resolveSrv } from "node:dns/promises";
-import { errorCode } from "#base";
+import { errorCode, errorText } from "#base";
 import { ADDRESSES, dialTls, resolverConfig, searchedNames } from "#rpc";
 import { trustOf } from "./tls.js";
 import type { Pem } from "./transport.js";
@@ -71,30 +71,38 @@ async function firstRecords([name, ...others]: readonly string[], lookup: typeof
 /**
  * Returns the TLS endpoints whose certificate is valid for `domain`. SRV records are not authenticated, so
  * they alone do not prove that an endpoint belongs to the domain.
+ * @param onRejected called with each endpoint that is left out, and the reason
  */
 export async function verifiedEndpoints(
   endpoints: readonly DiscoveredEndpoint[],
   domain: string,
   ca: Pem | undefined,
+  onRejected?: (endpoint: DiscoveredEndpoint, reason: string) => void,
 ): Promise<DiscoveredEndpoint[]> {
-  const secure = endpoints.filter((endpoint) => endpoint.scheme === "https");
-  const proven = await Promise.all(secure.map((endpoint) => provesDomain(endpoint, domain, ca)));
-  return secure.filter((_, i) => proven[i]);
+  const reasons = await Promise.all(endpoints.map((endpoint) => whyUnproven(endpoint, domain, ca)));
+  for (const [i, reason] of reasons.entries()) if (reason !== undefined) onRejected?.(endpoints[i], reason);
+  return endpoints.filter((_, i) => reasons[i] === undefined);
 }
 
 /** The timeout of a TLS handshake. */
 const HANDSHAKE_MS = 5000;
 
-function provesDomain({ host, port }: DiscoveredEndpoint, domain: string, ca: Pem | undefined) {
+/** Resolves to undefined if the endpoint has a certificate for the domain. */
+async function whyUnproven(
+  { scheme, host, port }: DiscoveredEndpoint,
+  domain: string,
+  ca: Pem | undefined,
+): Promise<string | undefined> {
+  if (scheme !== "https") return "it has no TLS";
   return new Promise((resolve) => {
     const address = { host, port, ...ADDRESSES.socketOptions };
     const socket = dialTls({ ...address, servername: domain, ...trustOf({ ca }) });
-    const finish = (proven: boolean): void => {
-      resolve(proven);
+    const finish = (reason: string | undefined): void => {
+      resolve(reason);
       socket.destroy();
     };
-    socket.setTimeout(HANDSHAKE_MS, () => finish(false));
-    socket.once("secureConnect", () => finish(true));
-    socket.once("error", () => finish(false));
+    socket.setTimeout(HANDSHAKE_MS, () => finish("the TLS handshake timed out"));
+    socket.once("secureConnect", () => finish(undefined));
+    socket.once("error", (error) => finish(errorText(error)));
   });
 }

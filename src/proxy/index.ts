@@ -3,6 +3,7 @@
 
 export type { WithClient } from "./call.js";
 export { electionHandlers, lockHandlers } from "./concurrency.js";
+export { type Discovery, discoveredMembers } from "./discovered-members.js";
 export * from "./grpc-proxy/start.js";
 export { InProcessClients, inProcessConnector } from "./in-process.js";
 export { JsonGateway } from "./json/gateway.js";

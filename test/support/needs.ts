@@ -39,6 +39,7 @@ export type NeedName =
   | "age"
   | "openssl"
   | "patchelf"
+  | "balancers"
   | "shellcheck"
   | "helm"
   | "mount"
@@ -99,6 +100,12 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
     get: "apt install patchelf",
     projects: ["main"],
     isThere: () => process.platform === "linux" && runs("patchelf", ["--version"]),
+  },
+  balancers: {
+    what: "HAProxy, nginx and Caddy",
+    get: "apt install haproxy nginx caddy",
+    projects: ["main"],
+    isThere: () => runs("haproxy", ["-v"]) && runs("nginx", ["-v"]) && runs("caddy", ["version"]),
   },
   shellcheck: {
     what: "ShellCheck",

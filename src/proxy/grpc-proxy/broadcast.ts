@@ -3,6 +3,10 @@
 // join any broadcast that is not ahead of it, and skips the events that it does not need. A watcher that
 // starts in the past therefore gets its own broadcast at first. Once that has caught up with another one, its
 // watchers move over and it is closed.
+//
+// A member ignores progress requests on a stream that has a watch whose start revision is still to come. All
+// callers share the upstream stream, so a broadcast never asks for such a revision. It starts at the member's
+// current one instead, and its watchers skip what they do not need.
 
 import { type Client, EtcdError, WatchCanceledError, type WatchEvent, type Watcher } from "#client";
 import { ErrCompacted, type ResponseHeader } from "#proto";
@@ -20,6 +24,8 @@ export class Update {
 export interface Listener {
   /** The first revision that this listener still needs. */
   readonly nextRevision: number;
+  /** A revision that the cluster is known to have reached. */
+  readonly knownRevision: number;
   /** Joins a broadcast again, starting at `nextRevision`. */
   join(): void;
   /** Reports that the cluster has created the watch of the broadcast that this listener has joined. */
@@ -95,19 +101,31 @@ export class Topic {
 
 class Broadcast {
   readonly listeners: Set<Listener>;
-  readonly watcher: Watcher;
+  watcher: Watcher;
   /** The first revision that has not been delivered. */
   nextRevision: number;
   /** True once the cluster has created the watch, so that its position is known to be available. */
   established = false;
+  /** Whether `watcher` starts at the member's current revision, and not at `nextRevision`. */
+  private isFromNow: boolean;
 
-  constructor(client: Client, { key, rangeEnd, metadata }: Subject, first: Listener) {
+  constructor(
+    private readonly client: Client,
+    private readonly subject: Subject,
+    first: Listener,
+  ) {
     this.listeners = new Set([first]);
     this.nextRevision = first.nextRevision;
-    this.watcher = client.watch.create(key, {
+    this.isFromNow = first.nextRevision > first.knownRevision;
+    this.watcher = this.open();
+  }
+
+  private open(): Watcher {
+    const { key, rangeEnd, metadata } = this.subject;
+    return this.client.watch.create(key, {
       rangeEnd,
       metadata,
-      startRevision: this.nextRevision,
+      startRevision: this.isFromNow ? 0 : this.nextRevision,
       prevKv: true,
       progressNotify: true,
       createdNotify: true,
@@ -118,8 +136,10 @@ class Broadcast {
   async run(topic: Topic): Promise<void> {
     try {
       for await (const { header, events, created } of this.watcher) {
+        if (created && this.isFromNow && header.revision >= this.nextRevision) return this.goBack(topic);
         this.established = true;
         if (created) {
+          if (this.isFromNow) this.nextRevision = header.revision + 1;
           for (const listener of this.listeners) listener.onEstablished();
           continue;
         }
@@ -135,6 +155,15 @@ class Broadcast {
       if (!(error instanceof EtcdError)) throw error;
       this.fail(topic, error);
     }
+  }
+
+  /** The cluster has reached `nextRevision` in the meantime, so the watch from now on would miss it. */
+  private goBack(topic: Topic): void {
+    if (this.listeners.size === 0) return;
+    this.watcher.close();
+    this.isFromNow = false;
+    this.watcher = this.open();
+    void this.run(topic);
   }
 
   private fail(topic: Topic, error: EtcdError): void {

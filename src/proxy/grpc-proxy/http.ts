@@ -4,7 +4,7 @@
 import type { Server, ServerResponse } from "node:http";
 import { BACKGROUND_CLOCK, errorText, withDeadline } from "#base";
 import { type Client, EtcdError, fetchPage, type TlsOptions } from "#client";
-import { ErrPermissionDenied, STUCK_WRITES, StatusCode } from "#proto";
+import { ErrPermissionDenied, ErrUserEmpty, STUCK_WRITES, StatusCode } from "#proto";
 import { BoundedHttpServer } from "#rpc";
 import type { WatchProxy } from "./watch.js";
 
@@ -32,14 +32,16 @@ export function createHttpServer(client: Client, tls: TlsOptions | undefined, wa
   });
 }
 
-/** Reports healthy if the cluster responds to a read, even with "permission denied", and commits its writes. */
+/** Reports healthy if the cluster commits its writes, and responds to a read, even by denying it. */
 async function health(client: Client, tls: TlsOptions | undefined, response: ServerResponse): Promise<void> {
   const isStuck = areWritesStuck(client, tls);
   let reason = "";
   try {
     await client.kv.get("a", { timeoutMs: HEALTH_TIMEOUT_MS });
   } catch (error) {
-    const isDenied = error instanceof EtcdError && error.row === ErrPermissionDenied;
+    // With RBAC, the proxy has no user. A member checks that only after it has confirmed its quorum.
+    const isDenied =
+      error instanceof EtcdError && (error.row === ErrPermissionDenied || error.row === ErrUserEmpty);
     if (!isDenied) reason = `GET ERROR:${errorText(error)}`;
   }
   if (reason === "" && (await isStuck)) reason = STUCK_WRITES;

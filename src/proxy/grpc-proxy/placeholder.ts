@@ -12,6 +12,7 @@ export class Placeholder implements Listener {
   constructor(
     private readonly topic: Topic,
     readonly nextRevision: number,
+    readonly knownRevision: number,
   ) {
     this.settled = new Promise((resolve) => {
       this.settle = resolve;

@@ -32,6 +32,7 @@ import { type Listener, type Subject, Topic, type Update } from "./broadcast.js"
 import { failAlike } from "./forward.js";
 import type { Namespace } from "./namespace.js";
 import { Placeholder } from "./placeholder.js";
+import { ProgressRequest } from "./progress-request.js";
 
 const WATCH = rpcpb.Watch.typeName;
 const FILTER = rpcpb.WatchCreateRequest_FilterType;
@@ -89,7 +90,7 @@ class ProxyStream implements CallObserver {
   /** Those of the create requests that wait for earlier ones. */
   private readonly placeholders = new Set<Placeholder>();
   private unansweredRequests = 0;
-  private progressWanted = false;
+  private readonly progress: ProgressRequest;
   private congested = false;
 
   constructor(
@@ -97,6 +98,9 @@ class ProxyStream implements CallObserver {
     readonly call: ServerCall,
   ) {
     this.metadata = forwarded(call.metadata);
+    this.progress = new ProgressRequest(this.watchers, () =>
+      proxy.client.watch.requestProgress({ metadata: this.metadata }),
+    );
   }
 
   onMessage(message: Uint8Array): void {
@@ -116,13 +120,13 @@ class ProxyStream implements CallObserver {
       const { watchId } = requestUnion.value;
       this.inOrder(async () => this.cancel(watchId));
     } else if (requestUnion.case === "progressRequest") {
-      this.progressWanted = true;
-      this.proxy.client.watch.requestProgress({ metadata: this.metadata });
+      this.inOrder(async () => this.progress.begin());
     }
   }
 
   onCancel(): void {
     this.controller.abort();
+    this.progress.end();
     for (const watcher of this.watchers.values()) watcher.close();
     for (const placeholder of this.placeholders) placeholder.close();
     this.placeholders.clear();
@@ -182,15 +186,9 @@ class ProxyStream implements CallObserver {
     this.send({ watchId: watcher.id, canceled: true, compactRevision, cancelReason });
   }
 
-  /**
-   * Responds to a pending progress request once every watcher on the stream has delivered all events up to
-   * the revision.
-   */
-  onProgress(header: ResponseHeader): void {
-    if (!this.progressWanted) return;
-    for (const watcher of this.watchers.values()) if (watcher.nextRevision <= header.revision) return;
-    this.progressWanted = false;
-    this.send({ watchId: NO_ID, header: headerMessage(header) });
+  onProgress(watcher: ProxyWatcher, header: ResponseHeader): void {
+    if (this.progress.isMetBy(watcher, header.revision))
+      this.send({ watchId: NO_ID, header: headerMessage(header) });
   }
 
   private inOrder(work: () => Promise<void>): void {
@@ -211,7 +209,7 @@ class ProxyStream implements CallObserver {
     const header = await start;
     if (typeof header === "string" || this.controller.signal.aborted) return undefined;
     const topic = this.proxy.topic({ key: request.key, rangeEnd: request.rangeEnd, metadata: this.metadata });
-    const placeholder = new Placeholder(topic, firstRevisionOf(request, header));
+    const placeholder = new Placeholder(topic, firstRevisionOf(request, header), header.revision);
     this.placeholders.add(placeholder);
     await placeholder.settled;
     return placeholder;
@@ -296,6 +294,7 @@ class ProxyStream implements CallObserver {
     if (watcher === undefined) return;
     this.watchers.delete(id);
     this.waiting.delete(watcher);
+    this.progress.forget(watcher);
     this.proxy.watchers--;
   }
 
@@ -313,6 +312,8 @@ function firstRevisionOf({ startRevision }: rpcpb.WatchCreateRequest, header: Re
 export class ProxyWatcher implements Listener {
   /** The first revision that this watcher still needs. */
   nextRevision: number;
+  /** A progress notification with a lower revision would make the caller resume before this watcher's start. */
+  private readonly progressMin: number;
   private readonly subject: Subject;
   private topic: Topic | undefined;
   private readonly noPuts: boolean;
@@ -327,9 +328,19 @@ export class ProxyWatcher implements Listener {
     metadata: Record<string, string>,
   ) {
     this.nextRevision = firstRevisionOf(request, header);
+    this.progressMin = Number(request.startRevision) || header.revision;
     this.noPuts = request.filters.includes(FILTER.NOPUT);
     this.noDeletes = request.filters.includes(FILTER.NODELETE);
     this.subject = { key: request.key, rangeEnd: request.rangeEnd, metadata };
+  }
+
+  get knownRevision(): number {
+    return this.header.revision;
+  }
+
+  /** Whether the caller may be told that this watcher has delivered everything up to `revision`. */
+  hasReached(revision: number): boolean {
+    return this.progressMin <= revision && revision < this.nextRevision;
   }
 
   join(): void {
@@ -373,8 +384,9 @@ export class ProxyWatcher implements Listener {
   /** Records that all events up to `header.revision` have been delivered. */
   onProgress(header: ResponseHeader): void {
     this.nextRevision = Math.max(this.nextRevision, header.revision + 1);
-    if (this.request.progressNotify) this.stream.send({ watchId: this.id, header: headerMessage(header) });
-    this.stream.onProgress(header);
+    if (this.request.progressNotify && this.hasReached(header.revision))
+      this.stream.send({ watchId: this.id, header: headerMessage(header) });
+    this.stream.onProgress(this, header);
   }
 
   onFailed(error: EtcdError): void {

@@ -2,12 +2,13 @@
 // it.
 
 import { createConnection, createServer, type Server, type Socket } from "node:net";
-import { afterEach, expect, test, vi } from "vitest";
-import { NODE_CLOCK, SILENT } from "#base";
+import { afterEach, expect, test } from "vitest";
+import { SILENT } from "#base";
 import { Client, discoverEndpoints } from "#client";
 import { Etcd } from "#embed";
-import { type Gateway, type GatewayOptions, startGateway } from "#proxy";
+import { discoveredMembers, type Gateway, type GatewayOptions, startGateway } from "#proxy";
 import { until } from "#testing";
+import { MemberCheck } from "../../../src/proxy/member-check.js";
 import { freePort } from "../../support/ports.js";
 
 const servers: Server[] = [];
@@ -57,7 +58,7 @@ function ask({ port }: Gateway, text: string): Promise<string> {
 
 test("rotates over the endpoints, and skips one that refuses connections until it accepts again", async () => {
   const late = await freePort();
-  const gateway = await start([await echo("a"), late, await echo("b")], { retryDelayMs: 20 });
+  const gateway = await start([await echo("a"), late, await echo("b")]);
   const answers = new Set<string>();
   for (let i = 0; i < 6; i++) answers.add(await ask(gateway, "x"));
   expect([...answers].sort()).toEqual(["a:x", "b:x"]);
@@ -65,19 +66,24 @@ test("rotates over the endpoints, and skips one that refuses connections until i
   await until(async () => (await ask(gateway, "x")) === "late:x");
 });
 
-test.each([
-  [0, 300_000, "5m0s"],
-  [3_600_000_000, 3_600_000_000, "1000h0m0s"],
-])("leaves a failed endpoint alone with a retry delay of %i ms", async (retryDelayMs, pauseMs, interval) => {
-  const setTimer = vi.spyOn(NODE_CLOCK, "setTimer");
+test("serves at once when one endpoint is back after all have refused connections", async () => {
   const lines: unknown[] = [];
-  const warn = (text: string, fields: object | undefined): void => void lines.push({ text, ...fields });
-  const late = await freePort();
-  const gateway = await start([late, await echo("a")], { retryDelayMs, logger: { ...SILENT, warn } });
-  expect(await ask(gateway, "x")).toBe("a:x");
-  expect(setTimer).toHaveBeenCalledWith(pauseMs, expect.anything());
-  setTimer.mockRestore();
-  expect(lines).toMatchObject([{ text: "deactivated endpoint", address: `127.0.0.1:${late}`, interval }]);
+  const log = (text: string, fields: object | undefined): void => void lines.push({ text, ...fields });
+  const [first, second] = [await freePort(), await freePort()];
+  const gateway = await start([first, second], { logger: { ...SILENT, warn: log } });
+  for (let i = 0; i < 2; i++) expect(await ask(gateway, "x")).toBe("");
+  await echo("back", second);
+  for (let i = 0; i < 2; i++) expect(await ask(gateway, "x")).toBe("back:x");
+  expect(lines).toMatchObject(
+    [first, second].map((port) => ({ text: "deactivated endpoint", address: `127.0.0.1:${port}` })),
+  );
+});
+
+test("starts although the name of one endpoint does not resolve", async () => {
+  const port = await freePort();
+  // No resolver is asked for a name with an empty label.
+  const endpoints = [`gone..invalid:${port}`, `127.0.0.1:${await echo("a")}`];
+  expect(await ask(await start([], { listenAddress: `127.0.0.1:${port}`, endpoints }), "x")).toBe("a:x");
 });
 
 test("closes a connection that no endpoint accepts", async () => {
@@ -87,6 +93,7 @@ test("closes a connection that no endpoint accepts", async () => {
 test("skips an endpoint with an invalid port", async () => {
   const gateway = await start([99_999, await echo("a")]);
   for (let i = 0; i < 3; i++) expect(await ask(gateway, "x")).toBe("a:x");
+  expect(await new MemberCheck({ host: "127.0.0.1", port: 99_999 }, false).health()).toBe("down");
 });
 
 test("forwards large amounts of data", async () => {
@@ -122,6 +129,22 @@ test("finds endpoints in DNS", async () => {
   await expect(discoverEndpoints("example.org", { lookup })).rejects.toThrow(
     "no etcd endpoints for example.org",
   );
+});
+
+test("logs why a discovered member is left out, unless the discovery is insecure", async () => {
+  const lines: unknown[] = [];
+  const logger = { ...SILENT, warn: (text: string, fields?: object) => void lines.push({ text, ...fields }) };
+  const record = { host: "127.0.0.1", port: await freePort(), priority: 0, weight: 0 };
+  const found = (["https", "http"] as const).map((scheme) => ({ scheme, ...record }));
+  const discover = async () => found;
+  const discoverySrv = "example.org";
+  expect(await discoveredMembers({ discoverySrv, insecureDiscovery: true }, logger, discover)).toEqual(found);
+  expect(await discoveredMembers({ discoverySrv }, logger, discover)).toBe(undefined);
+  expect(lines).toMatchObject([
+    { endpoint: `https://127.0.0.1:${record.port}`, error: expect.stringContaining("ECONNREFUSED") },
+    { endpoint: `http://127.0.0.1:${record.port}`, error: "it has no TLS" },
+    { text: expect.stringContaining("--endpoints is used") },
+  ]);
 });
 
 test("clients of a partitioned member move to one that can serve", async () => {

@@ -91,7 +91,7 @@ test("a watch is cancelled once when its cluster has older data than before", as
   await until(() => starts().length === 2);
   cluster.streams[1].respond({ created: true, watchId: 0n, header: { revision } });
   await expect(next(watcher)).rejects.toMatchObject({ row: ErrFutureRev });
-  expect(starts()).toEqual([61n, 61n]);
+  expect(starts()).toEqual([0n, 61n]);
 });
 
 test.each([
@@ -117,20 +117,47 @@ test.each([
     }
     if (!isResumed) return expect(next(watcher)).rejects.toMatchObject({ row });
     await until(() => proxy.broadcasts === 1);
-    expect(new Set(starts())).toEqual(new Set([61n]));
+    expect(new Set(starts())).toEqual(new Set([0n, 61n]));
     expect(watcher.isClosed).toBe(false);
   },
 );
+
+test("a write between the caller's request and the proxy's own watch is not missed", async () => {
+  const watcher = caller.watch.create("k");
+  await until(() => starts().length === 1);
+  const header = { revision: 61n };
+  cluster.streams[0].respond({ created: true, watchId: 0n, header });
+  await until(() => starts().length === 2);
+  expect(starts()).toEqual([0n, 61n]);
+  const upstream = cluster.streams.at(-1)!;
+  upstream.respond({ created: true, watchId: 1n, header });
+  upstream.respond({ watchId: 1n, header, events: [{ kv: { key: Buffer.from("k"), modRevision: 61n } }] });
+  expect((await next(watcher)).value).toMatchObject({ events: [{ kv: { modRevision: 61 } }] });
+});
+
+test("a progress request that the cluster ignores is sent again", async () => {
+  const watcher = caller.watch.create("k", { createdNotify: true });
+  await until(() => starts().length === 1);
+  const [upstream] = cluster.streams;
+  upstream.respond({ created: true, watchId: 0n, header: { revision } });
+  await next(watcher);
+  caller.watch.requestProgress();
+  await until(
+    () => upstream.sent.filter(({ requestUnion }) => requestUnion.case === "progressRequest").length === 2,
+  );
+  upstream.respond({ watchId: -1n, header: { revision } });
+  expect((await next(watcher)).value).toMatchObject({ progress: true, header: { revision: 60 } });
+});
 
 test("watchers that survive a compaction keep sharing their watch", async () => {
   const early = caller.watch.create("k", { startRevision: 5 });
   await until(() => starts().length === 1);
   cluster.streams[0].respond({ created: true, watchId: 0n, header: { revision } });
-  const late = caller.watch.create("k", { startRevision: 100 });
+  const late = caller.watch.create("k", { startRevision: 55 });
   await until(() => proxy.watchers === 2);
   cluster.streams[0].respond({ watchId: 0n, canceled: true, compactRevision: 50n, header: { revision } });
   await expect(next(early)).rejects.toMatchObject({ row: ErrCompacted });
-  await until(() => starts().includes(100n));
+  await until(() => starts().includes(55n));
   expect([late.isClosed, proxy.broadcasts]).toEqual([false, 1]);
 });
 
@@ -231,7 +258,7 @@ async function confirmAheadOfUpstream(): Promise<Watcher[]> {
 
 test("a watch whose events arrive before its turn is confirmed without another round trip, and still gets them", async () => {
   await confirmAheadOfUpstream();
-  expect(starts()).toEqual([61n, 61n, 61n]);
+  expect(starts()).toEqual([0n, 0n, 0n]);
 });
 
 test("a confirmed watcher that the cluster then rejects at a limit is canceled as compacted, which every client reports", async () => {

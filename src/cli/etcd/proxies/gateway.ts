@@ -3,7 +3,7 @@
 
 import { ExitCode, orExit } from "#base";
 import { defaultConfig } from "#embed";
-import { startGateway } from "#proxy";
+import { type Discovery, startGateway } from "#proxy";
 import { readPem } from "../../command/client-certificates.js";
 import type { CommandBody } from "../../command/command.js";
 import { type Flag, type FlagValues, flag, parseEndpoints, SECOND } from "../../flags/index.js";
@@ -27,23 +27,29 @@ export const COMMON_FLAGS: readonly Flag[] = [
   ),
 ];
 
+/** @param trustedCa the CA that verifies the discovered members */
+export function discoveryOf(flags: FlagValues, trustedCa: Discovery["trustedCa"]): Discovery {
+  return {
+    discoverySrv: flags.text("discovery-srv"),
+    discoverySrvName: flags.text("discovery-srv-name"),
+    insecureDiscovery: flags.bool("insecure-discovery"),
+    trustedCa,
+  };
+}
+
 export const GATEWAY: CommandBody<FlagValues> = {
   // biome-ignore format: a table, one flag a line
   flags: [
     ...COMMON_FLAGS,
     flag("trusted-ca-file", "", "file with the CAs that sign the certificates of the endpoints that --discovery-srv finds"),
-    flag("retry-delay", 60 * SECOND, "time between attempts to reach the members that did not accept a connection", { type: "duration" }),
+    flag("retry-delay", 60 * SECOND, "accepted for compatibility, but has no effect: a member is used again as soon as it serves", { type: "duration" }),
   ],
   run: async (flags): Promise<undefined> => {
     await orExit(ExitCode.Error, async () =>
       startGateway({
         listenAddress: flags.text("listen-addr"),
         endpoints: flags.list("endpoints"),
-        discoverySrv: flags.text("discovery-srv"),
-        discoverySrvName: flags.text("discovery-srv-name"),
-        insecureDiscovery: flags.bool("insecure-discovery"),
-        trustedCa: readPem(flags.text("trusted-ca-file")),
-        retryDelayMs: flags.ms("retry-delay"),
+        ...discoveryOf(flags, readPem(flags.text("trusted-ca-file"))),
         logger: createProcessLogger(defaultConfig()),
       }),
     );

@@ -5,14 +5,14 @@
 import { X509Certificate } from "node:crypto";
 import { ExitCode, ExitError, type Logger, orExit } from "#base";
 import { type Certificates, loadCertificates } from "#certificates";
-import { type ClientConfig, discoverEndpoints, keepaliveOfFlag, type Pem, verifiedEndpoints } from "#client";
+import { type ClientConfig, keepaliveOfFlag } from "#client";
 import { defaultConfig } from "#embed";
-import { type GrpcProxyOptions, startGrpcProxy } from "#proxy";
+import { discoveredMembers, type GrpcProxyOptions, startGrpcProxy } from "#proxy";
 import { renewedCertificates } from "../../command/client-certificates.js";
 import type { CommandBody } from "../../command/command.js";
 import { type Flag, type FlagValues, flag, SECOND } from "../../flags/index.js";
 import { createProcessLogger } from "../process-logger.js";
-import { COMMON_FLAGS } from "./gateway.js";
+import { COMMON_FLAGS, discoveryOf } from "./gateway.js";
 
 const CONNECT_MS = 5000;
 
@@ -44,7 +44,7 @@ const FLAGS: readonly Flag[] = [
   flag("max-recv-bytes", 0x7fffffff, "size of the largest response to accept from a member"),
   flag("max-send-bytes", 1_572_864, "size of the largest request to send to a member"),
   flag("metrics-addr", "", "a second address that serves /metrics and /health"),
-  flag("namespace", "", "store every key of the clients under this prefix, which they do not see"),
+  flag("namespace", "", "store the clients' keys under this prefix, which they do not see; the Lock and Election services stay outside it"),
   flag("permit-without-stream", false, "accepted for compatibility, but has no effect"),
   flag("resolver-prefix", "", "register under this key prefix, so that member lists return all proxies that do; needs --resolver-ttl"),
   flag("resolver-ttl", 0, "seconds for which a failed proxy stays registered under --resolver-prefix"),
@@ -110,7 +110,9 @@ async function clientOf(flags: FlagValues, logger: Logger): Promise<ClientConfig
   const insecureSkipVerify = flags.bool("insecure-skip-tls-verify");
   const isSecure = insecureSkipVerify || Object.values(paths).some((path) => path !== "");
   const unlessZero = (ms: number): number | undefined => (ms > 0 ? ms : undefined);
-  const endpoints = await endpointsOf(flags, ca);
+  const discovered = await discoveredMembers(discoveryOf(flags, ca), logger);
+  const endpoints =
+    discovered?.map(({ scheme, host, port }) => `${scheme}://${host}:${port}`) ?? flags.list("endpoints");
   const autoSyncMs = unlessZero(flags.ms("endpoints-auto-sync-interval"));
   return {
     endpoints,
@@ -136,15 +138,6 @@ function rejectUser(certificate: X509Certificate, file: string): void {
   const remedy =
     "every client of the proxy would be this user; pass a certificate without a common name to --cert: 'etcdctl certificates client proxy --anonymous' creates one";
   throw new Error(`cert has non empty Common Name (${name}): ${file}: ${remedy}`);
-}
-
-async function endpointsOf(flags: FlagValues, ca: Pem | undefined): Promise<readonly string[]> {
-  const domain = flags.text("discovery-srv");
-  if (domain === "") return flags.list("endpoints");
-  const found = await discoverEndpoints(domain, { serviceName: flags.text("discovery-srv-name") });
-  const usable = flags.bool("insecure-discovery") ? found : await verifiedEndpoints(found, domain, ca);
-  if (usable.length === 0) return flags.list("endpoints");
-  return usable.map(({ scheme, host, port }) => `${scheme}://${host}:${port}`);
 }
 
 /** Loads the certificates that the proxy presents to its clients. With --auto-tls they are self-signed. */
