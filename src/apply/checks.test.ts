@@ -166,7 +166,7 @@ const SITUATIONS: Record<keyof Checks, Situation> = {
     machines: "a",
     async play(simulation, directory, at) {
       simulation.provide(directory.setup({ machines: "a b c" }));
-      const steps = directory.goal(true).steps.filter(({ name }) => name === "check" || name === "join");
+      const steps = directory.goal().steps.filter(({ name }) => name === "check" || name === "join");
       await simulation.apply(directory, { release: RELEASE, steps });
       at("c").process = undefined;
       for (const host of "ab") at(host).isVisible = false;
@@ -189,7 +189,7 @@ const SITUATIONS: Record<keyof Checks, Situation> = {
     machines: undefined,
     async play(simulation, directory, at) {
       simulation.provide(directory.setup({ machines: "a" }));
-      const steps = directory.goal(true).steps.filter(({ name }) => name !== "finish");
+      const steps = directory.goal().steps.filter(({ name }) => name !== "finish");
       await simulation.apply(directory, { release: RELEASE, steps });
       at("a").process = undefined;
       simulation.provide(directory.setup({ machines: "b" }));

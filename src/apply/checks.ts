@@ -40,7 +40,7 @@ function isCurrentCopy({ goal, facts }: Turn): Verdict {
 /** Before a removal that the operator has typed: the name and the address mean the same machine. */
 function isNamedRight({ goal, facts }: Turn): Verdict {
   const [{ name: step, places }, ...further] = goal.steps;
-  if (further.length > 0 || (step !== "remove" && step !== "drop")) return undefined;
+  if (further.length > 0 || step !== "remove") return undefined;
   for (const { name, host } of places) {
     const machine = facts.machineAt(host);
     const installed =

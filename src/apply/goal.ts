@@ -26,7 +26,6 @@ export interface Goal {
   readonly origin: string;
   /** Whether the operator has accepted that this directory replaces changes that it does not know. */
   readonly overwrites: boolean;
-  readonly hasPackage: boolean;
   /** Who has started this run, and when. */
   readonly author: string;
   /** The further arguments of the step "restore". */

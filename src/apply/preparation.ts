@@ -27,25 +27,7 @@ export function check(turn: MemberTurn, checks: Checks): Decision {
   const installation = machine.release === undefined || isUnused ? installPackage(turn) : undefined;
   if (installation !== undefined) return installation;
   if (!done.includes("check")) return act(undefined, ...here(turn, { kind: "check", files: place.files }));
-  return checks.fitsQuota(turn) ?? checkStandby(turn);
-}
-
-function checkStandby(turn: MemberTurn): Decision {
-  const { machine, place } = turn;
-  const { variables, newPackage, release } = machine;
-  const isStandby = variables["ETCD_INITIAL_CLUSTER_STATE"] === "existing" && !variables["ETCD_AUTO_JOIN"];
-  if (!runsMember(turn) || !isStandby || !/^0\.[0-8]\./.test(newPackage?.version ?? release ?? ""))
-    return DONE;
-  const problem = "a release before 0.9.0, and clients such as Patroni get stuck on it when a voter restarts";
-  // A rollback must remain possible.
-  if (turn.goal.hasPackage)
-    return {
-      kind: "done",
-      warning: `with this package, the standby ${place.name} runs ${problem}. See "Rolling back" in cluster-operations.md`,
-    };
-  return fail(
-    `this standby runs ${problem}. Upgrade first, with --package. If no client discovers members, you may give --package the release that it runs`,
-  );
+  return checks.fitsQuota(turn) ?? DONE;
 }
 
 /** Returns undefined if the machine has the package of --package, or if there is none. */

@@ -28,7 +28,7 @@ export function describePlan(goal: Goal, facts: Facts): string {
   const leaving = goal.places.filter(
     ({ host }) => named.has(host) && !staying.some((one) => one.host === host),
   );
-  const isRemoval = goal.steps.every(({ name }) => name === "remove" || name === "drop");
+  const isRemoval = goal.steps.every(({ name }) => name === "remove");
   const sections = [
     ...staying.map((one) =>
       section(one, isRemoval ? removalOf(one, goal, facts) : changesOf(one, goal, facts)),

@@ -293,24 +293,6 @@ test("a run that has changed nothing does not make the other copies outdated", a
   await expectApplied();
 });
 
-test.each([
-  [undefined, "failed", ""],
-  ["0.8.0", "finished", "Warning"],
-  [RELEASE, "finished", ""],
-])("with a standby of 0.8.0, a run with the package %s has %s", async (release, result, warning) => {
-  await install("a (s)");
-  for (const box of simulation.site.boxes) {
-    box.release = "0.8.0";
-    simulation.site.start(box);
-  }
-  await simulation.drive(simulation.sleep(5000));
-  const outcome = await apply({ env: { SETTING: "1" } }, { release });
-  expect({ result: outcome.result, warning: /Warning/.exec(outcome.output)?.[0] ?? "" }).toEqual({
-    result,
-    warning,
-  });
-});
-
 test("a standby that has lost its data, and has failed to start since, is added again", async () => {
   await install("a (s)");
   at("s").disks.clear();

@@ -7,7 +7,7 @@
 //
 // - The voters that are down are repaired or removed first, because every later step needs all voters.
 // - New voters join before any restart or removal, so that the cluster is at its largest during those.
-// - The standby is updated before the voters, whose clients may move to it. In 0.8.0 it could not serve them.
+// - The standby is updated before the voters, whose clients may move to it.
 // - A new voter runs without auto-join until the others list it or have left. A quorum with the old list would
 //   otherwise remove it during its restart.
 
@@ -25,26 +25,23 @@ export interface Earlier {
   readonly begun: readonly Place[];
 }
 
-export const STEP_NAMES = [
-  "check",
-  "trust",
-  "certificates",
-  "vacant",
-  "bootstrap",
-  "resume",
-  "rbac",
-  "repair",
-  "drop",
-  "join",
-  "move",
-  "update",
-  "remove",
-  "standby",
-  "finish",
-  "restore",
-] as const;
-
-export type StepName = (typeof STEP_NAMES)[number];
+export type StepName =
+  | "check"
+  | "trust"
+  | "certificates"
+  | "vacant"
+  | "bootstrap"
+  | "resume"
+  | "rbac"
+  | "repair"
+  | "drop"
+  | "join"
+  | "move"
+  | "update"
+  | "remove"
+  | "standby"
+  | "finish"
+  | "restore";
 
 export interface Step {
   readonly name: StepName;
@@ -92,8 +89,8 @@ export function planSteps({ applied, begun }: Earlier, wanted: readonly Place[])
 
 /** The steps for one that the operator has named. */
 export function singleStep(name: StepName, places: readonly Place[]): Step[] {
-  const before: Partial<Record<StepName, StepName>> = { certificates: "trust", restore: "check" };
-  return [before[name] ?? [], name].flat().map((one) => ({ name: one, places }));
+  const step = { name, places };
+  return name === "restore" ? [{ name: "check", places }, step] : [step];
 }
 
 /** The machines at which a run looks for the cluster, with the most likely ones first. */

@@ -45,7 +45,7 @@ export class Directory {
   }
 
   /** @param steps replaces the whole plan */
-  goal(hasPackage: boolean, steps?: readonly Step[]): Goal {
+  goal(steps?: readonly Step[]): Goal {
     const { wanted, earlier, history } = this;
     return {
       steps: steps ?? planSteps(earlier, wanted),
@@ -58,7 +58,6 @@ export class Directory {
       history,
       origin: this.origin,
       overwrites: false,
-      hasPackage,
       author: "someone",
       restoreArgs: [],
       command: "etcdutl apply",

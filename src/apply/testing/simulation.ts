@@ -74,7 +74,7 @@ export class Simulation {
     const { site, random } = this;
     const { release, faultRate = 0, killedAt, onRequest } = options;
     const goal = {
-      ...directory.goal(release !== undefined, options.steps),
+      ...directory.goal(options.steps),
       overwrites: options.overwrites === true,
     };
     let [count, output] = [0, ""];

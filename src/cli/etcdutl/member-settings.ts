@@ -11,7 +11,7 @@ import { type ParsedArguments, parseArguments } from "../etcd/arguments.js";
 import { type Found, ofUnit } from "../etcdctl/takeover/find.js";
 import { type Machine, THIS_MACHINE, textOf } from "../etcdctl/takeover/machine.js";
 import type { Started } from "../etcdctl/takeover/unit.js";
-import { environmentFile, unitWords, type Variables } from "../etcdctl/takeover/unit-syntax.js";
+import { environmentFile, unitWords, type Variables } from "../systemd/syntax.js";
 
 type Invocation = Pick<Started, "args" | "env">;
 

@@ -170,7 +170,17 @@ export class Site {
   translate(name, publicAddress, privateAddress) {
     this.ip(name, `route add ${publicAddress} dev eth0`);
     const chain = `type nat hook output priority -100; ip daddr ${publicAddress} dnat to ${privateAddress};`;
-    sh(`nsenter --target ${this.#initOf(name)} --net nft 'table ip nat { chain output { ${chain} }; }'`);
+    this.filter(name, `table ip nat { chain output { ${chain} }; }`);
+  }
+
+  /**
+   * Changes the packet filter of a machine.
+   * @param {string} name
+   * @param {string} command of nft
+   * @returns {void}
+   */
+  filter(name, command) {
+    sh(`nsenter --target ${this.#initOf(name)} --net nft "$1"`, command);
   }
 
   /**

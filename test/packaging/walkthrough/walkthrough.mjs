@@ -6,9 +6,11 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { once } from "node:events";
 import { copyFileSync, readdirSync } from "node:fs";
 import { request } from "node:https";
 import { join, resolve } from "node:path";
+import { createInterface } from "node:readline";
 import { json } from "node:stream/consumers";
 import { setTimeout as pause } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -141,6 +143,22 @@ function change(command, flags = "") {
   return run("admin", `${APPLY} ${flags}`);
 }
 
+/**
+ * Runs a command that ends with `etcdutl setup`, and interrupts the following run as soon as it has started m1.
+ * @type {(command: string) => Promise<void>}
+ */
+async function startOnly(command) {
+  run("admin", command);
+  const child = site.start("admin", APPLY);
+  const closed = once(child, "close");
+  const before = processesOf(["m1"]);
+  for await (const line of createInterface(child.stdout)) if (line === "m1: starting") break;
+  await eventually("m1 has a new process", () => ![before, "MainPID=0\n"].includes(processesOf(["m1"])));
+  process.kill(-child.pid, "SIGKILL");
+  child.stdout.resume();
+  await closed;
+}
+
 /** @type {(names: readonly string[]) => string} */
 function processesOf(names) {
   return names.map((name) => run(name, "systemctl show -p MainPID etcd")).join("");
@@ -183,16 +201,23 @@ const SAFEGUARDS = {
     assert.equal(files(), before);
   },
 
-  async "the script restarts no member while another is down"() {
-    run("m3", "systemctl stop etcd");
-    const before = processesOf(["m1"]);
-    run("admin", "cp -a etcd-cluster copy; etcdutl setup --dir copy --env ETCD_BACKUP_KEEP=99");
-    assert.match(
-      run("admin", "! sh copy/apply.sh --timeout 2 update m1=10.0.0.1"),
-      /another voter is not healthy/,
-    );
-    assert.equal(processesOf(["m1"]), before);
-    run("m3", "systemctl start etcd");
+  async "no member is restarted while another is unreachable, but the certificates are renewed"() {
+    await site.powerOff("m3");
+    const before = processesOf(["m1", "m2"]);
+    run("admin", `${CERTIFICATES} renew; etcdutl setup; cp -a etcd-cluster copy`);
+    run("admin", "etcdutl setup --dir copy --env ETCD_BACKUP_KEEP=99");
+    assert.match(run("admin", "! sh copy/apply.sh"), /Error: m3 .*have their new certificates/s);
+    assert.equal(processesOf(["m1", "m2"]), before);
+    assert.equal(run("m2", "cat /etc/etcd/m2.pem"), run("admin", "cat etcd-cluster/m2/m2.pem"));
+    await site.boot("m3");
+  },
+
+  async "a dry run finds a wrong drop-in, and a run needs no port but that of ssh"() {
+    run("admin", "printf '[Service]\\nMemoryMaxx=1G\\n' >copy/admin/systemd.conf; etcdutl setup --dir copy");
+    assert.match(run("admin", "! sh copy/apply.sh --dry-run"), /does not accept the drop-in/);
+    site.filter("admin", "table ip wall { chain output { type filter hook output priority 0; tcp dport 2379 drop; }; }");
+    assert.match(run("admin", "etcdutl apply"), /healthy and up to date/);
+    site.filter("admin", "delete table ip wall");
   },
 
   async "machines that all boot with empty disks serve nothing until one is restored"() {
@@ -208,7 +233,8 @@ const SAFEGUARDS = {
     await pause(15_000);
     for (const name of VOTERS)
       run(name, "! systemctl is-active etcd && ! test -e /var/lib/etcd/default/member/wal");
-    run("m1", "sh m1/install.sh --restore");
+    run("admin", "scp -r etcd-cluster/m1 10.0.0.1:");
+    run("m1", "sh ~cloud/m1/install.sh --restore");
     await expectCluster(VOTERS);
   },
 };
@@ -264,7 +290,7 @@ const OTHER_DEPLOYMENTS = {
     await expectCluster(["m1", "m2", "m4"]);
   },
 
-  async "the cluster switches to the standby and shrinks to it, and goes back by the script of 0.9.0's guide"() {
+  async "the cluster switches to the standby and shrinks to it, and goes back by apply.sh"() {
     change("etcdutl setup s1=s1.example --standby m1=10.0.0.1 --remove m2,m4");
     await expectCluster(["s1"]);
     run("m2", "! systemctl is-enabled etcd && test -f /var/lib/etcd/default.removed-*/member/snap/db");
@@ -306,7 +332,7 @@ const OTHER_DEPLOYMENTS = {
   async "a move of the only member is completed after an interruption"() {
     site.ip("m1", "address add fd00::12/64 dev eth0 nodad");
     site.ip("m1", "address delete fd00::11/64 dev eth0");
-    change("etcdutl setup m1=fd00::12 --standby s1=fd00::5", "resume m1=fd00::12");
+    await startOnly("etcdutl setup m1=fd00::12 --standby s1=fd00::5");
     run("admin", ". etcd-cluster/admin/etcdctl.env");
     const list = await eventually("m1 serves", () => run("admin", "etcdctl member list | grep ' m1,'"));
     run("admin", `etcdctl member update ${list.split(",")[0]} --peer-urls 'https://[fd00::12]:2380'`);
@@ -326,9 +352,9 @@ const OTHER_DEPLOYMENTS = {
     site.ip("m1", "address delete fd00::12/64 dev eth0");
     for (const name of ["m2", "m3"]) await boot(name);
     const others = "m2=fd00::2 m3=fd00::3 --standby s1=fd00::5";
-    change(`etcdutl setup m1=fd00::13 ${others}`, "resume m1=fd00::13");
+    await startOnly(`etcdutl setup m1=fd00::13 ${others}`);
     run("m1", "systemctl stop etcd");
-    run("admin", `${APPLY} resume m1=fd00::13`);
+    await startOnly("etcdutl setup");
     run("admin", ". etcd-cluster/admin/etcdctl.env");
     await eventually("m1 reaches the standby", () => {
       const { header } = JSON.parse(run("admin", "etcdctl put moved 13 -w json"));

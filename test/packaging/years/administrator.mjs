@@ -3,8 +3,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
-import { eventually } from "../../support/harness.mjs";
-import { APPLY, PRINTED } from "./commands.mjs";
+import { APPLY } from "./commands.mjs";
 
 const COMMAND_TIMEOUT_MS = 900_000;
 
@@ -32,17 +31,11 @@ export class Administrator {
    * @returns {Promise<number>} the number of commands, without those repetitions
    */
   async type(commands, interruptions = []) {
-    let count = 0;
-    let output = "";
     for (const command of commands) {
-      if (command === PRINTED) count += await this.#typePrinted(output);
-      else {
-        assert.doesNotMatch(command, /[\n;&|]/, "a command must not hide several");
-        output = await this.run(command, command.startsWith(APPLY) ? interruptions : []);
-        count++;
-      }
+      assert.doesNotMatch(command, /[\n;&|]/, "a command must not hide several");
+      await this.run(command, command.startsWith(APPLY) ? interruptions : []);
     }
-    return count;
+    return commands.length;
   }
 
   /**
@@ -82,19 +75,5 @@ export class Administrator {
     }
     assert.equal(code, 0, `${script} ended with ${code ?? signal}:\n${lines.slice(-15).join("\n")}`);
     return lines.join("\n");
-  }
-
-  /**
-   * @param {string} output of `etcdutl setup` in 0.8.0
-   * @returns {Promise<number>} the number of commands
-   */
-  async #typePrinted(output) {
-    const commands = [...output.matchAll(/^ {2}(.*)/gm)].map(([, command]) => command);
-    for (const command of commands) {
-      const attempt = () => this.run(`. etcd-cluster/admin/etcdctl.env; ${command}`);
-      // The output asks for a wait before this command.
-      await (command.includes("member add") ? eventually(command, attempt) : attempt());
-    }
-    return commands.length;
   }
 }

@@ -10,8 +10,6 @@ import { membersOf } from "./plan.mjs";
 export const APPLY = "etcdutl apply";
 /** The script of 0.9.0 ignores the user of ~/.ssh/config. */
 const RELEASED_APPLY = "sh etcd-cluster/apply.sh --user cloud";
-/** Stands for the commands that the preceding `setup` of 0.8.0 has printed. */
-export const PRINTED = "the printed commands";
 const SETUP = "etcdutl setup";
 const CERTIFICATES = "etcdctl certificates --dir etcd-cluster/admin";
 
@@ -33,7 +31,6 @@ const removedBy = ({ before, after }) =>
 /** @type {(cluster: Cluster) => string[]} */
 export function firstCommands(cluster) {
   const setup = `${setupOf(cluster)} --backups /mnt/backups/etcd`;
-  if (cluster.release === "0.8.0") return [setup, PRINTED];
   const apply = cluster.release === "0.9.0" ? RELEASED_APPLY : `${APPLY} --accept-new-hosts`;
   return [setup, `${apply} --package ${packageOf(cluster.release)}`];
 }
@@ -66,26 +63,4 @@ export function roundsOf(change) {
     default:
       return [[setupOf(after) + (removed.length > 0 ? ` --remove ${removed}` : ""), install]];
   }
-}
-
-/** The changes for which the guide of 0.8.0 had steps. */
-export const RELEASED_KINDS = ["grow", "shrink", "setting", "renewal"];
-
-/**
- * Returns those steps.
- * @type {(change: Change) => string[][]}
- */
-export function releasedRoundsOf(change) {
-  const { kind, after } = change;
-  const removed = removedBy(change);
-  const setting = kind === "setting" ? ` --env ETCD_QUOTA_BACKEND_BYTES=${after.quotaBytes}` : "";
-  return [
-    [
-      ...(kind === "renewal" ? [`${CERTIFICATES} renew`] : []),
-      ...removed.map(({ name }) => `rm -r etcd-cluster/${name} etcd-cluster/admin/${name}.*`),
-      setupOf(after) + setting,
-      PRINTED,
-      ...removed.map(({ address }) => `ssh root@${address} systemctl disable --now etcd`),
-    ],
-  ];
 }

@@ -10,7 +10,7 @@ import { SeededRandom } from "../../../dist/base/index.js";
  * @typedef {object} Cluster
  * @property {Member[]} voters all at one site
  * @property {Member | undefined} standby at the other site
- * @property {"0.8.0" | "0.9.0" | "current"} release what the members run
+ * @property {"0.9.0" | "0.10.0" | "current"} release what the members run
  * @property {number} quotaBytes the setting that the year changes
  * @property {Record<string, string>} addresses the newest address of each machine
  *
@@ -36,18 +36,12 @@ const DEFAULT_QUOTA_BYTES = 2 * 2 ** 30;
 const FIRST_NEW_ADDRESS = 101;
 const SIZES = [1, 3, 5];
 const ROUNDS_MAX = 3;
-/** Modulo 8. The other odd seeds begin with 0.9.0. Each release has a year with an early and one with a late upgrade. */
-const SEEDS_OF_0_8 = [3, 5];
+/** Modulo 8. The other odd seeds begin with 0.10.0. Each release has a year with an early and one with a late upgrade. */
+const SEEDS_OF_0_9 = [3, 5];
 const CHANGES_BEFORE_LATE_UPGRADE = 3;
 
 /** @type {(cluster: Cluster) => Member[]} */
 export const membersOf = ({ voters, standby }) => (standby === undefined ? voters : [...voters, standby]);
-
-/**
- * Patroni gets stuck on such a standby, so the script insists on an upgrade.
- * @type {(cluster: Cluster) => boolean}
- */
-export const hasOldStandby = ({ release, standby }) => release === "0.8.0" && standby !== undefined;
 
 /** @type {(member: Member) => string} */
 const siteOf = ({ machine }) => machine[0];
@@ -59,8 +53,7 @@ const pick = (random, items) => items[random.below(items.length)];
 const toleratesFailure = ({ voters }) => voters.length >= 3;
 
 /** @type {(cluster: Cluster, site: string) => boolean} */
-const canSwitchTo = ({ standby, release }, site) =>
-  release !== "0.8.0" && standby !== undefined && siteOf(standby) === site;
+const canSwitchTo = ({ standby }, site) => standby !== undefined && siteOf(standby) === site;
 
 /**
  * The weight of each kind of change in a cluster, which is 0 where it cannot be made, and what it changes.
@@ -105,7 +98,7 @@ export const KINDS = {
     draw: (cluster, random) => ({ member: pick(random, membersOf(cluster)) }),
   },
   standby: {
-    weight: ({ standby, release }) => (standby === undefined && release !== "0.8.0" ? 4 : 0),
+    weight: ({ standby }) => (standby === undefined ? 4 : 0),
     draw: (cluster, random) => {
       const [standby] = newMembers(cluster, siteOf(cluster.voters[0]) === "a" ? "b" : "a", 1, random);
       return { standby };
@@ -117,15 +110,15 @@ export const KINDS = {
 
 /**
  * @param {number} seed
- * @param {{ count: number, kinds?: readonly string[], script?: readonly string[] }} options `kinds` limits the
- *   changes that are drawn, and `script` prescribes them. Either starts the year with three members of a release.
+ * @param {{ count: number, script?: readonly string[] }} options `script` prescribes the changes, and starts the year
+ *   with three members of a release
  * @returns {{ first: Cluster, changes: Change[] }}
  */
-export function planYear(seed, { count, kinds, script }) {
+export function planYear(seed, { count, script }) {
   const random = new SeededRandom(seed);
-  const isFree = kinds === undefined && script === undefined;
+  const isFree = script === undefined;
   const addresses = Object.fromEntries(Object.entries(NUMBERS).map(([name, n]) => [name, `10.0.0.${n}`]));
-  const released = kinds !== undefined || SEEDS_OF_0_8.includes(seed % 8) ? "0.8.0" : "0.9.0";
+  const released = SEEDS_OF_0_9.includes(seed % 8) ? "0.9.0" : "0.10.0";
   const release = isFree && seed % 2 === 0 ? "current" : released;
   const first = { voters: [], standby: undefined, release, quotaBytes: DEFAULT_QUOTA_BYTES, addresses };
   first.voters = newMembers(first, "a", 3, random);
@@ -135,9 +128,9 @@ export function planYear(seed, { count, kinds, script }) {
   const changes = [];
   for (let before = first; changes.length < (script?.length ?? count); before = changes.at(-1).after) {
     const mayUpgrade = !isUpgradeLate || changes.length >= CHANGES_BEFORE_LATE_UPGRADE;
-    const possible = (kinds ?? Object.keys(KINDS))
+    const possible = Object.keys(KINDS)
       .flatMap((kind) => Array(KINDS[kind].weight(before)).fill(kind))
-      .filter((kind) => (kind === "upgrade" ? mayUpgrade : !hasOldStandby(before)));
+      .filter((kind) => kind !== "upgrade" || mayUpgrade);
     const kind = script?.[changes.length] ?? pick(random, possible);
     if (!possible.includes(kind)) throw new Error(`change ${changes.length + 1} cannot be "${kind}"`);
     const { member, ...changed } = KINDS[kind].draw(before, random);

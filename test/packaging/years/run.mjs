@@ -1,10 +1,9 @@
 // npm run suite years: lives through random years of a cluster that `etcdutl setup` has installed, on Debian machines
 // with systemd and sshd. Each change is made by the guide's commands while Patroni and a writer use the cluster.
 //
-//   --seeds 1-10       the years, as a range or a list. 1, 7 and 9 begin with 0.9.0, and 3 and 5 with 0.8.0.
+//   --seeds 1-10       the years, as a range or a list. 1, 7 and 9 begin with 0.10.0, and 3 and 5 with 0.9.0.
 //   --changes 8        the number of changes in a year, or their kinds (plan.mjs), as in upgrade,grow,shrink
 //   --parallel 1       the number of years that run at the same time
-//   --released-steps   stays on 0.8.0 and follows the steps of its guide, to show that the suite finds their faults
 //
 // DEBIAN_ROOT may name the result of an earlier debootstrap, which is only read.
 
@@ -25,7 +24,6 @@ const { values } = parseArgs({
     seeds: { type: "string", default: "1-10" },
     changes: { type: "string", default: "8" },
     parallel: { type: "string", default: "1" },
-    "released-steps": { type: "boolean", default: false },
   },
 });
 if (!/^\d+(-\d+)?(,\d+(-\d+)?)*$/.test(values.seeds)) throw new Error("--seeds expects numbers, as in 1-3,7");
@@ -57,7 +55,7 @@ async function liveYear(seed, supplies) {
   const logFile = join(logs, `${seed}.log`);
   // The name of this directory is also that of the year's cgroup.
   const own = join(work, `${basename(work)}-${seed}`);
-  const year = { seed, ...changes, isReleasedSteps: values["released-steps"], supplies, work: own, logFile };
+  const year = { seed, ...changes, supplies, work: own, logFile };
   const command = [process.execPath, join(import.meta.dirname, "year.mjs"), JSON.stringify(year)];
   const [code] = await once(spawn("unshare", [...NAMESPACES, ...command], { stdio: "inherit" }), "exit");
   if (code === 0) return;

@@ -10,8 +10,8 @@ import { Site } from "../walkthrough/site.mjs";
 import { Administrator } from "./administrator.mjs";
 import { Applications, ENROLMENT, HAND_OVER } from "./applications.mjs";
 import * as checks from "./checks.mjs";
-import { APPLY, firstCommands, packageOf, RELEASED_KINDS, releasedRoundsOf, roundsOf } from "./commands.mjs";
-import { hasOldStandby, membersOf, NUMBERS, planYear } from "./plan.mjs";
+import { firstCommands, packageOf, roundsOf } from "./commands.mjs";
+import { membersOf, NUMBERS, planYear } from "./plan.mjs";
 
 /**
  * @typedef {import("./plan.mjs").Change} Change
@@ -26,12 +26,8 @@ const PAUSE_MS_MAX = 3000;
 const OUTAGE_MS = 30_000;
 const SWITCHES = ["switch", "way back"];
 
-const { seed, count, script, isReleasedSteps, supplies, work, logFile } = JSON.parse(process.argv[2]);
-const { first, changes } = planYear(seed, {
-  count,
-  script,
-  kinds: isReleasedSteps ? RELEASED_KINDS : undefined,
-});
+const { seed, count, script, supplies, work, logFile } = JSON.parse(process.argv[2]);
+const { first, changes } = planYear(seed, { count, script });
 
 /** @type {(text: string) => void} */
 const log = (text) => appendFileSync(logFile, `${new Date().toISOString()} ${text}\n`);
@@ -68,7 +64,7 @@ function setAddress({ machine, address }) {
 }
 
 /**
- * Starts the machines that do not run yet. The tools of a release need them prepared by hand.
+ * Starts the machines that do not run yet. The tools of 0.9.0 need them prepared by hand.
  * @type {(cluster: Cluster, tools: Cluster["release"]) => Promise<void>}
  */
 async function provideMachines(cluster, tools) {
@@ -76,10 +72,9 @@ async function provideMachines(cluster, tools) {
   await Promise.all(missing.map(({ machine }) => site.boot(machine)));
   for (const member of missing) {
     setAddress(member);
-    if (tools === "current") continue;
+    if (tools !== "0.9.0") continue;
     site.prepare(member.machine);
     site.trust(member.machine, [member.address]);
-    if (tools === "0.8.0") run(member.machine, `dpkg -i ${packageOf(tools)}`);
   }
 }
 
@@ -101,7 +96,7 @@ async function changeMachines({ kind, member, after }) {
     logJournal(member.machine);
     await site.destroy([member.machine]);
   }
-  await provideMachines(after, isReleasedSteps ? "0.8.0" : "current");
+  await provideMachines(after, "current");
 }
 
 /** @type {(...clusters: Cluster[]) => string[]} */
@@ -146,10 +141,7 @@ async function beginYear() {
   await provideMachines(first, first.release);
   await administrator.type(firstCommands(first));
   await administrator.run(`${ENROLMENT}\n${HAND_OVER}`);
-  // Patroni picks any member that it discovers, and would get stuck on such a standby before the year begins.
-  if (hasOldStandby(first)) run(first.standby.machine, "systemctl stop etcd");
   await applications.start(endpointsOf(first));
-  if (hasOldStandby(first)) run(first.standby.machine, "systemctl start etcd");
   await untilWritten(endpointsOf(first), []);
   await eventually("all members have started", () => expectCluster(first));
   print(
@@ -164,16 +156,7 @@ async function beginYear() {
 async function live(change) {
   const { kind, before, after } = change;
   // To make another change before the upgrade, the administrator needs today's tools.
-  if (!isReleasedSteps && before.release !== "current" && (kind !== "upgrade" || hasOldStandby(before)))
-    run("admin", `dpkg -i ${packageOf("current")}`);
-  if (hasOldStandby(before)) {
-    assert.match(await administrator.run(`etcdutl setup && ! ${APPLY} 2>&1`), /this standby runs a release/);
-    const { name, address } = before.standby;
-    const check = (release) =>
-      administrator.run(`${APPLY} --package ${packageOf(release)} check ${name}=${address} 2>&1`);
-    assert.match(await check("0.8.0"), /Warning: with this package/);
-    assert.doesNotMatch(await check("current"), /Warning: with this package/);
-  }
+  if (before.release !== "current" && kind !== "upgrade") run("admin", `dpkg -i ${packageOf("current")}`);
   const former = { certificates, credentials: checks.rootCredentials(applications.directory) };
   const reports = [
     await applications.report(endpointsOf(before, after), membersOf(after).map(checks.endpointOf)),
@@ -184,16 +167,15 @@ async function live(change) {
 
   let commands = 0;
   let end = start;
-  for (const [i, round] of (isReleasedSteps ? releasedRoundsOf(change) : roundsOf(change)).entries()) {
+  for (const [i, round] of roundsOf(change).entries()) {
     commands += await administrator.type(round, change.interruptions[i]);
     end = Date.now();
     await untilWritten(endpointsOf(after), reports);
-    // The script has waited for all this, unlike the steps of 0.8.0.
-    await (isReleasedSteps ? eventually("the change", () => expectCluster(after)) : expectCluster(after));
+    await expectCluster(after);
     await administrator.run(HAND_OVER);
   }
   const commandsMax = kind === "CA rotation" ? 3 * COMMANDS_MAX : COMMANDS_MAX;
-  assert.ok(isReleasedSteps || commands <= commandsMax, `the change took ${commands} commands`);
+  assert.ok(commands <= commandsMax, `the change took ${commands} commands`);
   if (kind === "renewal" || kind === "CA rotation")
     for (const [i, { serialNumber }] of certificates.entries())
       assert.notEqual(serialNumber, former.certificates[i].serialNumber, "a certificate was not renewed");

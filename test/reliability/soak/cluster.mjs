@@ -3,7 +3,7 @@
 
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { environmentFile } from "../../../dist/cli/etcdctl/takeover/unit-syntax.js";
+import { environmentFile } from "../../../dist/cli/systemd/syntax.js";
 import { Client } from "../../../dist/client/index.js";
 import { EtcdProcess, eventually, freePort } from "../../support/harness.mjs";
 import { MemoryCgroup } from "../memory/cgroup.mjs";

@@ -104,8 +104,9 @@ test.each([
   "--package missing.deb",
   "--at 5m",
   "reboot m1=127.0.0.1",
-  "update",
-  "update m1",
+  "update m1=127.0.0.1",
+  "remove",
+  "remove m1",
   "remove m1=-oProxyCommand",
   "-- --user",
 ])("%s is rejected with the status 2 before anything is contacted", async (line) => {
@@ -115,24 +116,17 @@ test.each([
 
 test.each([
   ["a file that is no package", `--package ${import.meta.filename}`],
-  ["a step for a machine that is no member", "update m2=127.0.0.2"],
+  ["a step for a machine that is no member", "restore m2=127.0.0.2"],
 ])("%s fails with the status 1 before anything is contacted", async (_, line) => {
   expect(await run("apply", line)).toMatchObject({ code: 1, out: "" });
   expect(logins).toThrow("ENOENT");
 });
 
-test.each([
-  ["", "--"],
-  ["--user a --dry-run --timeout 5", "--user a --dry-run --timeout 5 --"],
-  ["--package p restore m1=a --at T --user x", "--package p --user x -- restore m1=a --at T"],
-  ["--timeout=30 --help", "--timeout=30 --help --"],
-  ["restore m1=a --dry-run -- --history h", "--dry-run -- restore m1=a --history h"],
-])("apply.sh passes %j on as %j", (given, passed) => {
+test.each(["\n", "\r\n"])("apply.sh passes its arguments on, with the line ends %j", (newline) => {
   standIn("etcdutl", 'printf "%s\\n" "$@"');
-  const { stdout } = spawnSync("sh", [path("apply.sh"), ...given.split(" ").filter(Boolean)], {
-    encoding: "utf8",
-  });
-  expect(stdout.trimEnd().split("\n")).toEqual(["apply", "--dir", path(""), ...passed.split(" ")]);
+  writeFileSync(path("apply.sh"), readFileSync(path("apply.sh"), "utf8").replaceAll("\n", newline));
+  const { stdout } = spawnSync("sh", [path("apply.sh"), "--user", "a b"], { encoding: "utf8" });
+  expect(stdout).toBe(`apply\n--dir\n${path("")}\n--user\na b\n`);
 });
 
 test.each<[string, () => void]>([
@@ -180,11 +174,6 @@ test("a backup of a member's directory is no member, unlike a member with such a
   cpSync(path("m1"), path("m1.bak"), { recursive: true });
   expect(await run("setup", "m1=127.0.0.1 m1.b=127.0.0.2")).toMatchObject({ code: 0 });
   expect(new Description(path("")).wanted).toMatchObject([{ name: "m1" }, { name: "m1.b" }]);
-});
-
-test("apply.sh rejects a flag without its value", () => {
-  standIn("etcdutl", "");
-  expect(spawnSync("sh", [path("apply.sh"), "--user"]).status).toBe(2);
 });
 
 test("the history keeps the state that setup has found, and a dry run writes none", async () => {

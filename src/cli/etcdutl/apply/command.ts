@@ -13,7 +13,6 @@ import {
   planSteps,
   Run,
   RunFailed,
-  STEP_NAMES,
   STEPS_FOR_ANY_MACHINE,
   type Step,
   singleStep,
@@ -29,8 +28,8 @@ import type { PackageFile } from "./inspection.js";
 import { localUser } from "./login.js";
 import { SshMachine } from "./ssh-machine.js";
 
-/** The exit status for wrong arguments, which apply.sh has had before this command. */
 const USAGE_STATUS = 2;
+const SINGLE_STEPS = ["restore", "remove"] as const;
 const RESTORE_FLAGS = ["at", "identity"];
 
 export const APPLY: CommandBody<Context> = {
@@ -149,7 +148,6 @@ function goalOf({ args, flags }: Context, description: Description): Goal {
     history,
     origin: originOf(flags.text("dir")),
     overwrites: flags.bool("overwrite"),
-    hasPackage: flags.text("package") !== "",
     author: `${localUser()}@${hostname()}, started at ${new Date().toISOString().replace(/\.\d+/, "")}`,
     restoreArgs: isRestore
       ? [...args.slice(2), ...given.flatMap((name) => [`--${name}`, flags.text(name)])]
@@ -166,16 +164,16 @@ function originOf(directory: string): string {
 }
 
 function stepsOf([word, ...entries]: readonly string[], { wanted }: Description): Step[] {
-  const step = STEP_NAMES.find((name) => name === word);
+  const step = SINGLE_STEPS.find((name) => name === word);
   if (step === undefined)
-    throw usageError(`${word} is neither a flag nor a step. The steps are ${STEP_NAMES.join(", ")}`);
+    throw usageError(`${word} is neither a flag nor a step. The steps are ${SINGLE_STEPS.join(" and ")}`);
   if (entries.length === 0) throw usageError(`the step ${step} needs a machine, such as m1=10.0.0.1`);
   const places = entries.map((entry): Place => {
     const [, name, host] = /^(\w[\w.-]*)=\[?([\w:][\w.:-]*)\]?$/.exec(entry) ?? [];
     if (name === undefined)
       throw usageError(`${JSON.stringify(entry)} is not NAME=ADDRESS, such as m1=10.0.0.1`);
     const member = wanted.find((one) => one.name === name && one.host === host.toLowerCase());
-    if (member !== undefined || STEPS_FOR_ANY_MACHINE.includes(step))
+    if (member !== undefined || step === "remove")
       return member ?? { name, host, isStandby: false };
     const members = wanted.map((one) => `${one.name}=${one.host}`).join(" ");
     throw new ExitError(ExitCode.Error, `${entry} is not a member of this directory, which has ${members}`);

@@ -19,7 +19,7 @@ import {
 import { badArgs, ExitCode, ExitError, splitAddresses } from "#base";
 import { writeFiles } from "#ca";
 import type { TlsOptions } from "#client";
-import { environmentFile } from "../../etcdctl/takeover/unit-syntax.js";
+import { environmentFile } from "../../systemd/syntax.js";
 import { commandFor } from "../setup/apply-script.js";
 import { earlierOf, placesIn, UNFINISHED, withoutBackups } from "../setup/earlier.js";
 import { certificateFiles, installScript } from "../setup/install-script.js";

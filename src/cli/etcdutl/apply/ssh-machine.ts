@@ -13,7 +13,7 @@ import {
   SETTINGS_FILE,
   type Unknown,
 } from "#apply";
-import { environmentFile } from "../../etcdctl/takeover/unit-syntax.js";
+import { environmentFile } from "../../systemd/syntax.js";
 import INSTALL_PACKAGE from "../setup/install-package.sh.js";
 import { fileAt, type PackageFile, parseInspection } from "./inspection.js";
 import { type Login, logIn } from "./login.js";

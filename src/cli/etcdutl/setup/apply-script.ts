@@ -1,4 +1,4 @@
-// How a setup directory is applied: by `etcdutl apply`, or by the wrapper apply.sh, which programs of 0.9.0 call.
+// How a setup directory is applied: by `etcdutl apply`, or by the wrapper apply.sh.
 
 import { shellWord } from "#text";
 

@@ -3,7 +3,7 @@
 
 import type { Earlier, Place } from "#apply";
 import { badArgs } from "#base";
-import { environmentFile } from "../../etcdctl/takeover/unit-syntax.js";
+import { environmentFile } from "../../systemd/syntax.js";
 import { hostOfUrl, isOfStandby, peerUrlsIn } from "./settings.js";
 
 export const UNFINISHED = "admin/unfinished.json";

@@ -6,7 +6,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { environmentFile, type Variables } from "../../etcdctl/takeover/unit-syntax.js";
+import { environmentFile, type Variables } from "../../systemd/syntax.js";
 import { runEtcdutl } from "../run.js";
 import "./command.js";
 

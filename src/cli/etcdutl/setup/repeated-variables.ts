@@ -3,7 +3,7 @@
 
 import { parseArguments } from "../../etcd/arguments.js";
 import { ETCD_FLAGS } from "../../etcd/flags.js";
-import { assignmentsOf, environmentFile, type Variables } from "../../etcdctl/takeover/unit-syntax.js";
+import { assignmentsOf, environmentFile, type Variables } from "../../systemd/syntax.js";
 import { envName } from "../../flags/index.js";
 
 type Warn = (message: string) => void;

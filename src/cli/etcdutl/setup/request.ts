@@ -6,7 +6,7 @@ import { badArgs } from "#base";
 import { hostsOf } from "#ca";
 import { withoutUrlPassword } from "#config";
 import { ETCD_FLAGS } from "../../etcd/flags.js";
-import type { Variables } from "../../etcdctl/takeover/unit-syntax.js";
+import type { Variables } from "../../systemd/syntax.js";
 import { envName } from "../../flags/index.js";
 import { combinedVariables } from "./repeated-variables.js";
 

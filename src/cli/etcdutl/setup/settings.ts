@@ -6,7 +6,7 @@
 import { isIP } from "node:net";
 import { badArgs, bracketed } from "#base";
 import { parseArguments } from "../../etcd/arguments.js";
-import { environmentFile, type Variables } from "../../etcdctl/takeover/unit-syntax.js";
+import { environmentFile, type Variables } from "../../systemd/syntax.js";
 import { LOOPBACK, type Machine } from "./request.js";
 
 export interface Request {

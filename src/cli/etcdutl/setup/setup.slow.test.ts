@@ -19,7 +19,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { planSteps } from "#apply";
 import { CertificateDirectory } from "#ca";
-import { environmentFile, type Variables } from "../../etcdctl/takeover/unit-syntax.js";
+import { environmentFile, type Variables } from "../../systemd/syntax.js";
 import { Description } from "../apply/description.js";
 import { runEtcdutl } from "../run.js";
 // Loading the command on demand would count towards the timeout of the first test.

@@ -1,6 +1,6 @@
 // Parses systemd's unit files and environment files (systemd.syntax(7), systemd.exec(5)), and the simple
-// shell commands that units use to start etcd. With this, `etcdctl doctor --takeover` learns the flags of an
-// installed etcd without running anything.
+// shell commands that units use to start etcd. With this, the tools learn a member's settings without
+// running anything.
 
 export type Variables = Readonly<Record<string, string>>;
 
