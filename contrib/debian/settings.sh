@@ -25,3 +25,13 @@ data_dir() {
   directory=$(setting data-dir)
   echo "${directory:-/var/lib/etcd/default}"
 }
+
+# Prints the command of etcd.service if the administrator's unit files make it start another program than this package's.
+other_command() {
+  for top in /usr/local/lib /run /etc; do unit=$top/systemd/system/etcd.service && [ ! -f $unit ] || own=$unit; done
+  for file in "${own-}" /usr/lib/systemd/system/etcd.service.d/*.conf /etc/systemd/system/etcd.service.d/*.conf; do
+    [ ! -f "$file" ] || { tr -d '\r' <"$file" && echo; }
+  done | sed -e :join -e '/\\$/{N; s/\\\n/ /; b join}' | sed -n 's/^[[:space:]]*ExecStart[[:space:]]*=[[:space:]]*//p' | tail -n 1 |
+    if [ -e /usr/local/bin/etcd ] || [ -e /usr/local/sbin/etcd ]; then cat; else sed -E 's,^((/usr)?/bin/env +)?etcd( |$),/usr/bin/etcd ,'; fi |
+    grep -vE "(^|[-@:+![:space:]\"'])(/usr)?/bin/etcd([[:space:]\"']|\$)" | sed 's/[[:space:]]\{1,\}-.*//' || true
+}

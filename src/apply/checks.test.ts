@@ -1,9 +1,9 @@
 // Each safety check has a situation in which it stops the run before a harm. The same situation is then run without
 // that check, and the harm must occur. A new check does not compile until it has its situation here.
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { CHECKS, type Checks } from "./checks.js";
-import { singleStep } from "./steps.js";
+import { type StepName, singleStep } from "./steps.js";
 import { Directory } from "./testing/administrator.js";
 import { type Outcome, RELEASE, Simulation } from "./testing/simulation.js";
 import { ALARM_SETTING, type Box, type Harm } from "./testing/site.js";
@@ -16,7 +16,7 @@ interface Situation {
   play(simulation: Simulation, directory: Directory, at: (host: string) => Box): Promise<Outcome>;
 }
 
-const only = (name: "update" | "restore", { wanted }: Directory, i: number) => ({
+const only = (name: StepName, { wanted }: Directory, i: number) => ({
   steps: singleStep(name, [wanted[i]]),
 });
 
@@ -141,7 +141,7 @@ const SITUATIONS: Record<keyof Checks, Situation> = {
     machines: "a",
     play: (simulation, directory) => simulation.apply(directory.setup({ env: { ETCD_DATA_DIR: "wrong" } })),
   },
-  othersHealthy: {
+  mayRestartReady: {
     harm: "quorum",
     error: /another voter is not healthy/,
     machines: "a b c",
@@ -150,7 +150,83 @@ const SITUATIONS: Record<keyof Checks, Situation> = {
       return simulation.apply(directory.setup({ env: { SETTING: "1" } }), only("update", directory, 0));
     },
   },
-  quorumRemains: {
+  mayRestartUnready: {
+    harm: "quorum",
+    error: /no quorum without this one/,
+    machines: "a b c d e",
+    play(simulation, directory, at) {
+      // The member votes, but has not told systemd yet.
+      Object.defineProperty(at("a").process, "isActive", { get: () => false, set: () => {} });
+      for (const host of "de") at(host).process = undefined;
+      return simulation.apply(directory.setup({ env: { SETTING: "1" } }), only("update", directory, 0));
+    },
+  },
+  mayRemoveHealthy: {
+    harm: "quorum",
+    error: /another voter is not healthy/,
+    machines: "a b c",
+    play(simulation, directory, at) {
+      at("c").process = undefined;
+      return simulation.apply(directory, only("remove", directory, 0));
+    },
+  },
+  mayPromote: {
+    harm: "quorum",
+    error: /another voter is not healthy/,
+    machines: "a b c (s)",
+    async play(simulation, directory, at) {
+      at("c").process = undefined;
+      const outcome = await simulation.apply(
+        directory.setup({ machines: "a b c s" }),
+        only("join", directory, 3),
+      );
+      // Three of four voters are no safer than two of three, but the new one is now needed too.
+      at("s").process = undefined;
+      const { site } = simulation;
+      if (!site.hasQuorum(site.clusters[0]))
+        site.harms.push({ kind: "quorum", cause: "the new voter has failed" });
+      return outcome;
+    },
+  },
+  isLearnerUp: {
+    harm: "quorum",
+    error: /it is down, so it is not promoted/,
+    machines: "a (s)",
+    play(simulation, directory, at) {
+      at("s").process = undefined;
+      return simulation.apply(directory.setup({ machines: "a s" }), only("join", directory, 1));
+    },
+  },
+  isLastingOutage: {
+    harm: "quorum",
+    error: undefined,
+    machines: "a b c",
+    async play(simulation, directory, at) {
+      const { site } = simulation;
+      simulation.provide(directory.setup({ machines: "a b d" }));
+      site.start(at("c"));
+      const onRequest = (): void => {
+        if (site.clusters[0].voters.length < 3) site.harms.push({ kind: "quorum", cause: "none may fail" });
+      };
+      return simulation.apply(directory, { release: RELEASE, onRequest });
+    },
+  },
+  notCorrupt: {
+    harm: "data",
+    error: /alarm CORRUPT/,
+    machines: "a b c",
+    async play(simulation, directory, at) {
+      const { clusters, harms } = simulation.site;
+      clusters[0].alarms.push({ memberId: clusters[0].members[2].id, alarm: "CORRUPT" });
+      const outcome = await simulation.apply(
+        directory.setup({ env: { SETTING: "1" } }),
+        only("update", directory, 0),
+      );
+      if (at("a").restarts > 0) harms.push({ kind: "data", cause: "a restart on data that may be corrupt" });
+      return outcome;
+    },
+  },
+  mayRemoveDown: {
     harm: "quorum",
     error: /no quorum without this one/,
     machines: "a b c",
@@ -208,6 +284,46 @@ const SITUATIONS: Record<keyof Checks, Situation> = {
   },
 };
 
+/** Further callers of a check, which reach it by another way. */
+const FURTHER: [keyof Checks, Situation][] = [
+  [
+    "keepsData",
+    {
+      ...SITUATIONS.keepsData,
+      play(simulation, directory, at) {
+        at("a").process = undefined;
+        return SITUATIONS.keepsData.play(simulation, directory, at);
+      },
+    },
+  ],
+  [
+    "mayRemoveDown",
+    {
+      ...SITUATIONS.mayRemoveDown,
+      machines: "a b c d e",
+      play(simulation, directory, at) {
+        // The member that seems to have lost its data is the third that runs.
+        simulation.site.sshAliases.set("c", simulation.site.addBox("elsewhere"));
+        at("c").isVisible = false;
+        for (const host of "de") at(host).process = undefined;
+        return simulation.apply(directory, only("repair", directory, 2));
+      },
+    },
+  ],
+  [
+    "mayRestartReady",
+    {
+      ...SITUATIONS.mayRestartReady,
+      play(simulation, directory, at) {
+        at("c").process = undefined;
+        at("a").hosts.push("a2");
+        return simulation.apply(directory.setup({ machines: "a=a2 b c" }), only("move", directory, 0));
+      },
+    },
+  ],
+];
+const ALL = [...Object.entries(SITUATIONS), ...FURTHER];
+
 async function play(situation: Situation, checks: Checks): Promise<Outcome & { harms: Harm[] }> {
   const simulation = new Simulation(1, checks);
   const { site } = simulation;
@@ -218,15 +334,32 @@ async function play(situation: Situation, checks: Checks): Promise<Outcome & { h
   return { ...outcome, harms: site.harms.map(({ kind }) => kind) };
 }
 
-test.each(Object.entries(SITUATIONS))("%s prevents a harm", async (_, situation) => {
+test.each(ALL)("%s prevents a harm", async (_, situation) => {
   const error = situation.error === undefined ? "" : expect.stringMatching(situation.error);
   expect(await play(situation, CHECKS)).toMatchObject({ harms: [], error });
 });
 
-test.each(Object.entries(SITUATIONS))(
-  "without %s, the simulation finds that harm",
-  async (name, situation) => {
-    const { harms } = await play(situation, { ...CHECKS, [name]: () => undefined });
-    expect(harms).toContain(situation.harm);
-  },
-);
+test.each(ALL)("without %s, the simulation finds that harm", async (name, situation) => {
+  const { harms } = await play(situation, { ...CHECKS, [name]: () => undefined });
+  expect(harms).toContain(situation.harm);
+});
+
+test.each(ALL)("if %s stops a run before its first change, it stops a dry run too", async (_, situation) => {
+  const apply = Simulation.prototype.apply;
+  const errors: Record<"dry" | "real", string[]> = { dry: [], real: [] };
+  const spy = vi.spyOn(Simulation.prototype, "apply");
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(async function (this: Simulation, directory, options) {
+    const { changes } = this.site;
+    const before = changes.length;
+    const dry = await apply.call(this, directory, { ...options, isDryRun: true });
+    const real = await apply.call(this, directory, options);
+    if (changes.length === before) {
+      errors.dry.push(dry.error);
+      errors.real.push(real.error);
+    }
+    return real;
+  });
+  await play(situation, CHECKS);
+  expect(errors.dry).toEqual(errors.real);
+});

@@ -4,8 +4,8 @@
 
 import type { Member } from "#client";
 import { size } from "#text";
-import { clientUrlAt, hostOf, isDown, isOfCluster, nameOf, quorumsIn } from "./facts.js";
-import { undoneBy } from "./history.js";
+import { clientUrlAt, hostOf, isAlone, isDown, isOfCluster, nameOf, quorumsIn } from "./facts.js";
+import { differences, isFastForward } from "./history.js";
 import { BRIEF_MS, DOUBT_MS } from "./limits.js";
 import type { MachineState } from "./ports.js";
 import { fail, type MemberTurn, type Objection, type Turn, wait } from "./turn.js";
@@ -23,16 +23,18 @@ function noOtherRun({ goal, facts }: Turn): Verdict {
   return undefined;
 }
 
-/** Before anything: the directory undoes no change that it does not know. */
+/** Before anything: the directory equals what the machines have, or descends from it. */
 function isCurrentCopy({ goal, facts }: Turn): Verdict {
   for (const { host } of goal.overwrites ? [] : goal.places) {
     const stamp = facts.stampAt(host, goal);
-    const [undone] = stamp === undefined ? [] : undoneBy(goal.history, goal.origin, stamp);
-    if (undone !== undefined)
-      return wait(
-        `this is an outdated copy of the directory. It lacks a change of ${undone} that the machines have since the run of ${stamp?.author}. Get the current directory, and repeat your change there. If you mean to undo that change, add --overwrite`,
-        { patienceMs: 0, isAboutAll: true },
-      );
+    if (stamp === undefined || isFastForward(stamp, goal.history, goal.savedHistory)) continue;
+    const names = new Set(
+      differences(stamp, goal.history).map((item) => decodeURI(item).replace(/^.*?\//, "")),
+    );
+    return wait(
+      `this is an outdated copy of the directory. It does not descend from the one that the run of ${stamp.author} has applied, and differs from it in ${[...names].join(", ")}. Get the current directory with its admin/history, and repeat your change there. If you mean to make the changes of the plan above, add --overwrite`,
+      { patienceMs: 0, isAboutAll: true },
+    );
   }
   return undefined;
 }
@@ -121,9 +123,12 @@ function fitsQuota({ goal, facts, machine, place }: MemberTurn): Verdict {
 }
 
 /** Before a sole voter gets new settings: they lead to its data. No other member could give it a copy. */
-function keepsData({ facts, machine, place }: MemberTurn): Verdict {
-  if (facts.voters.length > 1 || !machine.hasData || machine.keepsData) return undefined;
-  if (facts.voters.length === 1 && place.isStandby) return undefined;
+function keepsData({ goal, facts, machine, place }: MemberTurn): Verdict {
+  const isSole =
+    facts.quorum === undefined
+      ? isOfCluster(machine, goal.token) && isAlone(machine)
+      : facts.voters.length === 1 && !place.isStandby;
+  if (!isSole || !machine.hasData || machine.keepsData) return undefined;
   return fail(
     `the new ETCD_DATA_DIR has no data, so the only voter would start empty. Correct that setting, or see "Moving a data directory" in cluster-operations.md`,
   );
@@ -142,13 +147,39 @@ function othersHealthy({ facts }: Turn, member: Member): Verdict {
   return undefined;
 }
 
+/** Before a voter that serves is removed: there are others, and all of them can commit writes. */
+function mayRemoveHealthy(turn: Turn, member: Member): Verdict {
+  if (turn.facts.voters.length === 1) return fail("it is the only voter. Add another one first");
+  return othersHealthy(turn, member);
+}
+
+/** Before a voter that seems to be down is removed: that is more than an election. */
+function isLastingOutage({ facts, waitedMs }: Turn, member: Member): Verdict {
+  return waitedMs < DOUBT_MS ? wait(`it is not healthy: ${facts.outageOf(member)}`) : undefined;
+}
+
+/** Before a promotion: the learner runs. The cluster itself only knows that it has caught up at some time. */
+function isLearnerUp({ facts }: Turn, member: Member): Verdict {
+  const host = hostOf(member.peerUrls[0]);
+  const machine = facts.machineAt(host);
+  return machine && !isDown(machine) ? undefined : wait("it is down, so it is not promoted", { logAt: host });
+}
+
+/** Before a voter that serves is restarted: the data is sound. A member with corrupt data may not start again. */
+function notCorrupt({ facts }: Turn): Verdict {
+  if (!facts.quorum?.alarms.some(({ alarm }) => alarm === "CORRUPT")) return undefined;
+  return fail(
+    'the cluster has the alarm CORRUPT, so no member is restarted. "etcdctl doctor" names the remedy',
+  );
+}
+
 /**
  * Before a voter that seems to be down is restarted or removed: the others are a quorum without it. It may still be
  * voting, and only be unreachable from here.
  */
 function quorumRemains({ facts }: Turn, member: Member, isRemoved: boolean): Verdict {
   const others = facts.voters.filter(({ id }) => id !== member.id);
-  if (member.isLearner || (others.length === 0 && !isRemoved)) return undefined;
+  if (others.length === 0 && !isRemoved) return undefined;
   const down = others.filter((other) => facts.outageOf(other) !== undefined);
   // Two voters never tolerate a restart, so the other one only has to be healthy.
   if (others.length === 1 && down.length === 0) return undefined;
@@ -229,8 +260,15 @@ export const CHECKS = {
   isNoCopy,
   fitsQuota,
   keepsData,
-  othersHealthy,
-  quorumRemains,
+  // Each use of a rule has its own name, so that each must have its own situation in checks.test.ts.
+  mayRestartReady: othersHealthy,
+  mayRestartUnready: (turn: Turn, member: Member): Verdict => quorumRemains(turn, member, false),
+  mayRemoveHealthy,
+  mayRemoveDown: (turn: Turn, member: Member): Verdict => quorumRemains(turn, member, true),
+  mayPromote: othersHealthy,
+  isLastingOutage,
+  isLearnerUp,
+  notCorrupt,
   isOnlyVoter,
   isIdle,
   isVacant,

@@ -23,6 +23,7 @@ import {
   StatusCode,
   standbyAddRequest,
 } from "#proto";
+import { hostOf } from "./facts.js";
 import { CHANGE_TIMEOUT_MS, DIAL_TIMEOUT_MS, PROBE_TIMEOUT_MS } from "./limits.js";
 import type { Cluster, Probe, Serving, Status } from "./ports.js";
 
@@ -30,11 +31,21 @@ const ROOT = "root";
 /** Advice on the client's options is of no use to an operator. */
 const CLIENT_REMEDY = /; [^;]*`tls.*/;
 
+/** Returns the path of a local socket that leads to a client URL, or undefined if there is none. */
+export type Detour = (url: string) => Promise<string | undefined>;
+
+/** No connection was established, so nothing has been sent. */
+class DialFailed extends Error {}
+
 export class ClientCluster implements Cluster {
+  /** The URLs whose last connection has taken the detour. */
+  private readonly detoured = new Set<string>();
+
   /** @param rootPassword is called only if RBAC has to be enabled */
   constructor(
     private readonly tls: TlsOptions,
     private readonly rootPassword: () => string,
+    private readonly detour: Detour = async () => undefined,
   ) {}
 
   probe(url: string): Promise<Probe> {
@@ -84,7 +95,30 @@ export class ClientCluster implements Cluster {
     await this.at(via, CHANGE_TIMEOUT_MS, call);
   }
 
-  private async at<T>(url: string, callTimeoutMs: number, call: (client: Client) => Promise<T>): Promise<T> {
+  /** Tries both ways to the member, beginning with the one that has worked last. */
+  private async at<T>(url: string, timeoutMs: number, call: (client: Client) => Promise<T>): Promise<T> {
+    let failure: unknown;
+    for (const isDetour of this.detoured.has(url) ? [true, false] : [false, true]) {
+      const socket = isDetour ? await this.detour(url) : undefined;
+      if (isDetour && socket === undefined) continue;
+      try {
+        const result = await this.through(url, socket, timeoutMs, call);
+        this.detoured[isDetour ? "add" : "delete"](url);
+        return result;
+      } catch (error) {
+        if (!(error instanceof DialFailed)) throw error;
+        failure ??= error;
+      }
+    }
+    throw failure;
+  }
+
+  private async through<T>(
+    url: string,
+    socket: string | undefined,
+    callTimeoutMs: number,
+    call: (client: Client) => Promise<T>,
+  ): Promise<T> {
     // The client would keep dialing until the call's deadline.
     let failDial: (error: Error) => void;
     const dialFailure = new Promise<never>((_, reject) => {
@@ -95,16 +129,18 @@ export class ClientCluster implements Cluster {
         .connect(target, settings)
         .catch((error: unknown) => {
           failDial(
-            new Error(
+            new DialFailed(
               error instanceof CallFailure ? error.reason.replace(CLIENT_REMEDY, "") : errorText(error),
             ),
           );
           throw error;
         });
+    const isPlain = url.startsWith("http:");
+    const tls = socket === undefined ? this.tls : { ...this.tls, serverName: hostOf(url) };
     const client = new Client({
       connector: { connect },
-      endpoints: [url],
-      tls: url.startsWith("http:") ? undefined : this.tls,
+      endpoints: [socket === undefined ? url : `${isPlain ? "unix" : "unixs"}://${socket}`],
+      tls: isPlain ? undefined : tls,
       dialTimeoutMs: DIAL_TIMEOUT_MS,
       callTimeoutMs,
       maxUnaryRetries: 1,

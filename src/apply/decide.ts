@@ -1,22 +1,34 @@
 // The pure function that decides what a run does next. Its parts are in preparation.ts, membership.ts and update.ts.
-// This file has what applies to every turn: the machines must be observed and locked, and most steps need a quorum.
+// This file has what applies to every turn: the machines must be observed and locked, most steps need a quorum,
+// and every action passes guard.ts.
 
 import { CHECKS, type Checks } from "./checks.js";
 import { changedFiles, hasStarted, isDown, nameOf } from "./facts.js";
 import type { Wanted } from "./goal.js";
-import { appliedBy, differences } from "./history.js";
+import { guarded } from "./guard.js";
+import { isStamped } from "./history.js";
 import { BRIEF_MS } from "./limits.js";
 import { change, drop, join, remove, standby } from "./membership.js";
-import { awaitReload, bootstrap, certificates, check, restore, resume, trust } from "./preparation.js";
+import {
+  awaitReload,
+  bootstrap,
+  certificates,
+  check,
+  newCertificates,
+  restore,
+  resume,
+  trust,
+} from "./preparation.js";
+import { widenedCas } from "./staging.js";
 import type { StepName } from "./steps.js";
 import {
   type Action,
   act,
   type Decision,
   DONE,
-  fail,
   here,
   type MemberTurn,
+  memberTurn,
   type Turn,
   wait,
 } from "./turn.js";
@@ -54,7 +66,7 @@ export function decide(turn: Turn, checks: Checks = CHECKS): Decision {
     checks.isCurrentCopy(turn) ??
     checks.isNamedRight(turn) ??
     checks.oneCluster(turn) ??
-    RULES[turn.step](turn, checks)
+    guarded(RULES[turn.step](turn, checks), turn, checks)
   );
 }
 
@@ -62,7 +74,8 @@ export function decide(turn: Turn, checks: Checks = CHECKS): Decision {
  * Every member that a step names must be reached. So must all others or else a quorum of the voters, so that any
  * two runs have a lock in common.
  */
-function reach({ goal, facts, done }: Turn): Decision | undefined {
+function reach(turn: Turn): Decision | undefined {
+  const { goal, facts, done, sinceInstallMs } = turn;
   const missing = goal.wanted.filter(({ host }) => facts.machineAt(host) === undefined);
   const isNamed = (host: string): boolean =>
     goal.steps.some(
@@ -73,7 +86,7 @@ function reach({ goal, facts, done }: Turn): Decision | undefined {
   );
   const isEnough = facts.quorum === undefined || 2 * reached.length > facts.voters.length;
   const needed = missing.filter(({ host }) => isNamed(host) || !isEnough);
-  if (needed.length === 0) return undefined;
+  if (needed.length === 0 || (isEnough && isRenewal(turn))) return undefined;
   if (!done.includes("network"))
     return act(undefined, ...needed.map(({ host }): Action => ({ on: "network", host })));
   const reasons = needed.map(({ name, host }) => {
@@ -85,7 +98,28 @@ function reach({ goal, facts, done }: Turn): Decision | undefined {
       : "";
     return `${name} (${host}): ${machine?.state === "unknown" ? machine.reason : ""}${remedy}`;
   });
+  if (turn.step === "certificates" && Number.isFinite(sinceInstallMs))
+    reasons.push(
+      "The other members have their new certificates. Run the command again when all can be reached",
+    );
   return wait(reasons.join("\n"), { patienceMs: 0, isAboutAll: true });
+}
+
+/**
+ * Whether the run is on its way to renew certificates of members that it has reached. That restarts nothing and cannot
+ * wait, so it needs only a quorum of the machines. New CAs need all, because a member without them would be locked out.
+ */
+function isRenewal(turn: Turn): boolean {
+  const { goal, facts, step } = turn;
+  if (facts.isNew(goal) || !["check", "trust", "certificates"].includes(step)) return false;
+  const reached = goal.wanted.flatMap(({ host }) => memberTurn(turn, host) ?? []);
+  const running = reached.filter(({ place, machine }) => !place.isStandby && !isDown(machine));
+  return (
+    goal.steps.some(({ name }) => name === "certificates") &&
+    2 * running.length > goal.wanted.filter(({ isStandby }) => !isStandby).length &&
+    reached.every(({ machine, place }) => widenedCas(machine, place).size === 0) &&
+    reached.some((one) => newCertificates(one).size > 0)
+  );
 }
 
 /** Takes the locks in the order of the addresses, so that two runs cannot wait for each other. */
@@ -105,7 +139,7 @@ function lock(turn: Turn, checks: Checks): Decision | undefined {
 
 /** Only a directory that is installed gets stamped, so that the state before a failed run can be applied again. */
 function stamps({ goal, facts }: Turn): Action[] {
-  const { history, token, author, origin } = goal;
+  const { history, token, author } = goal;
   const isPending = (wanted: Wanted): boolean => {
     const machine = facts.machineAt(wanted.host);
     return machine !== undefined && changedFiles(machine, wanted).length > 0;
@@ -113,20 +147,17 @@ function stamps({ goal, facts }: Turn): Action[] {
   if (goal.wanted.some(isPending)) return [];
   return goal.wanted.flatMap(({ host }) => {
     const last = facts.stampAt(host, goal);
-    const isCurrent = last !== undefined && differences(last, history).length === 0;
-    if (isCurrent || facts.machineAt(host) === undefined) return [];
-    const stamp = { ...appliedBy(origin, history, last), token, author };
+    if ((last !== undefined && isStamped(last, history)) || facts.machineAt(host) === undefined) return [];
+    const stamp = { ...history, token, author };
     return { on: "machine", host, operation: { kind: "stamp", stamp } };
   });
 }
 
 function onMember(rule: Rule<MemberTurn>): Rule<Turn> {
   return (turn, checks) => {
-    const place = turn.goal.wanted.find(({ host }) => host === turn.place.host);
-    const machine = turn.facts.machineAt(turn.place.host);
-    if (place === undefined || machine === undefined) return fail("it is not a machine of this directory");
-    const own = { ...turn, place, machine };
-    return checks.notForeign(own) ?? rule(own, checks);
+    const own = memberTurn(turn, turn.place.host);
+    // Only a renewal gets here without its machine.
+    return own === undefined ? DONE : (checks.notForeign(own) ?? rule(own, checks));
   };
 }
 
@@ -157,7 +188,7 @@ function withoutQuorum({ goal, facts }: Turn): Decision {
       ? `etcd is not ready on ${down.map(({ name }) => name).join(", ")}. Read "journalctl -u etcd" there. If the quorum is lost for good, see recovery.md`
       : isAnyResponding
         ? "The members run, so check that they reach each other on the peer port. If the quorum is lost for good, see recovery.md"
-        : "The members run, so check that this machine reaches their client port, and that they trust admin/root.pem";
+        : "The members run, so check that this machine reaches their client port or that their SSH servers forward ports, and that they trust admin/root.pem";
   const logAt = down.find(({ host }) => facts.machineAt(host)?.isEnabled)?.host;
   return wait(`no quorum responds:${probes.join("")}\n${remedy}`, { logAt, isAboutAll: true });
 }

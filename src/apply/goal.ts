@@ -22,8 +22,10 @@ export interface Goal {
   /** Whether the directory knows of no run that has finished. The machines may: see `Facts.isNew`. */
   readonly isNew: boolean;
   readonly history: History;
-  /** Where the directory is. The one that has made a change may take it back, as `git revert` or a pipeline does. */
-  readonly origin: string;
+  /** The same without the edits that admin/history does not have yet. */
+  readonly savedHistory: History;
+  /** Whether the run ends before its first change. */
+  readonly isDryRun: boolean;
   /** Whether the operator has accepted that this directory replaces changes that it does not know. */
   readonly overwrites: boolean;
   /** Who has started this run, and when. */

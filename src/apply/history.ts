@@ -1,6 +1,6 @@
-// Tells an outdated copy of the setup directory from the current one, as a three-way merge does. The directory records
-// in which revision each setting and file was last changed, and a run that finishes stamps the machines with that record.
-// A copy may differ from the stamp only in what it has changed in revisions that the stamp does not know.
+// Tells an outdated copy of the setup directory from the current one, by git's rule for a fast-forward. The directory
+// records its revisions, and a run that finishes stamps the machines with that record. A copy applies if it equals the
+// stamp, or descends from it.
 //
 // A revision's ID depends only on its content and its predecessor. Two copies that make the same changes therefore
 // agree, and a change that was taken back is not mistaken for the state before it. Certificates are left out,
@@ -27,8 +27,8 @@ export function withRevision(history: History, members: readonly Wanted[]): Hist
   const changes = [...checksums].filter(([item, checksum]) => checksum !== checksumIn(history, item)).sort();
   if (changes.length === 0) return history;
   const revision = digest(`${history.revisions.at(-1) ?? ""} ${changes.join(" ")}`);
-  const changed = changes.map(([item, checksum]) => [item, { checksum, revision }] as const);
-  return { revisions: [...history.revisions, revision], items: new Map([...history.items, ...changed]) };
+  const items = new Map([...checksums].filter(([, checksum]) => checksum !== ABSENT));
+  return { revisions: [...history.revisions, revision], items };
 }
 
 /** Returns the items in which two directories differ. */
@@ -38,53 +38,40 @@ export function differences(one: History, other: History): string[] {
 }
 
 /**
- * Returns the items of `applied` that a copy would undo although it has not changed them. Without a common revision,
- * only the copy's own members count, because a rebuilt directory lacks a lost machine.
+ * Returns true if a copy undoes nothing of the stamp that it does not know.
+ * @param saved the copy's admin/history, without the edits since the last `etcdutl setup`
  */
-export function undoneBy(copy: History, origin: string, applied: History): string[] {
-  const isRelated = copy.revisions[0] === applied.revisions[0];
-  const members = new Set([...(isRelated ? applied : copy).items.keys()].map(memberOf));
-  return differences(copy, applied).filter((item) => {
-    if (applied.items.get(item)?.origin === origin) return false;
-    const revision = copy.items.get(item)?.revision;
-    return revision === undefined ? members.has(memberOf(item)) : applied.revisions.includes(revision);
-  });
+export function isFastForward(stamp: History, copy: History, saved: History): boolean {
+  const undone = differences(stamp, copy);
+  if (undone.length === 0 || hasLastOf(copy, stamp)) return true;
+  // A pipeline does not commit the revisions that it has made of edits. A copy that has those edits descends from them.
+  return hasLastOf(stamp, saved) && !differences(saved, stamp).some((item) => undone.includes(item));
 }
 
-/** Returns the history for a new stamp, in which `origin` has made the changes since the last one. */
-export function appliedBy(origin: string, history: History, last = NO_HISTORY): History {
-  const items = [...history.items].map(([name, item]) => {
-    const before = last.items.get(name);
-    return [name, { ...item, origin: before?.checksum === item.checksum ? before.origin : origin }] as const;
-  });
-  return { revisions: history.revisions, items: new Map(items) };
+/** Returns true if a new stamp of this copy would add nothing. An equal ancestor must not take revisions back. */
+export function isStamped(stamp: History, copy: History): boolean {
+  return hasLastOf(stamp, copy) && differences(stamp, copy).length === 0;
+}
+
+function hasLastOf({ revisions }: History, other: History): boolean {
+  return revisions.includes(other.revisions.at(-1) ?? "");
 }
 
 export function formatHistory({ revisions, items }: History): string {
-  const lines = [...items].map(
-    ([item, { checksum, revision, origin }]) =>
-      `item ${item} ${checksum} ${revision}${origin ? ` ${origin}` : ""}\n`,
-  );
+  const lines = [...items].map(([item, checksum]) => `item ${item} ${checksum}\n`);
   return [...revisions.map((id) => `revision ${id}\n`), ...lines].join("");
 }
 
-/** Skips all other lines, such as the markers of a merge conflict. */
+/** Skips all other lines, such as the markers of a merge conflict, and the further columns that 0.10.0 has written. */
 export function parseHistory(text: string): History {
-  const items = [...text.matchAll(/^item (\S+) (\w+) (\w+)(?: (\S+))?\s*$/gm)];
   return {
     revisions: [...text.matchAll(/^revision (\w+)\s*$/gm)].map(([, id]) => id),
-    items: new Map(
-      items.map(([, item, checksum, revision, origin]) => [item, { checksum, revision, origin }]),
-    ),
+    items: new Map([...text.matchAll(/^item (\S+) (\w+)/gm)].map(([, item, checksum]) => [item, checksum])),
   };
 }
 
-function memberOf(item: string): string {
-  return item.split("/")[0];
-}
-
 function checksumIn({ items }: History, item: string): string {
-  return items.get(item)?.checksum ?? ABSENT;
+  return items.get(item) ?? ABSENT;
 }
 
 function digest(text: string): string {

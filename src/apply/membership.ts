@@ -6,13 +6,12 @@
 
 import { hexId } from "#base";
 import type { Member } from "#client";
-import type { Checks } from "./checks.js";
 import { hasStarted, hostOf, installedHost, isDown, isInTransit, isOfCluster, peerUrlsIn } from "./facts.js";
-import { DOUBT_MS } from "./limits.js";
 import { install, installPackage } from "./preparation.js";
 import { joiningFiles } from "./staging.js";
 import {
   act,
+  after,
   type ClusterChange,
   type Decision,
   DONE,
@@ -22,25 +21,23 @@ import {
   wait,
 } from "./turn.js";
 
-export function join(turn: MemberTurn, checks: Checks): Decision {
+export function join(turn: MemberTurn): Decision {
   const member = turn.facts.memberAt(turn.place.host);
-  const admission = admit(turn, checks);
+  const admission = admit(turn);
   if (admission !== undefined || !member?.isLearner) return admission ?? DONE;
-  if (isDown(turn.machine)) return wait("it is down, so it is not promoted", { logAt: turn.place.host });
-  const promotion = { kind: "promote", id: member.id } as const;
-  return checks.othersHealthy(turn, member) ?? change(turn, "promoting it to a voter", promotion);
+  return change(turn, "promoting it to a voter", { kind: "promote", id: member.id });
 }
 
-export function standby(turn: MemberTurn, checks: Checks): Decision {
+export function standby(turn: MemberTurn): Decision {
   const member = turn.facts.memberAt(turn.place.host);
-  return member?.isLearner === false ? leave(turn, member, checks) : (admit(turn, checks) ?? DONE);
+  return member?.isLearner === false ? leave(turn, member) : (admit(turn) ?? DONE);
 }
 
 /**
  * Makes the machine a member, and returns undefined once it is one or is moving. Its data is moved aside only if a
  * quorum has confirmed after its stop that it is not a member, because auto-join may add it until then.
  */
-function admit(turn: MemberTurn, checks: Checks): Decision | undefined {
+function admit(turn: MemberTurn): Decision | undefined {
   const { facts, goal, machine, place, done } = turn;
   const member = facts.memberAt(place.host);
   if (member === undefined) {
@@ -49,33 +46,32 @@ function admit(turn: MemberTurn, checks: Checks): Decision | undefined {
     if (done.includes("clear"))
       return change(turn, news, { kind: "add", peerUrls: peerUrlsIn(place.variables) });
     if (done.includes("stop") && !machine.isRunning) return act(news, ...here(turn, { kind: "clear" }));
-    return checks.isIdle(turn, machine) ?? installPackage(turn) ?? act(news, ...here(turn, { kind: "stop" }));
+    return after(installPackage(turn), act(news, ...here(turn, { kind: "stop" })));
   }
   if (hasStarted(member) && !(done.includes("install") && isDown(machine))) return undefined;
   if (!isDown(machine)) return wait("it runs, but has not joined the cluster", { logAt: place.host });
   if (done.includes("install")) return act(undefined, ...here(turn, { kind: "start" }));
-  return installPackage(turn) ?? act(undefined, ...install(turn, joiningFiles(place, member, facts.members)));
+  return after(
+    installPackage(turn),
+    act(undefined, ...install(turn, joiningFiles(place, member, facts.members))),
+  );
 }
 
 /** Of the machines that leave, this removes those early that are down or do not vote. */
-export function drop(turn: Turn, checks: Checks): Decision {
-  const { facts, goal, place, waitedMs } = turn;
+export function drop(turn: Turn): Decision {
+  const { facts, goal, place } = turn;
   const member = facts.memberAt(place.host);
   if (member === undefined) return DONE;
-  if (!member.isLearner) {
-    const outage = facts.outageOf(member);
-    if (outage === undefined || goal.wanted.some((one) => facts.moverTo(one, goal.token) === member))
-      return DONE;
-    if (waitedMs < DOUBT_MS) return wait(outage);
-  }
+  const isMoving = goal.wanted.some((one) => facts.moverTo(one, goal.token) === member);
+  if (!member.isLearner && (facts.outageOf(member) === undefined || isMoving)) return DONE;
   const news = `removing the member ${hexId(member.id)}, which is down or does not vote`;
-  return checks.quorumRemains(turn, member, true) ?? change(turn, news, { kind: "remove", id: member.id });
+  return change(turn, news, { kind: "remove", id: member.id });
 }
 
-export function remove(turn: Turn, checks: Checks): Decision {
+export function remove(turn: Turn): Decision {
   const { facts, goal, place, done } = turn;
   const member = facts.memberAt(place.host);
-  if (member !== undefined) return leave(turn, member, checks);
+  if (member !== undefined) return leave(turn, member);
   const machine = facts.machineAt(place.host);
   if (machine === undefined) {
     if (!done.includes("network")) return act(undefined, { on: "network", host: place.host });
@@ -90,15 +86,12 @@ export function remove(turn: Turn, checks: Checks): Decision {
     return DONE;
   if (done.includes("stop") && !machine.isRunning)
     return act(undefined, ...here(turn, { kind: "clear" }, { kind: "forget" }));
-  return checks.isIdle(turn, machine) ?? act("stopping and disabling it", ...here(turn, { kind: "stop" }));
+  return act("stopping and disabling it", ...here(turn, { kind: "stop" }));
 }
 
-function leave(turn: Turn, member: Member, checks: Checks): Decision {
+function leave(turn: Turn, member: Member): Decision {
   const removal = change(turn, `removing the member ${hexId(member.id)}`, { kind: "remove", id: member.id });
-  if (member.isLearner) return removal;
-  if (turn.facts.voters.length === 1)
-    return wait("it is the only voter. Add another one first", { patienceMs: 0 });
-  return checks.othersHealthy(turn, member) ?? handOver(turn, member) ?? removal;
+  return after(handOver(turn, member), removal);
 }
 
 /** If the member leads, this makes another voter the leader, preferably one that stays. */

@@ -60,16 +60,8 @@ export interface Cluster {
 export interface History {
   /** The IDs, oldest first. */
   readonly revisions: readonly string[];
-  /** Each member's variables and own files, such as "m1/ETCD_NAME". */
-  readonly items: ReadonlyMap<string, Item>;
-}
-
-export interface Item {
-  readonly checksum: string;
-  /** The revision of its last change. */
-  readonly revision: string;
-  /** In a stamp, the directory that has applied that change. See `Goal.origin`. */
-  readonly origin?: string | undefined;
+  /** The checksums of each member's variables and own files, by names such as "m1/ETCD_NAME". */
+  readonly items: ReadonlyMap<string, string>;
 }
 
 /** The directory of the last run that has finished. */
@@ -126,8 +118,12 @@ export type Operation =
   | { readonly kind: "trial"; readonly isOn: boolean }
   /** Installs the package of --package, and restarts nothing. */
   | { readonly kind: "package" }
+  /** Fails if that would fail before its first change. */
+  | { readonly kind: "tryPackage" }
   /** These run the member's install.sh. "install" also starts the service if it has no process. */
-  | { readonly kind: "check" | "certificates" | "install"; readonly files: Files }
+  | { readonly kind: "certificates" | "install"; readonly files: Files }
+  /** Except in a dry run, this gives an empty backup directory to the service, to see whether it can. */
+  | { readonly kind: "check"; readonly files: Files; readonly isDryRun?: boolean }
   | { readonly kind: "restore"; readonly files: Files; readonly args: readonly string[] }
   /** Begins a restart. */
   | { readonly kind: "restart" }

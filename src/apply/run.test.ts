@@ -1,11 +1,11 @@
 // What an operator sees of a run, on the model: its plan, its errors, and the way back after a failure.
 
 import { beforeEach, expect, test } from "vitest";
-import { NO_HISTORY } from "./history.js";
+import { NO_HISTORY, parseHistory } from "./history.js";
 import { singleStep } from "./steps.js";
 import { type Change, Directory } from "./testing/administrator.js";
 import { type Outcome, RELEASE, type RunOptions, Simulation } from "./testing/simulation.js";
-import { ALARM_SETTING, BAD_PACKAGE, BAD_SETTING, Box } from "./testing/site.js";
+import { ALARM_SETTING, BAD_PACKAGE, BAD_SETTING, Box, MISSING_FILE_SETTING } from "./testing/site.js";
 
 let simulation: Simulation;
 let directory: Directory;
@@ -52,10 +52,42 @@ test("a dry run changes nothing, and a real run prints the same plan first", asy
   at("b").hosts.push("b2");
   const change = { machines: "a b=b2 s (n)", env, cas: ["first", "second"] };
   const { output } = await apply(change, { release: "0.11.0", isDryRun: true, onRequest });
-  expect(requests).toEqual(new Set(["connect", "probe", "inspect"]));
+  expect(requests).toEqual(new Set(["connect", "probe", "inspect", "lock", "check", "tryPackage"]));
   const real = await apply({}, { release: "0.11.0" });
   expect(real.output.slice(0, output.length)).toBe(output);
   await expect(real.output).toMatchFileSnapshot("testdata/run.txt");
+});
+
+test.each([MISSING_FILE_SETTING, "ETCD_QUOTA_BACKEND_BYTES"])(
+  "a dry run rejects a wrong %s as the run does",
+  async (name) => {
+    await install("a b c");
+    const { error } = await apply({ env: { [name]: "8192" } }, { isDryRun: true });
+    expect(await apply()).toMatchObject({ result: "failed", error });
+  },
+);
+
+test.each<[string, string, Change, string]>([
+  ["one machine is away", "a", {}, "bc"],
+  ["the last one is away", "c", {}, "ab"],
+  ["two are away", "ab", {}, ""],
+  ["one is away and lacks the new CA", "a", { cas: ["first", "second"] }, ""],
+])("if %s, a renewal reaches the members that can take it", async (_, away, change, renewed) => {
+  await install("a b c");
+  for (const host of away) simulation.site.powerOff(at(host));
+  const { error } = await apply({ serial: 2, env: { SETTING: "1" }, ...change });
+  const hosts = [..."abc"].filter((host) => at(host).files.get(`${host}.pem`)?.endsWith("2"));
+  expect({
+    hosts: hosts.join(""),
+    restarts: restarts(),
+    isTold: error.includes("their new certificates"),
+  }).toEqual({
+    hosts: renewed,
+    restarts: { a: 0, b: 0, c: 0 },
+    isTold: renewed !== "",
+  });
+  for (const host of away) simulation.site.powerOn(at(host));
+  await expectApplied();
 });
 
 test.each([
@@ -171,8 +203,9 @@ test.each<[string, Change[], Change[], boolean]>([
   ["the removal of a standby", [{ machines: "a" }], [], false],
   ["nothing", [set("1")], [set("1"), set("2")], true],
   ["only the way to the same settings", [set("1"), set("2")], [set("2")], true],
-  ["only the record of a pipeline's last run", [set("1")], [set("1", { OTHER: "1" })], true],
-  ["only a value that it replaces", [set("1")], [set("2")], true],
+  ["a value that it replaces", [set("1")], [set("2")], false],
+  ["the reversal of a change that it has", [set("1"), set("")], [set("1"), { env: { OTHER: "1" } }], false],
+  ["any change, like an old job that runs again", [set("1")], [], false],
 ])("a copy of the directory that lacks %s is judged by that", async (_, applied, own, isAccepted) => {
   await install("a (s)");
   const copy = directory.copy();
@@ -199,7 +232,7 @@ test("a directory that is rebuilt without a lost machine is accepted, and its pl
   await install("a b c");
   await expectApplied(set("1"));
   simulation.site.powerOff(at("c"));
-  directory.history = NO_HISTORY;
+  directory.history = at("a").stamp!;
   // Until the members trust its CAs, they reject the administrator.
   for (const host of "ab") at(host).isVisible = false;
   const { output } = await apply({ machines: "a b", cas: ["first", "second"] }, { isDryRun: true });
@@ -208,36 +241,46 @@ test("a directory that is rebuilt without a lost machine is accepted, and its pl
   await expectApplied();
 });
 
-test.each([
-  ["the directory that has made a change takes it back", "here", ""],
-  ["another copy from before a change does not", "elsewhere", expect.stringContaining("outdated copy")],
-])("%s", async (_, origin, error) => {
+test("a pipeline applies commit after commit, although it commits no history, but no old commit again", async () => {
   await install("a");
-  const before = directory.copy(origin);
-  await expectApplied(set("1"));
-  directory = before;
-  expect(await apply()).toMatchObject({ error });
+  const commits = [set("1"), { env: { OTHER: "1" } }].map((change) => directory.edit(change).copy());
+  const run = (commit: Directory): Promise<Outcome> => simulation.drive(simulation.apply(commit));
+  for (const commit of commits) expect(await run(commit)).toMatchObject({ result: "finished" });
+  expect((await run(commits[0])).error).toContain("differs from it in OTHER.");
 });
 
-test("the directory that has applied last may not take back a colleague's change", async () => {
+test("an old copy that equals the machines again does not make its successor current", async () => {
   await install("a");
-  const oldBranch = directory.copy("here");
-  directory.origin = "elsewhere";
-  await expectApplied(set("1"));
-  directory.origin = "here";
-  await expectApplied({ env: { OTHER: "1" } });
-  directory = oldBranch;
+  const [first, second] = [directory.copy(), directory.setup(set("1")).copy()];
+  await expectApplied();
+  await expectApplied(set(""));
+  directory = first;
+  await expectApplied();
+  directory = second;
   expect((await apply()).error).toContain("outdated copy");
 });
 
-test("a copy without a history is outdated if it lacks a setting, but may change one", async () => {
+test("a copy without a history applies if it equals the machines, and so do its later changes", async () => {
   await install("a");
-  const stale = directory.copy();
   await expectApplied(set("1"));
-  const current = directory.copy();
-  directory = Object.assign(stale, { history: NO_HISTORY });
-  expect((await apply({ env: { OTHER: "1" } })).error).toContain("outdated copy");
-  directory = Object.assign(current, { history: NO_HISTORY });
+  directory.history = NO_HISTORY;
+  await expectApplied();
+  await expectApplied(set("2"));
+});
+
+test("a stamp of 0.10.0 counts", async () => {
+  await install("a");
+  const before = directory.copy();
+  await expectApplied(set("1"));
+  const { revisions, items } = directory.history;
+  const lines = [
+    ...revisions.map((id) => `revision ${id}`),
+    ...[...items, ["a/GONE", "0"]].map(
+      ([item, checksum]) => `item ${item} ${checksum} ${revisions[0]} CI:/a`,
+    ),
+  ];
+  Object.assign(at("a").stamp!, parseHistory(lines.join("\n")));
+  expect((await simulation.drive(simulation.apply(before))).error).toContain("differs from it in SETTING.");
   await expectApplied(set("2"));
 });
 

@@ -42,6 +42,7 @@ export class Run {
   /** Whether nothing has happened since `facts` were observed. */
   private isFresh = false;
   private hasPrintedPlan = false;
+  private hasSkippedChange = false;
   private installedAtMs = Number.NEGATIVE_INFINITY;
   private lastNews = "";
 
@@ -53,7 +54,8 @@ export class Run {
   ) {}
 
   /**
-   * Takes all steps, and returns the last observation.
+   * Takes all steps, and returns the last observation. A dry run takes them up to the first change, so it fails for
+   * whatever a run would reject until then. Of the step "check", it takes every turn as far as that goes.
    * @throws RunFailed
    */
   async apply(): Promise<Facts> {
@@ -62,32 +64,11 @@ export class Run {
     let done = ["network"];
     for (const { name, places } of this.goal.steps)
       for (const place of places) {
+        if (this.hasSkippedChange && name !== "check") break;
         await this.takeTurn(name, place, done);
         done = [];
       }
     return this.observed();
-  }
-
-  /**
-   * Prints the plan, and takes no lock and changes nothing.
-   * @throws RunFailed if a run would stop before its first change
-   */
-  async preview(): Promise<void> {
-    await this.connect();
-    const { goal } = this;
-    const facts = await this.observed();
-    this.world.print(describePlan(goal, facts));
-    const [{ name: step, places }] = goal.steps;
-    const progress = { done: ["network"], waitedMs: 0, sinceInstallMs: Number.POSITIVE_INFINITY };
-    const turn = { ...progress, step, place: places[0], goal, facts };
-    const decision = decide(turn, { ...CHECKS, noOtherRun: () => undefined });
-    const objection =
-      decision.kind === "wait" && decision.isAboutAll
-        ? decision
-        : (CHECKS.isCurrentCopy(turn) ?? CHECKS.isNamedRight(turn));
-    if (objection !== undefined) throw new RunFailed(objection.problem);
-    const other = CHECKS.noOtherRun(turn);
-    if (other !== undefined) this.world.warn(other.problem);
   }
 
   private async connect(): Promise<void> {
@@ -115,6 +96,8 @@ export class Run {
       this.announce(facts, decision.kind === "wait" ? decision : undefined);
       if (decision.kind === "done")
         return decision.warning === undefined ? undefined : world.warn(decision.warning);
+      if (decision.kind === "act" && goal.isDryRun && !decision.actions.every(isHarmless))
+        return this.skip(place, decision.actions[0]);
       if (decision.kind === "act" && decision.news !== undefined)
         this.tell(`${place.name}: ${decision.news}\n`);
       this.isFresh = false;
@@ -126,11 +109,20 @@ export class Run {
     }
   }
 
+  /** Ends a turn of a dry run. A package is tried, because its installation may still be rejected without a change. */
+  private async skip(place: Place, action: Action): Promise<void> {
+    this.hasSkippedChange = true;
+    if (action.on !== "machine" || action.operation.kind !== "package") return;
+    const objection = await this.attempt({ ...action, operation: { kind: "tryPackage" } });
+    if (objection !== undefined) throw await this.failure(place, objection);
+  }
+
   /** The plan is printed once the machines are locked, because another run may change them until then. */
   private announce(facts: Facts, objection: Objection | undefined): void {
     if (this.hasPrintedPlan) return;
     const known = [...facts.machines.values()].filter((one) => one.state === "known");
-    if (known.length > 0 && known.every((one) => facts.isLocked(one))) {
+    const isLastChance = this.goal.isDryRun && objection?.patienceMs === 0;
+    if (isLastChance || (known.length > 0 && known.every((one) => facts.isLocked(one)))) {
       this.hasPrintedPlan = true;
       this.world.print(describePlan(this.goal, facts));
     } else if (objection !== undefined && objection.patienceMs !== 0) {
@@ -213,6 +205,10 @@ function send(cluster: Cluster, via: string, change: ClusterChange): Promise<voi
     default:
       return cluster[change.kind](via, change.id);
   }
+}
+
+function isHarmless(action: Action): boolean {
+  return ["network", "lock", "check"].includes(kindOf(action));
 }
 
 function hostIn(action: Action): string | undefined {

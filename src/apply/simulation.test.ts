@@ -76,6 +76,27 @@ function isMoving({ record }: Directory): boolean {
   );
 }
 
+/** How the plan names each kind of change. */
+const WORDS: Readonly<Record<string, RegExp | undefined>> = {
+  package: /install the package/,
+  restart: /start the member|add it to the cluster|change its address/,
+  stop: /stop and disable|add it to the cluster/,
+  clear: /move its data aside/,
+  add: /add it to the cluster/,
+  promote: /promote it|add it to the cluster as a voter/,
+  remove: /remove its (member|voter)/,
+  setPeerUrls: /change its address/,
+};
+
+/** Returns the changes of a run that its plan has not named. A plan without a quorum says that it is incomplete. */
+function unannounced({ changes }: Site, output: string): string[] {
+  if (output.includes("the present members are not known")) return [];
+  return changes.flatMap(({ kind, host }) => {
+    const section = new RegExp(`^  \\w+ \\(${host}\\):.*(\n    .*)*`, "m").exec(output)?.[0] ?? "";
+    return WORDS[kind]?.test(section) === false ? `the plan lacks "${kind}": ${section}` : [];
+  });
+}
+
 async function live(simulation: Simulation): Promise<string[]> {
   const { random, site } = simulation;
   const directory = new Directory();
@@ -116,9 +137,11 @@ async function live(simulation: Simulation): Promise<string[]> {
         if (!box.isUp) site.powerOn(box);
       }
     }
-    const { result, error } = await simulation.apply(directory, { release });
+    site.changes.length = 0;
+    const { result, error, output } = await simulation.apply(directory, { release });
     const faults = [
       ...site.harms.map(({ kind, cause }) => `${kind}: ${cause}`),
+      ...unannounced(site, output),
       ...(result === "finished" ? simulation.differences(directory) : [error]),
     ];
     if (faults.length > 0)

@@ -27,8 +27,8 @@ export function widenedCas(machine: MachineState, wanted: Wanted): Files {
 }
 
 function isWithin(text: string, other: string): boolean {
-  const lines = new Set(["", ...other.split("\n")]);
-  return text.split("\n").every((line) => lines.has(line));
+  const lines = new Set(["", ...other.split(/\r?\n/)]);
+  return text.split(/\r?\n/).every((line) => lines.has(line));
 }
 
 /** With these settings, the member can only join the cluster that has added it. */

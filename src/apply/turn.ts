@@ -21,7 +21,13 @@ export type Action =
 
 export type Decision =
   /** Carry these out in order, up to the first that fails, and then observe again. */
-  | { readonly kind: "act"; readonly actions: readonly Action[]; readonly news?: string | undefined }
+  | {
+      readonly kind: "act";
+      readonly actions: readonly Action[];
+      readonly news?: string | undefined;
+      /** The later actions for whose sake these are taken. They must be safe now too. */
+      readonly prepares?: readonly Action[];
+    }
   | Objection
   /** The turn has nothing left to do. */
   | { readonly kind: "done"; readonly warning?: string };
@@ -65,6 +71,19 @@ export const DONE: Decision = { kind: "done" };
 
 export function act(news: string | undefined, ...actions: readonly Action[]): Decision {
   return { kind: "act", actions, news };
+}
+
+/** Returns the preparation if one is still needed, or else the decision that it prepares. */
+export function after(preparation: Decision | undefined, decision: Decision): Decision {
+  if (preparation?.kind !== "act" || decision.kind !== "act") return preparation ?? decision;
+  return { ...preparation, prepares: decision.actions };
+}
+
+/** Returns undefined unless the directory has a member on this machine, and the machine has been observed. */
+export function memberTurn(turn: Turn, host: string): MemberTurn | undefined {
+  const place = turn.goal.wanted.find((one) => one.host === host);
+  const machine = turn.facts.machineAt(host);
+  return place && machine && { ...turn, place, machine };
 }
 
 /** Returns the actions that run these operations on the turn's machine. */

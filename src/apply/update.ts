@@ -15,7 +15,7 @@ import {
 import { DOUBT_MS } from "./limits.js";
 import { change, contactFor, handOver } from "./membership.js";
 import { install, installPackage } from "./preparation.js";
-import { type Action, act, type Decision, DONE, fail, here, type MemberTurn, wait } from "./turn.js";
+import { type Action, act, after, type Decision, DONE, here, type MemberTurn, wait } from "./turn.js";
 
 /** Starts a member that is down, or removes it if it has lost its data, so that it can be added again. */
 export function repair(turn: MemberTurn, checks: Checks): Decision {
@@ -35,7 +35,7 @@ export function repair(turn: MemberTurn, checks: Checks): Decision {
       "its member responds, but the machine that ssh reaches has no data. Check that ssh leads to the right machine",
     );
   const news = `has lost its data, so its member ${hexId(member.id)} is removed`;
-  return checks.quorumRemains(turn, member, true) ?? change(turn, news, { kind: "remove", id: member.id });
+  return change(turn, news, { kind: "remove", id: member.id });
 }
 
 export function move(turn: MemberTurn, checks: Checks): Decision {
@@ -54,30 +54,16 @@ export function update(turn: MemberTurn, checks: Checks): Decision {
   const isChanged = isDown(machine) || changedCertificates(machine, place).length > 0;
   if (!isDisruptive && !isChanged) return confirm(turn, member, checks);
 
-  const objection = isDisruptive ? mayRestart(turn, member, checks) : undefined;
-  const earlier = objection ?? installPackage(turn) ?? (mover && handOver(turn, mover));
-  if (earlier !== undefined) return earlier;
+  const preparation = installPackage(turn) ?? (mover && handOver(turn, mover));
   const doWritesWork = facts.members.every((one) => facts.writeFaultOf(one) === undefined);
   const trial = here(turn, isDisruptive && doWritesWork && { kind: "trial", isOn: true });
-  if (mover === undefined) return act("updating", ...trial, ...install(turn, place.files));
+  if (mover === undefined)
+    return after(preparation, act("updating", ...trial, ...install(turn, place.files)));
   // These belong together: in a cluster of two voters, there is no quorum between them.
   const request = { kind: "setPeerUrls", id: mover.id, peerUrls: peerUrlsIn(place.variables) } as const;
   const relocation: Action = { on: "cluster", via: contactFor(turn, request), change: request };
   const news = done.includes("setPeerUrls") ? undefined : `moving from ${hostOf(mover.peerUrls[0])}`;
-  return act(news, ...trial, relocation, ...install(turn, place.files));
-}
-
-function mayRestart(turn: MemberTurn, member: Member, checks: Checks): Decision | undefined {
-  const { facts, machine } = turn;
-  const objection = checks.isNoCopy(turn) ?? checks.keepsData(turn);
-  if (objection !== undefined || member.isLearner || !machine.isRunning || !machine.hasAddress)
-    return objection;
-  if (!machine.isActive) return checks.quorumRemains(turn, member, false);
-  if (facts.quorum?.alarms.some(({ alarm }) => alarm === "CORRUPT"))
-    return fail(
-      'the cluster has the alarm CORRUPT, so no member is restarted. "etcdctl doctor" names the remedy',
-    );
-  return checks.othersHealthy(turn, member);
+  return after(preparation, act(news, ...trial, relocation, ...install(turn, place.files)));
 }
 
 /** After a restart, by this run or by an interrupted one, this waits until writes work through the member. */

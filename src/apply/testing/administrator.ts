@@ -15,17 +15,18 @@ export interface Change {
   readonly env?: Variables;
   /** The names of the trusted CAs, of which the last has signed the certificates. */
   readonly cas?: readonly string[];
+  /** Another one renews the certificates. */
+  readonly serial?: number;
 }
-
-let copies = 0;
 
 export class Directory {
   wanted: readonly Wanted[] = [];
   history: History = NO_HISTORY;
   /** The content of admin/unfinished.json. */
   record: Earlier | undefined;
-  origin = "here";
-  private state: Required<Change> = { machines: "", env: {}, cas: ["first"] };
+  /** What admin/history has, if that lacks the last change. */
+  savedHistory: History | undefined;
+  private state: Required<Change> = { machines: "", env: {}, cas: ["first"], serial: 1 };
 
   setup(change: Change): this {
     const earlier = this.earlier;
@@ -39,9 +40,15 @@ export class Directory {
     return this;
   }
 
-  /** @param origin by default, the copy is a colleague's */
-  copy(origin = `copy ${++copies}`): Directory {
-    return Object.assign(new Directory(), this, { origin });
+  copy(): Directory {
+    return Object.assign(new Directory(), this);
+  }
+
+  /** Makes a change by hand, in a fresh checkout. Unlike `setup`, that does not add to admin/history. */
+  edit(change: Change): this {
+    this.savedHistory ??= this.history;
+    this.history = this.savedHistory;
+    return this.setup(change);
   }
 
   /** @param steps replaces the whole plan */
@@ -56,7 +63,8 @@ export class Directory {
       token: TOKEN,
       isNew: earlier.applied.length === 0,
       history,
-      origin: this.origin,
+      savedHistory: this.savedHistory ?? history,
+      isDryRun: false,
       overwrites: false,
       author: "someone",
       restoreArgs: [],
@@ -81,7 +89,7 @@ export class Directory {
       ETCD_ADVERTISE_CLIENT_URLS: `https://${host}:2379`,
       ...this.state.env,
     };
-    const { cas } = this.state;
+    const { cas, serial } = this.state;
     const files = new Map([
       [
         SETTINGS_FILE,
@@ -90,7 +98,7 @@ export class Directory {
           .join(""),
       ],
       ...CA_FILES.map((file) => [file, `${cas.join("\n")}\n`] as const),
-      ...ownCertificates(name).map((file) => [file, `${host} by ${cas.at(-1)}`] as const),
+      ...ownCertificates(name).map((file) => [file, `${host} by ${cas.at(-1)}, number ${serial}`] as const),
     ]);
     return { ...place, files, variables: variablesOf(files) };
   }

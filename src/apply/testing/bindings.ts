@@ -19,11 +19,13 @@ import {
   DB_BYTES,
   dataDirOf,
   type Harm,
+  MISSING_FILE_SETTING,
   quotaOf,
   type Session,
   type SimCluster,
   type Site,
   START_MS,
+  variablesOf,
 } from "./site.js";
 
 /** Carries a request and its response, either of which it may delay or lose. It rejects if it has lost one. */
@@ -74,7 +76,8 @@ export class ModelCluster implements Cluster {
   promote(via: string, id: bigint): Promise<void> {
     return this.change("promote", via, (cluster) => {
       const member = memberOf(cluster, id);
-      if (!this.site.boxOf(cluster, member)) throw new Error("the learner is not in sync");
+      // A learner that has stopped since it has caught up is accepted.
+      if (member.name === "") throw new Error("the learner is not in sync");
       member.isLearner = false;
     });
   }
@@ -107,7 +110,12 @@ export class ModelCluster implements Cluster {
     return this.link.send(what, () => {
       const { box, cluster } = this.reach(via);
       if (!this.serves(box)) throw new Error("no leader");
+      const describe = (): string[] => cluster.members.map((one) => `${one.peerUrls[0]} ${one.isLearner}`);
+      const before = describe();
       judged(this.site, `${what} via ${via}`, () => effect(cluster));
+      const [some, others] = what === "remove" ? [before, describe()] : [describe(), before];
+      for (const line of some.filter((one) => !others.includes(one)))
+        this.site.changes.push({ kind: what, host: hostOf(line.split(" ")[0]) });
     });
   }
 
@@ -249,7 +257,10 @@ export class ModelMachine implements Machine {
     const { site } = this;
     const harm = (kind: Harm): void =>
       void site.harms.push({ kind, cause: `${operation.kind} on ${this.host}` });
-    if (!box.isFromSetup && !["lock", "check"].includes(operation.kind)) harm("foreign");
+    const isChange = !["lock", "check", "tryPackage"].includes(operation.kind);
+    if (isChange && !box.isFromSetup) harm("foreign");
+    if (isChange && (operation.kind !== "clear" || box.disks.size > 0))
+      site.changes.push({ kind: operation.kind, host: this.host });
     switch (operation.kind) {
       case "lock":
         if (box.holder !== undefined) throw new Error("another run has taken the lock");
@@ -267,7 +278,11 @@ export class ModelMachine implements Machine {
       case "package":
         box.release = this.newPackage;
         return;
+      case "tryPackage":
+        return;
       case "check":
+        if (MISSING_FILE_SETTING in variablesOf(operation.files))
+          throw new OperationFailed("a file is missing");
         return;
       case "certificates":
         return install(box, operation.files);

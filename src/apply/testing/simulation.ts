@@ -76,6 +76,7 @@ export class Simulation {
     const goal = {
       ...directory.goal(options.steps),
       overwrites: options.overwrites === true,
+      isDryRun: options.isDryRun === true,
     };
     let [count, output] = [0, ""];
     let kill: () => void;
@@ -132,7 +133,7 @@ export class Simulation {
     };
     const run = new Run(goal, surroundings, this.checks);
     try {
-      const finished = (options.isDryRun ? run.preview() : run.apply()).then(() => "finished" as const);
+      const finished = run.apply().then(() => "finished" as const);
       return { result: await Promise.race([finished, killed]), output, error: "" };
     } catch (error) {
       if (!(error instanceof RunFailed)) throw error;

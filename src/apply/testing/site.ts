@@ -12,6 +12,8 @@ export const START_MS = 1500;
 /** A member does not start with this setting, or with this package. */
 export const BAD_SETTING = "BAD";
 export const BAD_PACKAGE = "0.99.0";
+/** install.sh rejects this setting. */
+export const MISSING_FILE_SETTING = "MISSING";
 /** With this setting, a member starts and raises an alarm, as with a WAL on a full disk. */
 export const ALARM_SETTING = "FULL";
 
@@ -83,6 +85,8 @@ export class Site {
   readonly boxes: Box[] = [];
   readonly clusters: SimCluster[] = [];
   readonly harms: { readonly kind: Harm; readonly cause: string }[] = [];
+  /** What the runs have changed, with the address of the machine or member. */
+  readonly changes: { readonly kind: string; readonly host: string }[] = [];
   /** The addresses for which ssh's configuration leads to another machine. */
   readonly sshAliases = new Map<string, Box>();
   private lastId = 0n;
@@ -186,7 +190,8 @@ export class Site {
     member.name = variables["ETCD_NAME"];
     member.clientUrls = [variables["ETCD_ADVERTISE_CLIENT_URLS"]];
     cluster.alarms = cluster.alarms.filter(
-      ({ memberId }) => memberId !== id && cluster.members.some((one) => one.id === memberId),
+      ({ memberId, alarm }) =>
+        (memberId !== id || alarm === "CORRUPT") && cluster.members.some((one) => one.id === memberId),
     );
     if (ALARM_SETTING in variables || quotaOf(variables) <= DB_BYTES)
       cluster.alarms.push({ memberId: id, alarm: "NOSPACE" });

@@ -54,6 +54,16 @@ export function assignmentsOf(text: string): [name: string, value: string][] {
   });
 }
 
+/** The lines of an EnvironmentFile that are neither empty, nor comments, nor part of an assignment, by their numbers. */
+export function ignoredLines(text: string): [number: number, line: string][] {
+  const rest = linesOf(text)
+    .join("\n")
+    .replace(FILE_ASSIGNMENT, (all) => all.replace(/[^\n]/g, ""));
+  return rest
+    .split("\n")
+    .flatMap((line, i): [number, string][] => (/^\s*([#;]|$)/.test(line) ? [] : [[i + 1, line.trim()]]));
+}
+
 function withoutShellEscapes(doubleQuoted: string): string {
   return doubleQuoted.replace(/\\(["\\`$])|\\\n/g, "$1");
 }

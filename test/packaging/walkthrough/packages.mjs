@@ -39,6 +39,17 @@ export function packageChecks(site, runOn, shared) {
   }
 
   return {
+    async "the Debian package neither restarts nor stops an etcd that the unit starts from elsewhere"() {
+      await site.boot(MACHINE);
+      run(`systemctl stop first-boot; cp /bin/sleep /opt/etcd
+        printf '[Service]\\nExecStart=/opt/etcd 600\\n' >/etc/systemd/system/etcd.service; systemctl start etcd`);
+      const pid = unit("MainPID");
+      assert.match(run("dpkg -i etcd-ts_*.deb"), /starts \/opt\/etcd 600, so it was left alone/);
+      run("dpkg -r etcd-ts");
+      assert.equal(unit("MainPID"), pid);
+      await site.destroy([MACHINE]);
+    },
+
     async "the tarball is installed on a new machine, behind NAT, and starts nothing"() {
       writeFileSync(join(shared, "install-package.sh"), shellText(SCRIPT));
       await site.boot(MACHINE);
@@ -57,6 +68,8 @@ export function packageChecks(site, runOn, shared) {
       );
       await change(`${SETUP} --env ETCD_AUTH_TOKEN=jwt,sign-method=HS256,priv-key=/etc/etcd/files/key`);
       run("! runuser -u cloud -- cat /etc/etcd/files/key");
+      run("chmod 750 /etc/etcd/files; umask 027; sh etcd-cluster/m4/install.sh");
+      run("runuser -u etcd -- cat /etc/etcd/files/key");
       assert.equal(unit("MemoryMax"), `${2 * 2 ** 30}`);
       for (const wrong of ["MemoryMax=1G", "[Service]\\nMemoryMax=1 GiB", "[Service]\\nMemoryMaximum=1G"]) {
         run(`printf '${wrong}\\n' >etcd-cluster/admin/systemd.conf; ${SETUP}`);

@@ -95,12 +95,14 @@ function adviceFor(found: Found): string[] {
   return ["  etcd-ts keeps the user, the data and the flags:", ...steps, `  back:      ${wayBack(found)}`];
 }
 
-function stepsOf({ container, unit }: Found): string[] {
+function stepsOf({ container, unit, program }: Found): string[] {
   let exchange = "stop it, and start etcd-ts with the same user, working directory, variables and flags";
   if (container !== undefined)
     exchange = "start the image of etcd-ts with the same volumes, user, variables and flags";
   else if (unit !== undefined)
-    exchange = "apt install ./etcd-ts_VERSION_ARCH.deb, or replace the unit's program with etcd-ts";
+    exchange = /^((\/usr)?\/bin\/)?etcd$/.test(program)
+      ? "apt install ./etcd-ts_VERSION_ARCH.deb, or replace the unit's program with etcd-ts"
+      : `install etcd-ts, make ${unit} start it instead of ${program}, and restart that unit`;
   return [
     "etcdctl snapshot save before.db",
     exchange,

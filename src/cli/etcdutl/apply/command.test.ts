@@ -4,11 +4,14 @@
 import { spawnSync } from "node:child_process";
 import {
   appendFileSync,
+  chmodSync,
   cpSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   utimesSync,
   writeFileSync,
 } from "node:fs";
@@ -20,7 +23,7 @@ import { runEtcdutl } from "../run.js";
 // Loading the commands on demand would count towards the timeout of the first test.
 import "../setup/command.js";
 import "./command.js";
-import { Description } from "./description.js";
+import { Description } from "../setup/description.js";
 import { localUser } from "./login.js";
 
 let root = "";
@@ -40,10 +43,11 @@ function standIn(name: string, script: string): void {
 }
 
 /** Makes every login fail with this output. `logins` returns the destinations that were tried. */
-function failLogins(output: string, configuredUser = "root"): void {
+function failLogins(output: string, configuration = "user root"): void {
   standIn(
     "ssh",
-    `[ "$1" != -G ] || exec echo 'user ${configuredUser}'
+    `[ "$1" != -G ] || exec echo '${configuration}'
+echo "$*" >'${root}/arguments'
 while [ "$1" = -o ]; do shift 2; done
 echo "$1" >>'${root}/logins'
 cat >&2 <<'END'\n${output}\nEND\nexit 255`,
@@ -93,9 +97,42 @@ test.each([
   [localUser(), "", [...new Set(["root", localUser()])]],
   ["cloud", "--user ops", ["ops"]],
 ])("if ssh's user is %s, the flags %j try %j", async (configured, flags, users) => {
-  failLogins("Permission denied (publickey).", configured);
+  failLogins("Permission denied (publickey).", `user ${configured}`);
   await run("apply", flags);
   expect(logins()).toEqual(users);
+});
+
+test.each([
+  ["connecttimeout none", /ConnectTimeout=10/, /RemoteCommand/],
+  ["connecttimeout 60\nserveraliveinterval 30", /BatchMode=yes/, /ConnectTimeout|ServerAlive/],
+  ["remotecommand tmux attach", /RemoteCommand=none/, /SessionType/],
+])("ssh gets the options that its configuration %j needs", async (configuration, given, omitted) => {
+  failLogins("Permission denied (publickey).", configuration);
+  await run("apply", "");
+  const args = readFileSync(join(root, "arguments"), "utf8");
+  expect(args).toMatch(given);
+  expect(args).not.toMatch(omitted);
+});
+
+test("a checkout with CRLF describes the same cluster, and its secrets are closed to others", async () => {
+  mkdirSync(path("admin/files"));
+  writeFileSync(path("admin/files/jwt"), "key\n");
+  writeFileSync(path("admin/files/windows"), "as it is\r\n");
+  await run("setup", "");
+  const { wanted, history } = new Description(path(""));
+  const files = readdirSync(path(""), { recursive: true, encoding: "utf8" }).filter((file) =>
+    statSync(path(file)).isFile(),
+  );
+  for (const file of files) {
+    writeFileSync(path(file), readFileSync(path(file), "utf8").replace(/\r?\n/g, "\r\n"));
+    chmodSync(path(file), 0o644);
+  }
+  expect(new Description(path(""))).toMatchObject({ wanted, history });
+  expect((await run("apply", "")).err).toContain("No route");
+  const open = files.filter((file) => statSync(path(file)).mode & 0o044);
+  expect(open.filter((file) => /key$|password$|etcd\.env$|files\//.test(file))).toEqual([]);
+  expect((await run("setup", "")).err).not.toContain("edited");
+  expect(new Description(path(""))).toMatchObject({ wanted, history });
 });
 
 test.each([
@@ -133,6 +170,8 @@ test.each<[string, () => void]>([
   ["has no member's settings", () => rmSync(path(""), { recursive: true })],
   ["m1.key is missing", () => rmSync(path("m1/m1.key"))],
   ["etcd.env is missing", () => appendFileSync(path("m1/etcd.env"), "ETCD_INITIAL_CLUSTER=m1=a,m2=b\n")],
+  ['begins with "export A"', () => appendFileSync(path("m1/etcd.env"), "export A=secret\n")],
+  ["ETCD_NAMES, which is not a setting", () => appendFileSync(path("m1/etcd.env"), "ETCD_NAMES=a\n")],
   ["unfinished.json is corrupt", () => writeFileSync(path("admin/unfinished.json"), "{")],
   [
     "admin/ca.pem is newer",

@@ -2,7 +2,7 @@
 // line and the directory into a goal, and binds the engine of #apply to ssh and to our client.
 
 import { createHash } from "node:crypto";
-import { readFileSync, realpathSync, statSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { basename } from "node:path";
 import {
@@ -23,10 +23,10 @@ import type { CommandBody } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import type { Context } from "../context.js";
 import { commandFor, DEFAULT_DIRECTORY } from "../setup/apply-script.js";
-import { Description } from "./description.js";
+import { Description } from "../setup/description.js";
 import type { PackageFile } from "./inspection.js";
 import { localUser } from "./login.js";
-import { SshMachine } from "./ssh-machine.js";
+import { detourThrough, SshMachine } from "./ssh-machine.js";
 
 const USAGE_STATUS = 2;
 const SINGLE_STEPS = ["restore", "remove"] as const;
@@ -38,7 +38,7 @@ export const APPLY: CommandBody<Context> = {
 one machine at a time, so that the cluster keeps its quorum. It stops at the first failure, and you can run it again
 at any time. It deletes no data.
 
-It needs ssh, whose ~/.ssh/config applies, and access to the voters' client port.
+It needs ssh, whose ~/.ssh/config applies. If it cannot connect to a member's client port, ssh forwards that port.
 
 A step restricts it to one part of the work. "restore" restores the backups on one machine, and passes the arguments
 after "--" to "etcdutl snapshot restore". "remove" removes a member, and stops its machine.
@@ -49,11 +49,11 @@ after "--" to "etcdutl snapshot restore". "remove" removes a member, and stops i
   // biome-ignore format: a table, one flag a line
   flags: [
     flag("dir", DEFAULT_DIRECTORY, "directory that etcdutl setup has written"),
-    flag("dry-run", false, "print the plan, and change nothing"),
+    flag("dry-run", false, "print the plan and make the checks, but change nothing"),
     flag("package", "", "the release's .deb or tarball, which is installed on every machine that does not have it yet"),
     flag("user", "", "user for ssh, who must be root or able to run sudo without a password (default: ssh's User, or root)"),
     flag("accept-new-hosts", false, "trust and remember the host keys that ssh does not know yet"),
-    flag("overwrite", false, "apply an outdated copy of the directory, which undoes the changes that it lacks"),
+    flag("overwrite", false, "apply a copy of the directory that does not descend from the last one applied"),
     flag("timeout", "120", "how long each step may wait, in seconds or as a duration"),
     flag("at", "", "with the step restore: the time to restore"),
     flag("identity", "", "with the step restore: the file on that machine with the key of encrypted backups"),
@@ -70,8 +70,8 @@ async function apply(context: Context): Promise<undefined> {
   const description = new Description(flags.text("dir"));
   const goal = goalOf(context, description);
   const warn = (text: string): void => streams.err(`Warning: ${text}\n`);
-  const isDryRun = flags.bool("dry-run");
-  if (!isDryRun) await saveHistory(description, warn);
+  description.files.protect(warn);
+  if (!goal.isDryRun) await saveHistory(description, warn);
 
   const named = goal.steps.flatMap(({ name, places }) =>
     STEPS_FOR_ANY_MACHINE.includes(name) ? [] : places,
@@ -94,7 +94,11 @@ async function apply(context: Context): Promise<undefined> {
     }),
   );
   const run = new Run(goal, {
-    cluster: new ClientCluster(description.tls, () => description.rootPassword()),
+    cluster: new ClientCluster(
+      description.tls,
+      () => description.rootPassword(),
+      detourThrough(machines, goal.wanted),
+    ),
     machines,
     complete: () => description.complete(),
     print: streams.out,
@@ -104,8 +108,8 @@ async function apply(context: Context): Promise<undefined> {
     timeoutMs,
   });
   try {
-    if (isDryRun) await run.preview();
-    else streams.out(summaryOf(goal, (await run.apply()).members.length));
+    const { members } = await run.apply();
+    if (!goal.isDryRun) streams.out(summaryOf(goal, members.length));
   } catch (error) {
     if (!(error instanceof RunFailed)) throw error;
     streams.err(error.log);
@@ -117,6 +121,7 @@ async function apply(context: Context): Promise<undefined> {
 
 function goalOf({ args, flags }: Context, description: Description): Goal {
   const { wanted, history } = description;
+  description.requireComplete();
   const earlier = description.earlier();
   const isRestore = args[0] === "restore";
   const given = RESTORE_FLAGS.filter((name) => flags.has(name));
@@ -146,7 +151,8 @@ function goalOf({ args, flags }: Context, description: Description): Goal {
     token: wanted[0].variables["ETCD_INITIAL_CLUSTER_TOKEN"] ?? "",
     isNew: earlier.applied.length === 0,
     history,
-    origin: originOf(flags.text("dir")),
+    savedHistory: description.savedHistory,
+    isDryRun: flags.bool("dry-run"),
     overwrites: flags.bool("overwrite"),
     author: `${localUser()}@${hostname()}, started at ${new Date().toISOString().replace(/\.\d+/, "")}`,
     restoreArgs: isRestore
@@ -155,12 +161,6 @@ function goalOf({ args, flags }: Context, description: Description): Goal {
     command: [commandFor("apply", flags.text("dir")), ...repeated].join(" "),
     setupCommand: description.setupCommand,
   };
-}
-
-/** CI systems set the variable CI, and run each job on another host. */
-function originOf(directory: string): string {
-  const owner = process.env["CI"] ? "CI" : `${localUser()}@${hostname()}`;
-  return encodeURI(`${owner}:${realpathSync(directory)}`);
 }
 
 function stepsOf([word, ...entries]: readonly string[], { wanted }: Description): Step[] {
@@ -173,8 +173,7 @@ function stepsOf([word, ...entries]: readonly string[], { wanted }: Description)
     if (name === undefined)
       throw usageError(`${JSON.stringify(entry)} is not NAME=ADDRESS, such as m1=10.0.0.1`);
     const member = wanted.find((one) => one.name === name && one.host === host.toLowerCase());
-    if (member !== undefined || step === "remove")
-      return member ?? { name, host, isStandby: false };
+    if (member !== undefined || step === "remove") return member ?? { name, host, isStandby: false };
     const members = wanted.map((one) => `${one.name}=${one.host}`).join(" ");
     throw new ExitError(ExitCode.Error, `${entry} is not a member of this directory, which has ${members}`);
   });

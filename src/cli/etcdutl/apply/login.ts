@@ -14,6 +14,19 @@ export interface Login {
   readonly acceptsNewHosts: boolean;
 }
 
+/** These options override the user's, which are meant for interactive sessions. */
+const REQUIRED = ["BatchMode=yes", "RequestTTY=no", "ClearAllForwardings=yes"];
+/** So do these, which an older ssh does not know. */
+const REQUIRED_IF_SET = [
+  "RemoteCommand=none",
+  "SessionType=default",
+  "StdinNull=no",
+  "ForkAfterAuthentication=no",
+];
+
+/** What `ssh -G` prints, by the lowercase names of the options. */
+type Configuration = ReadonlyMap<string, string>;
+
 const SILENT =
   /timed out|No route to host|Network is unreachable|Host is down|Could not resolve hostname|has not responded/i;
 const CHANGED_KEY = /IDENTIFICATION HAS CHANGED|Host key for .* has changed/;
@@ -22,8 +35,13 @@ const NO_SERVER = /Connection refused|kex_exchange_identification|System is boot
 
 export async function logIn(host: string, { user, acceptsNewHosts }: Login): Promise<SshSession | Unknown> {
   const failures: Unknown[] = [];
-  for (const name of user === undefined ? await likelyUsers(host) : [user]) {
-    const session = new SshSession(name, host, acceptsNewHosts ? ["StrictHostKeyChecking=accept-new"] : []);
+  const configuration = await configurationFor(host);
+  const options = [
+    ...optionsFor(configuration),
+    ...(acceptsNewHosts ? ["StrictHostKeyChecking=accept-new"] : []),
+  ];
+  for (const name of user === undefined ? likelyUsers(configuration.get("user")) : [user]) {
+    const session = new SshSession(name, host, options);
     try {
       await session.logIn();
       return session;
@@ -37,17 +55,31 @@ export async function logIn(host: string, { user, acceptsNewHosts }: Login): Pro
   return failures[0];
 }
 
-/**
- * Returns the `User` of ssh's configuration, and then root, which 0.9.0 has used whatever that configuration said.
- * Without a `User`, ssh reports the local user's name, so root then comes first.
- */
-async function likelyUsers(host: string): Promise<string[]> {
-  const configured = await new Promise<string | undefined>((resolve) => {
+function configurationFor(host: string): Promise<Configuration> {
+  return new Promise((resolve) => {
     // If this fails, so does the login, which reports the cause.
     execFile("ssh", ["-G", host], { timeout: CONFIG_TIMEOUT_MS }, (_, out) =>
-      resolve(/^user (.+?)\r?$/m.exec(out)?.[1]),
+      resolve(new Map([...out.matchAll(/^(\w+) (.+?)\r?$/gm)].map(([, name, value]) => [name, value]))),
     );
   });
+}
+
+/** Our timeouts only replace the defaults of ssh, which would wait for minutes or forever. */
+function optionsFor(configuration: Configuration): string[] {
+  const isUnset = (name: string): boolean => ["none", "0"].includes(configuration.get(name) ?? "none");
+  return [
+    ...REQUIRED,
+    ...REQUIRED_IF_SET.filter((one) => configuration.has(one.split("=")[0].toLowerCase())),
+    ...(isUnset("connecttimeout") ? ["ConnectTimeout=10"] : []),
+    ...(isUnset("serveraliveinterval") ? ["ServerAliveInterval=5", "ServerAliveCountMax=6"] : []),
+  ];
+}
+
+/**
+ * Returns the `User` of ssh's configuration, and then root.
+ * Without a `User`, ssh reports the local user's name, so root then comes first.
+ */
+function likelyUsers(configured: string | undefined): string[] {
   if (configured === undefined || configured === "root") return ["root"];
   return configured === localUser() ? ["root", configured] : [configured, "root"];
 }

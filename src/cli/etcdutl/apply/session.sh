@@ -5,6 +5,7 @@
 # The lock is released when the connection closes, or when no command has arrived for $LEASE_SECONDS. An operation
 # that is at work then finishes first.
 set -uf
+umask 022
 . ./operations.sh
 
 LEASE_SECONDS=30
@@ -12,7 +13,6 @@ LEASE_SECONDS=30
 # shellcheck disable=SC2034
 NEWLINE='
 '
-# The scripts of 0.9.0 hold the same lock during each of their commands.
 LOCK=/run/etcd-setup.lock
 HOLDER=/run/etcd-setup.holder
 

@@ -77,7 +77,7 @@ describe.runIf(have("mount"))("a machine", () => {
     write("etc/etcd/files/copied by hand", "");
     write("etc/etcd/installed.sha256", `${"0".repeat(64)}  /etc/etcd/files/my key\n`);
     const machine = await connect();
-    const items = new Map([["m1/files/it's", { checksum: "3", revision: "2", origin: "a@b:/c" }]]);
+    const items = new Map([["m1/files/it's", "3"]]);
     const stamp = { revisions: ["1", "2"], items, token: "t", author: "a * b\\n" };
     await machine.perform({ kind: "stamp", stamp });
     await machine.perform({ kind: "trial", isOn: true });

@@ -3,6 +3,7 @@
 import { createHash, randomBytes } from "node:crypto";
 import {
   CA_FILES,
+  type Detour,
   type Files,
   formatHistory,
   type Machine,
@@ -12,7 +13,9 @@ import {
   ownCertificates,
   SETTINGS_FILE,
   type Unknown,
+  type Wanted,
 } from "#apply";
+import { bracketed, splitUrl } from "#base";
 import { environmentFile } from "../../systemd/syntax.js";
 import INSTALL_PACKAGE from "../setup/install-package.sh.js";
 import { fileAt, type PackageFile, parseInspection } from "./inspection.js";
@@ -82,6 +85,11 @@ export class SshMachine implements Machine {
     if (this.session instanceof SshSession) await this.session.close();
   }
 
+  /** Returns a local socket that leads to an address as this machine sees it, or undefined if there can be none. */
+  async forward(address: string): Promise<string | undefined> {
+    return this.session instanceof SshSession ? this.session.forward(address) : undefined;
+  }
+
   async inspect(): Promise<MachineState | Unknown> {
     if (!(this.session instanceof SshSession)) return this.session;
     const { name, packageFile } = this.options;
@@ -124,8 +132,10 @@ export class SshMachine implements Machine {
         return void (await this.run(operation.isOn ? "begin_trial" : "end_trial"));
       case "package":
         return void (await this.run(`install_package ${seconds}`));
+      case "tryPackage":
+        return void (await this.run(`export DRY_RUN=true; install_package ${seconds}`));
       case "check":
-        return void (await this.install(operation.files, ["--check"]));
+        return void (await this.install(operation.files, ["--check"], operation.isDryRun));
       case "certificates": {
         // An edited script of 0.9.0 lacks that flag. It finds the other files unchanged.
         const hasFlag = operation.files.get("install.sh")?.includes("--certificates") === true;
@@ -157,7 +167,7 @@ export class SshMachine implements Machine {
     return (await this.run("log").catch(() => "")).toString();
   }
 
-  private async install(files: Files, args: readonly string[]): Promise<Buffer> {
+  private async install(files: Files, args: readonly string[], isDryRun = false): Promise<Buffer> {
     const pathOf = (file: string): string => `"$work"/member/${quoted(file)}`;
     for (const [file, text] of this.staged) {
       if (files.get(file) === text) continue;
@@ -168,7 +178,9 @@ export class SshMachine implements Machine {
       if (!this.staged.has(file)) await this.upload(pathOf(file), bytesOf(text));
       this.staged.set(file, this.remember(text));
     }
-    return this.run(["install_member", ...args.map(quoted)].join(" "));
+    return this.run(
+      [...(isDryRun ? ["export DRY_RUN=true;"] : []), "install_member", ...args.map(quoted)].join(" "),
+    );
   }
 
   /** @param path a word of shell */
@@ -218,6 +230,15 @@ export class SshMachine implements Machine {
       reason || `the operation "${command.split(" ")[0]}" has exited with the status ${status}`,
     );
   }
+}
+
+/** Leads to each member's client port through its own machine. */
+export function detourThrough(machines: ReadonlyMap<string, SshMachine>, wanted: readonly Wanted[]): Detour {
+  return async (url) => {
+    const { host = "", port } = splitUrl(url) ?? {};
+    const owner = wanted.find(({ variables }) => variables["ETCD_ADVERTISE_CLIENT_URLS"]?.includes(url));
+    return (machines.get(host) ?? machines.get(owner?.host ?? ""))?.forward(`${bracketed(host)}:${port}`);
+  };
 }
 
 function bytesOf(text: string): Buffer {

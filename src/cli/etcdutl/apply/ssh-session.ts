@@ -4,6 +4,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { errorCode, NODE_CLOCK, withDeadline } from "#base";
 import SESSION from "./session.sh.js";
+import { SshTunnel } from "./ssh-tunnel.js";
 
 /** Well below the lease of session.sh. */
 const HEARTBEAT_MS = 5000;
@@ -14,14 +15,6 @@ const FLUSH_MS = 200;
 const STDERR_CHARACTERS_MAX = 4000;
 /** Other lines come from the login shell's startup files. */
 const RESPONSE = /etcdutl-apply (\d+) (\S*) ?(\S*)$/;
-
-const OPTIONS = [
-  "BatchMode=yes",
-  "RequestTTY=no",
-  "ConnectTimeout=10",
-  "ServerAliveInterval=5",
-  "ServerAliveCountMax=6",
-];
 
 export interface Response {
   readonly status: number;
@@ -41,17 +34,16 @@ export class SshSession {
   private queue: Promise<unknown> = Promise.resolve();
   private pending = 0;
   private readonly heartbeat: NodeJS.Timeout;
+  private readonly args: readonly string[];
+  private readonly tunnels = new Map<string, SshTunnel>();
   isOpen = true;
 
-  /** @param options further options of ssh, as NAME=VALUE */
+  /** @param options the options of ssh, as NAME=VALUE */
   constructor(user: string, host: string, options: readonly string[]) {
     // The login shell may be any shell, so the command has one line, and the script follows on standard input.
     const start = `${user === "root" ? "" : "sudo -n "}sh -c 'eval "$(head -c ${Buffer.byteLength(SESSION)})"'`;
-    this.child = spawn("ssh", [
-      ...[...OPTIONS, ...options].flatMap((one) => ["-o", one]),
-      `${user}@${host}`,
-      start,
-    ]);
+    this.args = [...options.flatMap((one) => ["-o", one]), `${user}@${host}`];
+    this.child = spawn("ssh", [...this.args, start]);
     let stderr = "";
     this.child.stderr.setEncoding("utf8").on("data", (text: string) => {
       stderr = (stderr + text).slice(-STDERR_CHARACTERS_MAX);
@@ -73,6 +65,7 @@ export class SshSession {
       const end = (reason: string): void => {
         this.isOpen = false;
         clearInterval(this.heartbeat);
+        for (const tunnel of this.tunnels.values()) tunnel.close();
         resolve(new Disconnected(reason.replaceAll("\r", "").trim() || "the connection was closed"));
       };
       this.child.on("error", (error) =>
@@ -95,6 +88,14 @@ export class SshSession {
    */
   run(command: string, timeoutMs: number, input: Uint8Array = new Uint8Array()): Promise<Response> {
     return this.exchange(Buffer.concat([Buffer.from(`${command}\n`), input]), timeoutMs);
+  }
+
+  /** Returns a local socket that leads to HOST:PORT while this session lasts, or undefined if there can be none. */
+  async forward(address: string): Promise<string | undefined> {
+    if (!this.isOpen) return undefined;
+    if (!this.tunnels.has(address))
+      this.tunnels.set(address, new SshTunnel(this.args, address, LOGIN_TIMEOUT_MS));
+    return this.tunnels.get(address)?.opened;
   }
 
   /** Resolves once the machine has released its lock, or ssh has been ended. */

@@ -7,11 +7,11 @@ import { badArgs } from "#base";
 import { shellWord } from "#text";
 import type { CommandBody } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
-import { Description } from "../apply/description.js";
 import type { Context } from "../context.js";
 import { APPLY_SCRIPT, APPLY_WRAPPER, commandFor, DEFAULT_DIRECTORY } from "./apply-script.js";
+import { Description } from "./description.js";
 import { SetupDirectory } from "./directory.js";
-import { earlierOf, placesIn, requireFreeAddresses, UNFINISHED } from "./earlier.js";
+import { requireFreeAddresses, UNFINISHED } from "./earlier.js";
 import { warnOfReplacedValues } from "./repeated-variables.js";
 import { backupVariables, extraVariables, machinesOf, removedNames, unsetNames } from "./request.js";
 import { planMembers } from "./settings.js";
@@ -51,11 +51,13 @@ machines. It contacts no machine. "etcdutl apply" then installs the files over s
 async function setup({ args, flags, streams }: Context): Promise<undefined> {
   const warn = (message: string): void => streams.err(`Warning: ${message}\n`);
   if (flags.text("dir") === "") throw badArgs("--dir is empty: give a directory, or omit the flag");
-  const directory = new SetupDirectory(flags.text("dir"), warn);
-  const settings = directory.readSettings();
-  const earlier = earlierOf(settings, directory.readUnfinished());
+  const description = new Description(flags.text("dir"));
+  const directory = new SetupDirectory(description, warn);
+  const { settings, history } = description;
+  const earlier = description.earlier();
+  description.files.protect(warn);
   const removed = removedNames(flags.list("remove"));
-  const kept = placesIn(settings)
+  const kept = description.wanted
     .filter(({ name }) => !removed.includes(name))
     .map(({ name, host, isStandby }) => ({ name, hosts: [host], isStandby }));
   const extra = extraVariables(flags.list("env"), process.env, warn);
@@ -76,10 +78,9 @@ async function setup({ args, flags, streams }: Context): Promise<undefined> {
     const given = Object.fromEntries(Object.keys(request.extra).map((one) => [one, variables[one]]));
     warnOfReplacedValues(new Map([...settings].filter(([member]) => member === name)), given, warn);
   }
-  // The state before this command may have been applied, by an earlier release or from a colleague's copy.
-  const { history } = new Description(flags.text("dir"));
   const changed = await directory.write(members, filesForApply(earlier, wanted));
   for (const name of removed) directory.setAside(name);
+  // The state before this command may have been applied, by an earlier release or from a colleague's copy.
   await new Description(flags.text("dir"), history).saveHistory();
 
   const voters = members.filter(({ isStandby }) => !isStandby).length;

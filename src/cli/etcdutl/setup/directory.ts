@@ -1,13 +1,12 @@
-// The directory that `etcdutl setup` writes. It has a subdirectory for each machine, and "admin", which is also
+// Writes the directory of `etcdutl setup`. It has a subdirectory for each machine, and "admin", which is also
 // a directory of `etcdctl certificates`.
 //
 // The machines' certificates and the operator's own files are copies of those in "admin", so a repeated command
 // distributes changed ones.
-// admin/setup.sha256 has the checksums of what was last written, which tell an outdated file from an edited one.
 
-import { createHash, randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { randomBytes } from "node:crypto";
+import { mkdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
+import { dirname, resolve } from "node:path";
 import { badArgs } from "#base";
 import {
   AUTHORITY_DAYS,
@@ -21,55 +20,49 @@ import {
 } from "#ca";
 import { allOrNothing } from "#storage";
 import { shellWord } from "#text";
-import { UNFINISHED, withoutBackups } from "./earlier.js";
+import type { Description } from "./description.js";
 import { certificateFiles, installScript } from "./install-script.js";
-import { isOwnFile, readOwnFiles, systemdText } from "./own-files.js";
+import { isOwnFile, readOwnFiles } from "./own-files.js";
 import type { Machine } from "./request.js";
 import type { Member } from "./settings.js";
+import { CHECKSUMS, checksumLine, type StoredFiles } from "./stored-files.js";
 
 const CLIENT_VARIABLES = "admin/etcdctl.env";
 const ROOT_PASSWORD = "admin/root-password";
-const CHECKSUMS = "admin/setup.sha256";
+const GIT_ATTRIBUTES = ".gitattributes";
+const NO_CONVERSION =
+  "# The machines get these files as they are, so git must not convert their line ends.\n* -text\n";
 
 export class SetupDirectory {
   private readonly certificates: CertificateDirectory;
 
+  private readonly files: StoredFiles;
+  /** The members that have settings. */
+  private readonly names: readonly string[];
+
+  /** @throws ExitError if the members have lost their CAs */
   constructor(
-    private readonly root: string,
+    { files, settings }: Description,
     private readonly warn: (message: string) => void,
   ) {
+    [this.files, this.names] = [files, [...settings.keys()]];
     this.certificates = new CertificateDirectory(this.path("admin"), warn);
+    if (this.names.length > 0 && !this.has("admin/ca.pem"))
+      throw badArgs(
+        `${this.path("admin/ca.pem")} is missing, and ${this.names[0]} would reject new CAs: put the directory back, or use another --dir`,
+      );
   }
 
   path(file: string): string {
-    return join(this.root, file);
-  }
-
-  /**
-   * Returns the text of the existing settings files, by the member's name.
-   * @throws ExitError if they have lost their CAs
-   */
-  readSettings(): Map<string, string> {
-    const names = this.list("")
-      .sort()
-      .filter((name) => this.has(`${name}/etcd.env`));
-    if (names.length > 0 && !this.has("admin/ca.pem"))
-      throw badArgs(
-        `${this.path("admin/ca.pem")} is missing, and ${names[0]} would reject new CAs: put the directory back, or use another --dir`,
-      );
-    return withoutBackups(new Map(names.map((name) => [name, systemdText(this.read(`${name}/etcd.env`))])));
-  }
-
-  readUnfinished(): string | undefined {
-    return this.has(UNFINISHED) ? new TextDecoder().decode(this.read(UNFINISHED)) : undefined;
+    return this.files.path(file);
   }
 
   /** @throws ExitError if a member that has files here is neither among `machines` nor `removed` */
   requireAllNamed(machines: readonly Machine[], removed: readonly string[]): void {
-    const certified = this.list("admin").flatMap(
-      (file) => /^(?!authority(?:-old)?\.peer)(.+)\.peer\.key$/.exec(file)?.[1] ?? [],
-    );
-    const omitted = [...this.readSettings().keys(), ...certified].find(
+    const certified = this.files
+      .list("admin")
+      .flatMap((file) => /^(?!authority(?:-old)?\.peer)(.+)\.peer\.key$/.exec(file)?.[1] ?? []);
+    const omitted = [...this.names, ...certified].find(
       (name) => !removed.includes(name) && !machines.some((one) => one.name === name),
     );
     if (omitted !== undefined)
@@ -111,10 +104,10 @@ export class SetupDirectory {
   async write(members: readonly Member[], own: ReadonlyMap<string, string>): Promise<Member[]> {
     if (this.has("admin/ca.pem") && !this.has("admin/ca.peer.pem"))
       throw badArgs(`${this.path("admin")} has no peer CA: see "etcdctl certificates authority --help"`);
-    const isNew = !this.has(CHECKSUMS) && this.readSettings().size === 0;
+    const isNew = !this.has(CHECKSUMS) && this.names.length === 0;
     const names = members.map(({ name }) => name);
     const directories = ["", "admin", ...names];
-    const shared = readOwnFiles(this.path("admin"));
+    const shared = readOwnFiles(this.files, "admin");
     const issued = names.flatMap((name) =>
       certificateFiles(name).filter((file) => file.startsWith(`${name}.`)),
     );
@@ -134,8 +127,9 @@ export class SetupDirectory {
         for (const { name, settings } of members) files.set(`${name}/etcd.env`, Buffer.from(settings));
         if (isNew && !this.has(ROOT_PASSWORD))
           files.set(ROOT_PASSWORD, Buffer.from(`${randomBytes(24).toString("hex")}\n`));
+        if (!this.has(GIT_ATTRIBUTES)) files.set(GIT_ATTRIBUTES, Buffer.from(NO_CONVERSION));
         const changed = [...files].filter(
-          ([file, bytes]) => !this.has(file) || !this.read(file).equals(bytes),
+          ([file, bytes]) => !this.has(file) || !this.files.readAsStored(file).equals(bytes),
         );
         for (const [file] of changed) mkdirSync(dirname(this.path(file)), { recursive: true, mode: 0o700 });
         await writeFiles(changed.map(([file, bytes]) => this.newFile(file, bytes)));
@@ -180,7 +174,7 @@ export class SetupDirectory {
     const endpoints = members.flatMap((one) =>
       one.isStandby ? [] : one.variables["ETCD_ADVERTISE_CLIENT_URLS"],
     );
-    const absolute = (file: string): string => shellWord(resolve(this.root, "admin", file));
+    const absolute = (file: string): string => shellWord(resolve(this.path(`admin/${file}`)));
     const variables = `# Makes etcdctl connect as the user root. Load this file with the shell's "." command.
 export ETCDCTL_ENDPOINTS=${shellWord(endpoints.join())}
 export ETCDCTL_CACERT=${absolute("ca.pem")}
@@ -189,7 +183,8 @@ export ETCDCTL_KEY=${absolute("root.key")}
 `;
     const files = new Map<string, Buffer>([[CLIENT_VARIABLES, Buffer.from(variables)]]);
     for (const { name } of members) {
-      for (const file of certificateFiles(name)) files.set(`${name}/${file}`, this.read(`admin/${file}`));
+      for (const file of certificateFiles(name))
+        files.set(`${name}/${file}`, this.files.read(`admin/${file}`));
       for (const [file, bytes] of shared) files.set(`${name}/${file}`, bytes);
       files.set(`${name}/install.sh`, Buffer.from(installScript(name)));
     }
@@ -198,32 +193,27 @@ export ETCDCTL_KEY=${absolute("root.key")}
 
   /** Deletes and returns the members' unedited copies of the operator's files that "admin" no longer has. */
   private deleteObsolete(names: readonly string[], derived: ReadonlyMap<string, Buffer>): string[] {
-    const obsolete = this.checksumLines().flatMap((line) => {
-      const [, file, name, path = ""] = /^\w+ {2}(([^/]+)\/(.+))$/.exec(line) ?? [];
+    const obsolete = this.files.derived.flatMap((file) => {
+      const [, name, path = ""] = /^([^/]+)\/(.+)$/.exec(file) ?? [];
       if (!names.includes(name) || !isOwnFile(path) || derived.has(file) || !this.has(file)) return [];
-      if (line === lineOf(file, this.read(file))) return file;
+      if (this.files.isRecorded(file)) return file;
       this.warn(`${this.path(file)} was edited, so ${name} keeps it although admin/${path} is gone`);
       return [];
     });
     for (const file of obsolete) {
       rmSync(this.path(file));
-      for (let parent = dirname(file); this.list(parent).length === 0; parent = dirname(parent))
+      for (let parent = dirname(file); this.files.list(parent).length === 0; parent = dirname(parent))
         rmdirSync(this.path(parent));
     }
     return obsolete;
   }
 
-  private checksumLines(): string[] {
-    return this.has(CHECKSUMS) ? this.read(CHECKSUMS).toString().split(/\r?\n/) : [];
-  }
-
   /** Leaves out the files that the operator has edited, and adds the checksums. */
   private withoutEdited(files: ReadonlyMap<string, Buffer>): Map<string, Buffer> {
-    const lines = [...files].map(([file, bytes]) => lineOf(file, bytes));
-    const known = [...lines, ...this.checksumLines()];
+    const lines = [...files].map(([file, bytes]) => checksumLine(file, bytes));
     const kept = new Map(files);
-    for (const file of files.keys()) {
-      if (!this.has(file) || known.includes(lineOf(file, this.read(file)))) continue;
+    for (const [file, bytes] of files) {
+      if (!this.has(file) || this.files.isRecorded(file) || this.files.read(file).equals(bytes)) continue;
       this.warn(`${this.path(file)} was edited, so it is kept as it is. Delete it to get a current one`);
       kept.delete(file);
     }
@@ -236,18 +226,6 @@ export ETCDCTL_KEY=${absolute("root.key")}
   }
 
   private has(file: string): boolean {
-    return existsSync(this.path(file));
+    return this.files.has(file);
   }
-
-  private read(file: string): Buffer {
-    return readFileSync(this.path(file));
-  }
-
-  private list(directory: string): string[] {
-    return this.has(directory) ? readdirSync(this.path(directory)) : [];
-  }
-}
-
-function lineOf(file: string, bytes: Buffer): string {
-  return `${createHash("sha256").update(bytes).digest("hex")}  ${file}`;
 }

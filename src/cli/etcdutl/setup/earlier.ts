@@ -1,10 +1,10 @@
 // Reads the earlier description of a cluster from its directory. The settings files are the latest description.
 // From a change of the machines until `etcdutl apply` has finished, admin/unfinished.json has what came before it.
 
-import type { Earlier, Place } from "#apply";
+import { type Earlier, type Place, peerUrlsIn, type Wanted } from "#apply";
 import { badArgs } from "#base";
 import { environmentFile } from "../../systemd/syntax.js";
-import { hostOfUrl, isOfStandby, peerUrlsIn } from "./settings.js";
+import { hostOfUrl, isOfStandby } from "./settings.js";
 
 export const UNFINISHED = "admin/unfinished.json";
 
@@ -25,12 +25,12 @@ export function placesIn(settings: ReadonlyMap<string, string>): Place[] {
 }
 
 /** @param record the text of admin/unfinished.json, if that exists */
-export function earlierOf(settings: ReadonlyMap<string, string>, record: string | undefined): Earlier {
+export function earlierOf(wanted: readonly Wanted[], record: string | undefined): Earlier {
   if (record !== undefined) return parseRecord(record);
-  const places = placesIn(settings);
+  const places = wanted.map(({ name, host, isStandby }) => ({ name, host, isStandby }));
   // A machine whose directory was deleted is still in the lists of the others.
-  const listed = [...settings.values()]
-    .flatMap((text) => environmentFile(text)["ETCD_INITIAL_CLUSTER"]?.split(",") ?? [])
+  const listed = wanted
+    .flatMap(({ variables }) => variables["ETCD_INITIAL_CLUSTER"]?.split(",") ?? [])
     .flatMap((entry) => {
       const [name, url = ""] = entry.trim().split("=");
       const host = hostOfUrl(url);

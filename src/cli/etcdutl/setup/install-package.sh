@@ -5,6 +5,7 @@
 # It starts and restarts nothing, and changes nothing if the machine has this package already. It tries the new
 # programs before it replaces any, and needs none of the installed ones, so it can go back after a broken package.
 # SECONDS limits the wait for other users of apt and dpkg, such as the jobs of a machine's first boot.
+# If DRY_RUN is set, it ends before its first change.
 set -eu
 . ./machine.sh
 umask 022
@@ -23,6 +24,7 @@ PROGRAMS="etcd etcdctl etcdutl"
 package=$(realpath "$1") seconds=${2:-300}
 deadline=$(($(date +%s) + seconds))
 
+end_dry_run() { [ -z "${DRY_RUN-}" ] || exit 0; }
 runs() { "$1" --version 2>/dev/null | grep -q '^etcd-ts Version'; }
 debian_status() { dpkg-query --show --showformat '${db:Status-Status} ${Version}' "$1" 2>/dev/null || true; }
 has_debian_package() { debian_status "$1" | grep -q '^installed '; }
@@ -47,6 +49,7 @@ begin_unpacking() {
 accept() {
   output=$("$1" --version 2>&1) ||
     fail "the programs of this package do not run on this machine ($(uname -m)), so it was not installed. $output"
+  end_dry_run
   if [ "$(main_pid)" != 0 ]; then mkdir -p /etc/etcd && main_pid >$OUTDATED; fi
 }
 
@@ -54,6 +57,7 @@ accept() {
 install_dependencies() {
   for name in $(dpkg-deb --field "$package" Depends | sed 's/([^)]*)//g; s/|[^,]*//g; s/,/ /g'); do
     ! has_debian_package "$name" || continue
+    end_dry_run
     # One unreachable source fails the update, although another may have the package.
     when_unlocked apt-get update || echo "Warning: apt-get update has failed. $output" >&2
     when_unlocked apt-get install --yes --no-remove --no-install-recommends "$name" ||
@@ -86,6 +90,7 @@ install_debian() {
     # The package would restart an enabled member. With this variable, its calls of systemctl have no effect.
     when_unlocked env SYSTEMD_OFFLINE=1 dpkg --install "$package" || fail "dpkg cannot install the package. $output"
   fi
+  end_dry_run
   remove_archives
   systemctl daemon-reload
 }
@@ -108,6 +113,7 @@ install_archive() {
     rm -rf "${ARCHIVES:?}/$release"
     mv $UNPACKED "$ARCHIVES/$release"
   fi
+  end_dry_run
 
   getent group etcd >/dev/null || groupadd --system etcd
   getent passwd etcd >/dev/null ||

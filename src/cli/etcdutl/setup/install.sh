@@ -13,6 +13,7 @@
 # one in place of an unmounted one would permit an empty cluster. It never restarts a member, because that must
 # happen on one machine at a time.
 set -euf
+umask 022
 cd "$(dirname "$0")"
 NAME=member
 . ./machine.sh
@@ -147,6 +148,8 @@ if [ -n "$backups" ]; then
   if [ "$(stat -Lc %d "$backups")" = "$(stat -c %d /)" ]; then
     echo "Warning: $backups is on the root file system, so its backups are lost with this machine" >&2
   elif [ "$(stat -Lc %u:%g "$backups")" = 0:0 ] && entries=$(ls -A "$backups") && [ -z "$entries" ]; then
+    # A dry run assumes that this would work.
+    [ -z "${DRY_RUN-}" ] || exit 0
     runuser -u etcd -- test -w "$backups" || chown etcd: "$backups"
   fi
   runuser -u etcd -- test -w "$backups" ||
@@ -180,6 +183,10 @@ for file in $FILES; do
   /etc/systemd/*) install -D -m 0644 "$file" "$new" ;;
   *) install -D -g etcd -m 0640 "$file" "$new" ;;
   esac
+done
+# Until 0.10.0, the machine's umask could close these directories to the service.
+for file in $FILES; do
+  while case $file in files/*) file=$(dirname "$file") ;; *) false ;; esac; do chmod go+rx "/etc/etcd/$file"; done
 done
 sync -f /etc
 for file in $FILES; do mv "$(target "$file").part" "$(target "$file")"; done

@@ -1,9 +1,10 @@
 // The operator's own files for all members: those below admin/files, such as a CRL, and admin/systemd.conf, a drop-in
 // for the service. `setup` copies them into each member's directory, from where install.sh installs them.
 
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { badArgs, utf16Text } from "#base";
+import type { StoredFiles } from "./stored-files.js";
 
 const FILES = "files";
 const DROP_IN = "systemd.conf";
@@ -19,13 +20,13 @@ export function isOwnFile(path: string): boolean {
  * Returns the operator's own files in a directory, by their relative paths. Symbolic links are followed.
  * @throws ExitError if one cannot be installed
  */
-export function readOwnFiles(directory: string): Map<string, Buffer> {
-  const paths = existsSync(join(directory, FILES)) ? pathsBelow(directory, FILES) : [];
+export function readOwnFiles(stored: StoredFiles, directory: string): Map<string, Buffer> {
+  const paths = stored.has(`${directory}/${FILES}`) ? pathsBelow(stored.path(directory), FILES) : [];
   if (paths[0] === FILES)
-    throw badArgs(`${join(directory, FILES)} must be a directory: move that file into one`);
-  const files = new Map<string, Buffer>(paths.map((path) => [path, readFileSync(join(directory, path))]));
-  if (existsSync(join(directory, DROP_IN)))
-    files.set(DROP_IN, Buffer.from(systemdText(readFileSync(join(directory, DROP_IN)))));
+    throw badArgs(`${stored.path(`${directory}/${FILES}`)} must be a directory: move that file into one`);
+  const files = new Map(paths.map((path) => [path, stored.read(`${directory}/${path}`)]));
+  if (stored.has(`${directory}/${DROP_IN}`))
+    files.set(DROP_IN, Buffer.from(systemdText(stored.read(`${directory}/${DROP_IN}`))));
   return files;
 }
 

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { differences } from "#apply";
-import { Description } from "../apply/description.js";
 import { runEtcdutl } from "../run.js";
+import { Description } from "./description.js";
 import "./command.js";
 import { type Installed, writeRebuilt } from "./rebuild.js";
 

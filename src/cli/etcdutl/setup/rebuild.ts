@@ -4,7 +4,15 @@
 import { X509Certificate } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { CA_FILES, type Files, type MachineState, SETTINGS_FILE, withoutStaging } from "#apply";
+import {
+  CA_FILES,
+  type Files,
+  formatHistory,
+  type MachineState,
+  SETTINGS_FILE,
+  type Stamp,
+  withoutStaging,
+} from "#apply";
 import { badArgs, ExitCode, ExitError, splitAddresses } from "#base";
 import { AUTHORITY_DAYS, CERTIFICATE_DAYS, CertificateDirectory, holderOf, hostsOf, writeFiles } from "#ca";
 import { allOrNothing } from "#storage";
@@ -15,6 +23,7 @@ import type { Login } from "../apply/login.js";
 import { SshMachine } from "../apply/ssh-machine.js";
 import type { Context } from "../context.js";
 import { commandFor, DEFAULT_DIRECTORY } from "./apply-script.js";
+import { HISTORY } from "./description.js";
 import { isOwnFile } from "./own-files.js";
 import { type Machine, namedMachines } from "./request.js";
 
@@ -22,6 +31,7 @@ const TIMEOUT_MS = 60_000;
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 export interface Installed extends Pick<MachineState, "files" | "variables"> {
+  readonly stamp?: Stamp | undefined;
   readonly name: string;
 }
 
@@ -79,7 +89,8 @@ async function read(
   try {
     await machine.connect();
     const state = await machine.inspect();
-    if (state.state === "known") return { name, files: state.files, variables: state.variables };
+    if (state.state === "known")
+      return { name, files: state.files, variables: state.variables, stamp: state.stamp };
     const advice = state.isSilent ? ". If the machine is gone for good, omit it" : "";
     throw failure(`${name} (${host}): ${state.reason}${advice}`);
   } finally {
@@ -154,6 +165,11 @@ function filesOf(members: readonly Installed[]): Files {
       if (isOwnFile(file)) result.set(`${isShared ? "admin" : name}/${file}`, text);
     }
   }
+  // The directory descends from the last one that was applied.
+  const [newest] = members
+    .flatMap(({ stamp }) => stamp ?? [])
+    .sort((a, b) => b.revisions.length - a.revisions.length);
+  if (newest !== undefined) result.set(HISTORY, formatHistory(newest));
   for (const file of CA_FILES) {
     // In the middle of a rotation, the machines trust different CAs.
     const all = new Set(members.flatMap(({ files }) => files.get(file)?.match(CERTIFICATE) ?? []));

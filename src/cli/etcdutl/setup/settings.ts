@@ -4,9 +4,11 @@
 // A new member inherits whatever the existing ones have in common, such as the token or the credentials for S3.
 
 import { isIP } from "node:net";
+import { peerUrlsIn } from "#apply";
 import { badArgs, bracketed } from "#base";
 import { parseArguments } from "../../etcd/arguments.js";
-import { environmentFile, type Variables } from "../../systemd/syntax.js";
+import { UNRECOGNIZED_TEXT } from "../../flags/index.js";
+import { environmentFile, ignoredLines, type Variables } from "../../systemd/syntax.js";
 import { LOOPBACK, type Machine } from "./request.js";
 
 export interface Request {
@@ -83,12 +85,25 @@ export function planMembers(
     const gates = gatesOf(environmentFile(text), extra, machine, isNewAddress);
     const given = withVariables(text, { ...extra, ...gates, ETCD_INITIAL_CLUSTER: list.join() });
     const settings = withFurtherAddresses(given, machine);
-    const variables = environmentFile(settings);
-    const parsed = parseArguments([], { ...variables, JOURNAL_STREAM: "set by systemd" }, "");
-    if (parsed.kind === "invalid")
-      throw badArgs(`etcd would reject ${machine.name}/etcd.env: ${parsed.reason}`);
-    return { ...machine, settings, variables, formerHost };
+    requireEffective(machine.name, settings);
+    return { ...machine, settings, variables: environmentFile(settings), formerHost };
   });
+}
+
+/** @throws ExitError if etcd would reject a member's settings, or if systemd or etcd would ignore one of their lines */
+export function requireEffective(name: string, settings: string): void {
+  // A line may hold a secret, so only its beginning is shown.
+  for (const [number, line] of ignoredLines(settings))
+    throw badArgs(
+      `systemd would ignore line ${number} of ${name}/etcd.env, which begins with ${JSON.stringify(/^(export\s+)?.?[\w-]*/.exec(line)?.[0])}. Write NAME=VALUE, without "export", or begin the line with "#"`,
+    );
+  const parsed = parseArguments([], { ...environmentFile(settings), JOURNAL_STREAM: "set by systemd" }, "");
+  if (parsed.kind === "invalid") throw badArgs(`etcd would reject ${name}/etcd.env: ${parsed.reason}`);
+  for (const { message, fields } of parsed.kind === "print" ? [] : parsed.notices)
+    if (message === UNRECOGNIZED_TEXT)
+      throw badArgs(
+        `${name}/etcd.env sets ${String(fields["environment-variable"]).split("=")[0]}, which is not a setting of etcd. Correct or delete that line. "etcd --help" lists the settings`,
+      );
 }
 
 /** A member cannot listen on a host name. The wildcard covers IPv6 too. */
@@ -238,10 +253,6 @@ function requireConsistent(
   // A standby's site may have a location of its own.
   if (!isStandby && Object.entries(backups).some(([variable, value]) => old[variable] !== value))
     throw conflict("has another backup location than --backups");
-}
-
-export function peerUrlsIn(variables: Variables): string[] {
-  return variables["ETCD_INITIAL_ADVERTISE_PEER_URLS"]?.split(/\s*,\s*/) ?? [];
 }
 
 export function hostOfUrl(url: string): string | undefined {

@@ -20,8 +20,8 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { planSteps } from "#apply";
 import { CertificateDirectory } from "#ca";
 import { environmentFile, type Variables } from "../../systemd/syntax.js";
-import { Description } from "../apply/description.js";
 import { runEtcdutl } from "../run.js";
+import { Description } from "./description.js";
 // Loading the command on demand would count towards the timeout of the first test.
 import "./command.js";
 
@@ -200,6 +200,28 @@ test("the only voter gets its deleted settings back from the standby", async () 
   rmSync(path("m1/etcd.env"));
   await setup(`${ONE} --standby s1=a`);
   expect(settings("m1")).toEqual(before);
+});
+
+test("a renewal leaves the settings alone, whatever the order of the names", async () => {
+  await applied("fra=10.0.0.1 ams=10.0.0.2 lon=10.0.0.3 --backups /backup");
+  const before = read("fra/etcd.env");
+  await new CertificateDirectory(path("admin"), expect.unreachable).renew([], undefined);
+  await applied("");
+  expect(read("fra/etcd.env")).toBe(before);
+});
+
+test.each([
+  ["export ETCD_AUDIT_LOG=secret", 'begins with "export ETCD_AUDIT_LOG"'],
+  ["log-level: secret", 'begins with "log-level"'],
+  ["ETCD_QUOTA_BACKEND_BYTE=secret", "sets ETCD_QUOTA_BACKEND_BYTE, which is not a setting"],
+])("the line %s is rejected, because it would have no effect", async (line, message) => {
+  await applied(ONE);
+  appendFileSync(path("m1/etcd.env"), '; a comment\n  \nNOTE="two\nlines"\n');
+  await applied("");
+  appendFileSync(path("m1/etcd.env"), `${line}\n`);
+  const { code, err } = await setup("");
+  expect({ code, err }).toEqual({ code: 128, err: expect.stringContaining(message) });
+  expect(err).not.toContain("secret");
 });
 
 test("a repeated command changes nothing until the certificates are renewed", async () => {

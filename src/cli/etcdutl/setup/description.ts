@@ -1,14 +1,12 @@
-// Reads from the setup directory what the cluster is to be, and keeps the directory's two records: the history of its
-// revisions, and the change of machines that is not complete yet.
+// What a setup directory says that the cluster is to be. `etcdutl setup` and `etcdutl apply` both read it through this
+// class. It also keeps the directory's two records: the history of its revisions, and the change of machines that is
+// not complete yet.
 
-import { createHash } from "node:crypto";
-import { existsSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
 import {
   CA_FILES,
   differences,
   type Earlier,
-  type Files,
   formatHistory,
   type History,
   parseHistory,
@@ -20,13 +18,14 @@ import { badArgs, ExitCode, ExitError, splitAddresses } from "#base";
 import { writeFiles } from "#ca";
 import type { TlsOptions } from "#client";
 import { environmentFile } from "../../systemd/syntax.js";
-import { commandFor } from "../setup/apply-script.js";
-import { earlierOf, placesIn, UNFINISHED, withoutBackups } from "../setup/earlier.js";
-import { certificateFiles, installScript } from "../setup/install-script.js";
-import { isOwnFile, readOwnFiles, systemdText } from "../setup/own-files.js";
+import { commandFor } from "./apply-script.js";
+import { earlierOf, placesIn, UNFINISHED, withoutBackups } from "./earlier.js";
+import { certificateFiles, installScript } from "./install-script.js";
+import { isOwnFile, readOwnFiles, systemdText } from "./own-files.js";
+import { requireEffective } from "./settings.js";
+import { StoredFiles } from "./stored-files.js";
 
-const CHECKSUMS = "admin/setup.sha256";
-const HISTORY = "admin/history";
+export const HISTORY = "admin/history";
 const HISTORY_HEADER =
   "# The revisions of this directory, by which etcdutl apply recognizes an outdated copy.\n";
 
@@ -34,9 +33,13 @@ export class Description {
   /** In the order of the list of members. */
   readonly wanted: readonly Wanted[];
   readonly history: History;
+  /** The same without the edits that admin/history does not have yet. */
+  readonly savedHistory: History;
   readonly setupCommand: string;
+  readonly files: StoredFiles;
   private readonly record: string | undefined;
-  private readonly settings: ReadonlyMap<string, string>;
+  /** The text of the settings files, by the member's name. */
+  readonly settings: ReadonlyMap<string, string>;
 
   /** @param earlierHistory replaces the saved one */
   constructor(
@@ -44,27 +47,33 @@ export class Description {
     earlierHistory?: History,
   ) {
     this.setupCommand = commandFor("setup", root);
-    const names = existsSync(root)
-      ? readdirSync(root).filter((name) => this.has(`${name}/${SETTINGS_FILE}`))
-      : [];
+    this.files = new StoredFiles(root);
+    const names = this.files.list("").filter((name) => this.has(`${name}/${SETTINGS_FILE}`));
     this.settings = withoutBackups(
-      new Map(names.sort().map((name) => [name, systemdText(this.read(`${name}/${SETTINGS_FILE}`))])),
+      new Map(names.map((name) => [name, systemdText(this.read(`${name}/${SETTINGS_FILE}`))])),
     );
     this.record = this.has(UNFINISHED) ? new TextDecoder().decode(this.read(UNFINISHED)) : undefined;
     const wanted = placesIn(this.settings).map((place) => {
-      const text = this.settings.get(place.name) ?? "";
+      // Other line ends must not restart the member.
+      const text = (this.settings.get(place.name) ?? "").replaceAll("\r\n", "\n");
       const files = this.filesOf(place.name).set(SETTINGS_FILE, Buffer.from(text).toString("latin1"));
       return { ...place, files, variables: environmentFile(text) };
     });
     const listed = wanted.filter(({ isStandby }) => !isStandby).flatMap(listedIn);
     const rank = ({ name }: Wanted): number => (listed.includes(name) ? listed.indexOf(name) : listed.length);
     this.wanted = wanted.sort((a, b) => rank(a) - rank(b));
-    const known = earlierHistory ?? parseHistory(this.has(HISTORY) ? this.read(HISTORY).toString() : "");
-    this.history = wanted.length === 0 ? known : withRevision(known, wanted);
+    this.savedHistory =
+      earlierHistory ?? parseHistory(this.has(HISTORY) ? this.read(HISTORY).toString() : "");
+    this.history = wanted.length === 0 ? this.savedHistory : withRevision(this.savedHistory, wanted);
   }
 
-  /** @throws ExitError if the directory is incomplete, as when `etcdutl setup` has not run since an edit */
+  /** @throws ExitError if the record of an unfinished change is corrupt */
   earlier(): Earlier {
+    return earlierOf(this.wanted, this.record);
+  }
+
+  /** @throws ExitError if the directory cannot be applied, as when `etcdutl setup` has not run since an edit */
+  requireComplete(): void {
     if (this.wanted.length === 0)
       throw badArgs(
         `${this.root} has no member's settings. Run "${this.setupCommand}" first, or name its directory with --dir`,
@@ -74,22 +83,20 @@ export class Description {
       const missing = member && certificateFiles(name).find((file) => !member.files.has(file));
       if (member === undefined || missing !== undefined)
         throw failure(
-          `${join(this.root, name, missing ?? SETTINGS_FILE)} is missing or incomplete. Run "${this.setupCommand}" first`,
+          `${this.files.path(`${name}/${missing ?? SETTINGS_FILE}`)} is missing or incomplete. Run "${this.setupCommand}" first`,
         );
       if (!member.files.get("install.sh")?.includes("--check"))
         throw failure(
-          `${join(this.root, name, "install.sh")} is an edited script of 0.8.0. Delete it, and run "${this.setupCommand}"`,
+          `${this.files.path(`${name}/install.sh`)} is an edited script of 0.8.0. Delete it, and run "${this.setupCommand}"`,
         );
     }
-    return this.record === undefined
-      ? { applied: this.wanted, begun: [] }
-      : earlierOf(this.settings, this.record);
+    for (const [name, text] of this.settings) requireEffective(name, text);
   }
 
   /** @throws ExitError if a file that `etcdutl setup` copies from "admin" to this member has changed since */
   requireDistributed({ name, files }: Wanted): void {
     const certificates = [...CA_FILES, `${name}.pem`].filter((file) => this.has(`admin/${file}`));
-    const sources = readOwnFiles(join(this.root, "admin"));
+    const sources = readOwnFiles(this.files, "admin");
     for (const file of certificates) sources.set(file, this.read(`admin/${file}`));
     const remedy = `Run ${this.setupCommand} first`;
     for (const [file, bytes] of sources) {
@@ -121,7 +128,7 @@ export class Description {
   async saveHistory(): Promise<void> {
     const text = HISTORY_HEADER + formatHistory(this.history);
     if (this.wanted.length === 0 || (this.has(HISTORY) && this.read(HISTORY).toString() === text)) return;
-    await writeFiles([{ path: join(this.root, HISTORY), text, isSecret: true }]);
+    await writeFiles([{ path: this.files.path(HISTORY), text, isSecret: true }]);
   }
 
   /** @throws ExitError if the directory has changed since it was read */
@@ -129,40 +136,34 @@ export class Description {
     const now = new Description(this.root);
     if (differences(now.history, this.history).length > 0 || (now.record ?? this.record) !== this.record)
       throw failure("the directory has changed during this run. Run the command again");
-    rmSync(join(this.root, UNFINISHED), { force: true });
+    rmSync(this.files.path(UNFINISHED), { force: true });
   }
 
   /** Unless the operator has edited install.sh, the current one replaces it, because it may be of an earlier release. */
   private filesOf(name: string): Map<string, string> {
-    // An editor's lock file is a link that leads nowhere.
-    const isFile = (file: string): boolean =>
-      statSync(join(this.root, name, file), { throwIfNoEntry: false })?.isFile() === true;
-    const plain = readdirSync(join(this.root, name)).filter((file) => isFile(file) && !isOwnFile(file));
+    const plain = this.files
+      .list(name)
+      .filter((file) => this.files.isFile(`${name}/${file}`) && !isOwnFile(file));
     const all = [
       ...plain.map((file) => [file, this.read(`${name}/${file}`)] as const),
-      ...readOwnFiles(join(this.root, name)),
+      ...readOwnFiles(this.files, name),
     ];
     const files = new Map(all.map(([file, bytes]) => [file, bytes.toString("latin1")]));
-    return this.isEdited(name, files) ? files : files.set("install.sh", installScript(name));
+    const isEdited = files.has("install.sh") && !this.files.isRecorded(`${name}/install.sh`);
+    const script = isEdited ? files.get("install.sh")?.replaceAll("\r\n", "\n") : undefined;
+    return files.set("install.sh", script ?? installScript(name));
   }
 
-  private isEdited(name: string, files: Files): boolean {
-    const script = files.get("install.sh");
-    return script !== undefined && !this.isRecorded(`${name}/install.sh`, script);
-  }
-
-  /** Whether the last `etcdutl setup` has derived this text for a member's file. */
   private isRecorded(file: string, text: string): boolean {
-    const line = `${createHash("sha256").update(text, "latin1").digest("hex")}  ${file}`;
-    return this.has(CHECKSUMS) && this.read(CHECKSUMS).toString().split(/\r?\n/).includes(line);
+    return this.files.isRecorded(file, Buffer.from(text, "latin1"));
   }
 
   private has(file: string): boolean {
-    return existsSync(join(this.root, file));
+    return this.files.has(file);
   }
 
   private read(file: string): Buffer {
-    return readFileSync(join(this.root, file));
+    return this.files.read(file);
   }
 }
 
