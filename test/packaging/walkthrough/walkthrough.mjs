@@ -215,7 +215,10 @@ const SAFEGUARDS = {
   async "a dry run finds a wrong drop-in, and a run needs no port but that of ssh"() {
     run("admin", "printf '[Service]\\nMemoryMaxx=1G\\n' >copy/admin/systemd.conf; etcdutl setup --dir copy");
     assert.match(run("admin", "! sh copy/apply.sh --dry-run"), /does not accept the drop-in/);
-    site.filter("admin", "table ip wall { chain output { type filter hook output priority 0; tcp dport 2379 drop; }; }");
+    site.filter(
+      "admin",
+      "table ip wall { chain output { type filter hook output priority 0; tcp dport 2379 drop; }; }",
+    );
     assert.match(run("admin", "etcdutl apply"), /healthy and up to date/);
     site.filter("admin", "delete table ip wall");
   },

@@ -3,8 +3,8 @@
 
 import { parseArguments } from "../../etcd/arguments.js";
 import { ETCD_FLAGS } from "../../etcd/flags.js";
-import { assignmentsOf, environmentFile, type Variables } from "../../systemd/syntax.js";
 import { envName } from "../../flags/index.js";
+import { assignmentsOf, environmentFile, type Variables } from "../../systemd/syntax.js";
 
 type Warn = (message: string) => void;
 type Assignment = readonly [name: string, value: string];

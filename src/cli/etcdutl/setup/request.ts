@@ -6,8 +6,8 @@ import { badArgs } from "#base";
 import { hostsOf } from "#ca";
 import { withoutUrlPassword } from "#config";
 import { ETCD_FLAGS } from "../../etcd/flags.js";
-import type { Variables } from "../../systemd/syntax.js";
 import { envName } from "../../flags/index.js";
+import type { Variables } from "../../systemd/syntax.js";
 import { combinedVariables } from "./repeated-variables.js";
 
 export interface Machine {

@@ -7,7 +7,8 @@ import { isIP } from "node:net";
 import { peerUrlsIn } from "#apply";
 import { badArgs, bracketed } from "#base";
 import { parseArguments } from "../../etcd/arguments.js";
-import { UNRECOGNIZED_TEXT } from "../../flags/index.js";
+import { ACCEPTED_FLAGS } from "../../etcd/old-flags.js";
+import { envName } from "../../flags/index.js";
 import { environmentFile, ignoredLines, type Variables } from "../../systemd/syntax.js";
 import { LOOPBACK, type Machine } from "./request.js";
 
@@ -99,11 +100,15 @@ export function requireEffective(name: string, settings: string): void {
     );
   const parsed = parseArguments([], { ...environmentFile(settings), JOURNAL_STREAM: "set by systemd" }, "");
   if (parsed.kind === "invalid") throw badArgs(`etcd would reject ${name}/etcd.env: ${parsed.reason}`);
-  for (const { message, fields } of parsed.kind === "print" ? [] : parsed.notices)
-    if (message === UNRECOGNIZED_TEXT)
-      throw badArgs(
-        `${name}/etcd.env sets ${String(fields["environment-variable"]).split("=")[0]}, which is not a setting of etcd. Correct or delete that line. "etcd --help" lists the settings`,
-      );
+  const isSetting = (variable: string): boolean =>
+    ACCEPTED_FLAGS.some((flag) => envName("ETCD", flag) === variable);
+  const unknown = Object.keys(environmentFile(settings)).find(
+    (one) => one.startsWith("ETCD_") && !isSetting(one),
+  );
+  if (unknown !== undefined)
+    throw badArgs(
+      `${name}/etcd.env sets ${unknown}, which is not a setting of etcd. Correct or delete that line. "etcd --help" lists the settings`,
+    );
 }
 
 /** A member cannot listen on a host name. The wildcard covers IPv6 too. */

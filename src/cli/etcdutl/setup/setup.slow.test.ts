@@ -216,7 +216,7 @@ test.each([
   ["ETCD_QUOTA_BACKEND_BYTE=secret", "sets ETCD_QUOTA_BACKEND_BYTE, which is not a setting"],
 ])("the line %s is rejected, because it would have no effect", async (line, message) => {
   await applied(ONE);
-  appendFileSync(path("m1/etcd.env"), '; a comment\n  \nNOTE="two\nlines"\n');
+  appendFileSync(path("m1/etcd.env"), '; a comment\nETCD_LOG_LEVEL=\n  \nNOTE="two\nlines"\n');
   await applied("");
   appendFileSync(path("m1/etcd.env"), `${line}\n`);
   const { code, err } = await setup("");
