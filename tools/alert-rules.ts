@@ -147,6 +147,7 @@ const BEHIND = `max by (job) (${COMMITTED}) - on (job) group_right () ${APPLIED}
 const STALLED = `(${APPLIED} == ${APPLIED} offset 2m
   < on (job) group_left () max by (job) (${COMMITTED} offset 2m)
   and on (job, instance) ${HAS_LEADER})`;
+const FREE_BYTES = `etcd_disk_bytes_free${ETCD}`;
 const FREE_INODES = `etcd_disk_inodes_free${ETCD}`;
 const inodesExhausted = (expr: string, severity: Severity): Alert =>
   alert(
@@ -313,6 +314,17 @@ export const ALERTS: readonly Alert[] = [
   inodesExhausted(`${FREE_INODES} < 16`, "critical"),
   inodesExhausted(`${FREE_INODES} >= 16 < etcd_disk_inodes${ETCD} / 100`, "warning"),
   alert("EtcdDiskFull", "instance", "0s", `${FULL} unless on (job, instance) (${FREE_INODES} == 0)`, {}),
+  alert(
+    "EtcdDiskNearlyFull",
+    "instance",
+    "5m",
+    `${FREE_BYTES} < etcd_disk_bytes${ETCD} / 10 unless on (job, instance) ${FULL}
+    unless (${FREE_BYTES} >= on (job, instance) group_left () (etcd_server_quota_backend_bytes${ETCD} > 0))`,
+    { directory: "{{ $labels.directory }}", free: "{{ $value | humanize }}B" },
+  ),
+  alert("EtcdFilesLost", "instance", "30s", `etcd_disk_files_lost${ETCD} == 1`, {
+    endpoint: "ITS_CLIENT_URL",
+  }),
   alert(
     "EtcdNoSpace",
     "server_id",

@@ -284,6 +284,17 @@ export const CAUSES = {
     remedy:
       "free at least 128 MB on that disk (check df -h and df -i); the member then recovers automatically",
   })),
+  EtcdDiskNearlyFull: cause<"directory" | "free">(
+    "disk space",
+    "warning",
+    SECTION.fullDisk,
+    ({ directory, free }) => ({
+      cause: `the file system of its ${directory} directory is nearly full: ${free} are free`,
+      risk: "once it is full, the member cannot store new writes",
+      remedy:
+        "on its machine, delete files that do not belong to etcd (df -h, du -x), or grow the file system",
+    }),
+  ),
   EtcdFilesLost: cause<"endpoint">("files", "critical", SECTION.lostFiles, ({ endpoint }) => ({
     cause: "files or directories that it needs were deleted, moved, replaced or made read-only",
     risk: "the member may exit at any time, and may not start again",

@@ -81,6 +81,8 @@ const NAMES: ReadonlySet<string> = new Set([
   "etcd_disk_backend_commit_duration_seconds_sum",
   "etcd_disk_backend_commit_pending_seconds",
   "etcd_disk_backend_commit_recent_seconds",
+  "etcd_disk_bytes",
+  "etcd_disk_bytes_free",
   "etcd_disk_full",
   "etcd_disk_inodes",
   "etcd_disk_inodes_free",

@@ -110,6 +110,12 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     /inodes: 0 are free/,
   ],
   ["EtcdInodesExhausted", "m3", third(inodes(900)), /data directory is running out of inodes: 900/],
+  [
+    "EtcdDiskNearlyFull",
+    "m3",
+    third({ 'etcd_disk_bytes{directory="data"}': 8e9, 'etcd_disk_bytes_free{directory="data"}': 7e8 }),
+    /data directory is nearly full: 700 MB/,
+  ],
   ["EtcdDiskHung", "m3", third({ etcd_disk_wal_write_pending_seconds: 20 }), /a WAL write .* for 20 s/],
   [
     "EtcdDiskHung",

@@ -105,7 +105,7 @@ const CONSEQUENCES: Partial<Readonly<Record<CauseName, readonly CauseName[]>>> =
   ],
   EtcdMemberStalled: ["EtcdMemberLags", "EtcdProposalsPending"],
   EtcdWritesStuck: ["EtcdProposalsPending"],
-  EtcdDiskFull: ["EtcdMemberLags", "EtcdWritesStuck"],
+  EtcdDiskFull: ["EtcdDiskNearlyFull", "EtcdMemberLags", "EtcdWritesStuck"],
   EtcdMemberUnstarted: ["EtcdEvenSize", "EtcdNoLeader", "EtcdPeersMissing"],
   EtcdMemberCutOff: ["EtcdPeersMissing", "EtcdMemberLags", "EtcdProposalsPending"],
   EtcdMemberDown: ["EtcdPeersMissing"],

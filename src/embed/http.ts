@@ -8,10 +8,10 @@ import { type EtcdConfig, featureEnabled, type MemoryPlan } from "#config";
 import type { ZapShapedLogger } from "#observability";
 import {
   consoleRoutes,
+  DiskMetrics,
   debugRoutes,
   deploymentMetric,
   directoriesOf,
-  InodeMetrics,
   MemberConsole,
   processMetrics,
 } from "#observability";
@@ -43,11 +43,12 @@ export function createHttp(
   registerMetrics(metrics, config, server, peers, rpc, checks, logger);
   metrics.add(processMetrics());
   metrics.add(deploymentMetric(config));
-  const inodes = new InodeMetrics(
+  const disks = new DiskMetrics(
     replica.origin.disk instanceof NodeDisk ? directoriesOf(config) : {},
+    server.tasks.diskCheck,
     logger,
   );
-  metrics.add(inodes.rows);
+  metrics.add(disks.rows);
   registerBackups(metrics, backups);
   metrics.add(auditMetrics(server.auditLog?.queue));
   metrics.add(certificateMetrics(certificates));
@@ -82,5 +83,5 @@ export function createHttp(
       ...(webConsole === undefined ? [] : consoleRoutes(webConsole)),
     ],
   });
-  return { http, pollers: webConsole === undefined ? [inodes] : [inodes, webConsole.samples] };
+  return { http, pollers: webConsole === undefined ? [disks] : [disks, webConsole.samples] };
 }

@@ -27,6 +27,7 @@ async function start() {
   return {
     dataDir,
     etcdctl: (...args: string[]) => runOurs({ args, env }),
+    metrics: async () => (await fetch(`http://${env.ETCDCTL_ENDPOINTS}/metrics`)).text(),
     shell: (command: string) => execFileSync("sh", ["-c", command], { cwd: join(dataDir, "member") }),
     write: async (megabytes: number) => {
       for (let i = 0; i < megabytes; i++) await kv.put("key", "x".repeat(1 << 20));
@@ -40,9 +41,13 @@ test.each([
   "rm snap/db",
   "mv snap/db old; cp old snap/db",
 ])("doctor reports the loss after `%s`, and a snapshot still saves the data", async (command) => {
-  const { dataDir, etcdctl, shell } = await start();
+  const { dataDir, etcdctl, metrics, shell } = await start();
   expect(await etcdctl("doctor")).toMatchObject({ code: 0 });
+  await expect
+    .poll(metrics)
+    .toMatch(/^etcd_disk_bytes_free\{directory="data"\} [1-9].*^etcd_disk_files_lost 0$/ms);
   shell(command);
+  await expect.poll(metrics, { timeout: 20_000 }).toContain("\netcd_disk_files_lost 1\n");
   expect((await etcdctl("doctor")).stdout).toContain("were deleted");
   // A liveness probe must not restart the only member that has the data.
   expect(await etcdctl("endpoint", "health")).toMatchObject({ code: 0 });

@@ -6,7 +6,7 @@ export { MemberConsole } from "./console/member-console.js";
 export { type ConsoleOptions, type ServedConsole, serveConsole } from "./console/serve-console.js";
 export { debugRoutes } from "./debug-routes.js";
 export { deploymentMetric } from "./deployment-metric.js";
-export { directoriesOf, InodeMetrics } from "./inode-metrics.js";
+export { DiskMetrics, directoriesOf } from "./disk-metrics.js";
 export { AUDIT_STREAMS, openAuditOutput } from "./logging/audit-output.js";
 export { checkRotated, JOURNAL, type LogSink, logFiles, parseRotation } from "./logging/log-file.js";
 export { createLogger, ZapShapedLogger } from "./logging/logger.js";

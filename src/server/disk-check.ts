@@ -32,16 +32,25 @@ export class DiskCheck {
 
   /** Resolves to the worst fault, or to undefined if there is none. */
   async fault(): Promise<DiskFault | undefined> {
-    this.inspecting ??= this.inspect().finally(() => {
-      this.inspecting = undefined;
-    });
     const [takesWrites, found] = await Promise.all([
       this.replica.health.probeDisk(),
-      withDeadline(this.inspecting, this.environment.clock, WAL_HUNG_MS),
+      withDeadline(this.inspection(), this.environment.clock, WAL_HUNG_MS),
     ]);
     if (!takesWrites || found === undefined) return "hung";
     if (found !== "sound") return found;
     return this.fullDisk.problem === undefined ? undefined : "full";
+  }
+
+  /** Unlike `fault`, this writes nothing, so it can be called regularly. It waits for as long as the disk hangs. */
+  async hasLostFiles(): Promise<boolean> {
+    return (await this.inspection()) === "lost files";
+  }
+
+  private inspection(): Promise<DiskFault | "sound"> {
+    this.inspecting ??= this.inspect().finally(() => {
+      this.inspecting = undefined;
+    });
+    return this.inspecting;
   }
 
   private async inspect(): Promise<DiskFault | "sound"> {

@@ -51,6 +51,10 @@ export const HELM_REMEDIES: Remedies = {
     remedy: "grow the volumes as the guide shows; the member then recovers automatically",
     section: "docs/helm.md#growing-the-volumes",
   }),
+  EtcdDiskNearlyFull: () => ({
+    remedy: "grow the volumes as the guide shows",
+    section: "docs/helm.md#growing-the-volumes",
+  }),
   EtcdInodesExhausted: () => ({
     remedy:
       "grow the volumes as the guide shows. If other pods share the file system, find their files on the node (df -i, du --inodes -x)",

@@ -16,6 +16,7 @@ const COMMIT_PENDING_SECONDS_MAX = 5;
 /** A member needs a few inodes at a time, for WAL segments, snapshots and temporary files. */
 const FREE_INODES_MIN = 16;
 const FREE_INODES_SHARE_MIN = 0.01;
+const FREE_BYTES_SHARE_MIN = 0.1;
 /** Less unused space in a database file is not worth a defragmentation. */
 const UNUSED_BYTES_MIN = 200e6;
 const UNCOMPACTED_REVISIONS_MAX = 1_000_000;
@@ -52,6 +53,17 @@ export const STORAGE_RULES = {
     const hasInodes = samplesOf(member, "etcd_disk_inodes_free").every(({ value }) => value > 0);
     const isFull = figureOf(member, "etcd_disk_full") === 1 || member.diskFault === "full";
     return isFull && hasInodes ? { params: {} } : undefined;
+  }),
+
+  // On a large disk, a small share is still enough for a database that has reached its quota.
+  EtcdDiskNearlyFull: perMember((member) => {
+    const totals = samplesOf(member, "etcd_disk_bytes");
+    const quota = figureOf(member, "etcd_server_quota_backend_bytes") ?? 0;
+    const scarce = samplesOf(member, "etcd_disk_bytes_free").find(({ labels, value }) => {
+      const total = totals.find((one) => one.labels.directory === labels.directory)?.value ?? 0;
+      return value < FREE_BYTES_SHARE_MIN * total && (quota <= 0 || value < quota);
+    });
+    return scarce && { params: { directory: scarce.labels.directory, free: size(scarce.value) } };
   }),
 
   EtcdFilesLost: perMember(({ diskFault, endpoint }) =>

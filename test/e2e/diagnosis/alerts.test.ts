@@ -43,6 +43,10 @@ function seriesOf(n: number, changes: Series): Series {
     etcd_debugging_mvcc_current_revision: 500,
     etcd_debugging_mvcc_compact_revision: 100,
     etcd_disk_full: 0,
+    etcd_disk_files_lost: 0,
+    // This is less than a tenth, but more than the quota.
+    'etcd_disk_bytes{directory="data"}': 1e12,
+    'etcd_disk_bytes_free{directory="data"}': 5e10,
     etcd_clock_timestamp_seconds: "0+60",
     process_start_time_seconds: 0,
     os_fd_used: 10,
@@ -169,6 +173,8 @@ const FAULTS: Readonly<Partial<Record<CauseName, readonly [Series, Series, Serie
     { etcd_disk_wal_write_pending_seconds: "0+60", etcd_server_proposals_applied_total: 2000 },
   ],
   EtcdInodesExhausted: [{}, {}, { 'etcd_disk_inodes_free{directory="data"}': 0, etcd_disk_full: 1 }],
+  EtcdDiskNearlyFull: [{}, {}, { 'etcd_disk_bytes_free{directory="data"}': 1e9 }],
+  EtcdFilesLost: [{}, {}, { etcd_disk_files_lost: 1 }],
   EtcdWrongCA: [MISMATCH, MISMATCH, GONE],
   EtcdLeaseLeak: [{}, {}, { etcd_debugging_lease_without_keys: "0+1000" }],
   EtcdWatcherLeak: [

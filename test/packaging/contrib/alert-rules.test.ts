@@ -25,7 +25,6 @@ test.each(RULES)("%s matches the table of alerts", async (file) => {
 test("only faults that no metric reveals have no alert", () => {
   const alerts = new Set(ALERTS.map(({ alert }) => alert as string));
   expect(Object.keys(CAUSES).filter((name) => !alerts.has(name))).toEqual([
-    "EtcdFilesLost",
     "EtcdDataDiffers",
     "EtcdOwnClock",
     "EtcdAddress",
@@ -41,6 +40,5 @@ test("every query names the job in a way that the chart can replace", () => {
 test("every finding links to a section that exists", () => {
   const linked = ALERTS.map(({ annotations }) => annotations["guide"]).join();
   const others = Object.values(CAUSES).filter(({ section }) => !linked.includes(section));
-  expect(others.map(({ section }) => section)).toEqual(["docs/troubleshooting.md#lost-files"]);
-  expect(readFileSync(resolve(ROOT, "docs/troubleshooting.md"), "utf8")).toContain("## Lost files\n");
+  expect(others).toEqual([]);
 });

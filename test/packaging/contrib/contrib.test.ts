@@ -51,7 +51,9 @@ describe("alerts and dashboard", () => {
     const waitFor = (name: string) =>
       vi.waitUntil(async () => (await scrapeSecure()).includes(name), { timeout: 60_000 });
     await Promise.all(
-      ["etcd_disk_inodes", "etcd_server_history", "etcd_server_wrong_peer_urls"].map(waitFor),
+      ["etcd_disk_inodes", "etcd_disk_files_lost", "etcd_server_history", "etcd_server_wrong_peer_urls"].map(
+        waitFor,
+      ),
     );
     await secure
       .client()

@@ -324,6 +324,29 @@ groups:
           risk: the member cannot store new writes, and the cluster may reject them with 'database space exceeded'
           remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}grow the volumes as the guide shows; the member then recovers automatically{{ else }}free at least 128 MB on that disk (check df -h and df -i); the member then recovers automatically{{ end }}'
           guide: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}docs/helm.md#growing-the-volumes{{ else }}docs/troubleshooting.md#disk-full{{ end }}'
+      - alert: EtcdDiskNearlyFull
+        expr: |-
+          etcd_disk_bytes_free{job="etcd"} < etcd_disk_bytes{job="etcd"} / 10 unless on (job, instance) (etcd_disk_full{job="etcd"} == 1)
+          unless (etcd_disk_bytes_free{job="etcd"} >= on (job, instance) group_left () (etcd_server_quota_backend_bytes{job="etcd"} > 0))
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the file system of its {{ $labels.directory }} directory is nearly full: {{ $value | humanize }}B are free'
+          risk: once it is full, the member cannot store new writes
+          remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}grow the volumes as the guide shows{{ else }}on its machine, delete files that do not belong to etcd (df -h, du -x), or grow the file system{{ end }}'
+          guide: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}docs/helm.md#growing-the-volumes{{ else }}docs/troubleshooting.md#disk-full{{ end }}'
+      - alert: EtcdFilesLost
+        expr: etcd_disk_files_lost{job="etcd"} == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}files or directories that it needs were deleted, moved, replaced or made read-only'
+          risk: the member may exit at any time, and may not start again
+          remedy: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}do not restart it. Save a snapshot through kubectl port-forward, because one that is saved in the pod stays on its volume. Then replace its claim as the guide shows{{ else }}do not restart it; save a snapshot, and then move back the files that its log names, or replace the member{{ end }}'
+          command: etcdctl snapshot save --only-endpoint=ITS_CLIENT_URL rescued.db
+          guide: '{{ if query `last_over_time(etcd_server_deployment{job="etcd", kind="helm"}[1d])` }}docs/helm-recovery.md#a-lost-volume{{ else }}docs/troubleshooting.md#lost-files{{ end }}'
       - alert: EtcdNoSpace
         expr: |-
           (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="NOSPACE"}) == 1) unless on (job, server_id) ((etcd_disk_full{job="etcd"} == 1) * on (job, instance) group_left (server_id) etcd_server_id{job="etcd"})
