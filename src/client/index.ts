@@ -4,3 +4,4 @@ export * from "./discover.js";
 export * from "./maintenance.js";
 export * from "./parts.js";
 export * from "./public.js";
+export { enableWithRole, readPassword, setRootPassword } from "./root-password.js";

@@ -37,6 +37,7 @@ import { connectionsMax, Listeners } from "./listeners.js";
 import { OpenClients } from "./open-clients.js";
 import { bindWithOptionalPeerPort } from "./peer-port.js";
 import { Recipes } from "./recipes.js";
+import { requireRootPassword } from "./root-password.js";
 import { logServing, logStart } from "./start-log.js";
 
 /** How long calls in progress may take to finish when the server stops. */
@@ -271,6 +272,13 @@ export class Etcd {
     await server.ready();
     if (autoJoin !== undefined) await autoJoin.finish(server);
     else backups?.checkBootstrap();
+    if (config.authRootPasswordFile !== "") {
+      const client = this.client({ onAttemptFailed() {} });
+      const isEnabled = (): boolean => server.state.auth.enabled;
+      await requireRootPassword(config.authRootPasswordFile, client, isEnabled, logger).finally(() =>
+        client.close(),
+      );
+    }
     server.services.health.setServing(true);
     const isShared = config.listenClientHttpUrls.length === 0;
     listeners.serve("clients", rpc, isShared ? http.createServer() : undefined);

@@ -23,6 +23,7 @@ const OWN = [
     "backup-compression",
     "backup-recipients",
     "backup-recipients-file",
+    "auth-root-password-file",
     "discard-v2-keys",
     "enable-console",
     "force-new-cluster-beside-others",

@@ -1,17 +1,9 @@
 // `etcdctl auth enable`, `disable` and `status`, which turn the cluster's authentication on or off and report
 // its state. Users and roles are managed by user.ts and role.ts.
 
-import { readFile } from "node:fs/promises";
-import { badArgs, ExitCode, ExitError, orExit } from "#base";
-import { type Client, EtcdError } from "#client";
-import {
-  ErrAuthFailed,
-  ErrAuthNotEnabled,
-  ErrRoleAlreadyExist,
-  ErrRootRoleNotExist,
-  ErrUserAlreadyExist,
-  rpcpb,
-} from "#proto";
+import { ExitCode, ExitError, orExit } from "#base";
+import { type Client, EtcdError, enableWithRole, readPassword, setRootPassword } from "#client";
+import { ErrAuthFailed, ErrAuthNotEnabled, rpcpb } from "#proto";
 import { flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
@@ -47,24 +39,18 @@ export const AUTH: CtlCommand = {
 async function enable(context: Context): Promise<undefined> {
   context.exactly(0, "auth enable command does not accept any arguments");
   const { flags } = context;
-  const password = flags.has(PASSWORD_FILE) ? await readPassword(flags.text(PASSWORD_FILE)) : undefined;
+  const read = (): Promise<string> => readPassword(flags.text(PASSWORD_FILE));
+  const password = flags.has(PASSWORD_FILE)
+    ? await orExit(ExitCode.BadArgs, read, `cannot read --${PASSWORD_FILE}: `)
+    : undefined;
   // With a password, some calls are expected to fail, and their warnings would look like a failure.
   const client = await context.client(undefined, password === undefined ? {} : { onAttemptFailed() {} });
-  if (password === undefined) await enableWithRole(context, client);
+  if (password === undefined) await enableWithRole(client.auth, context.timeout);
   else if (!(await isEnabledWith(context, client, password))) {
-    await setRootPassword(context, client, password);
-    await enableWithRole(context, client);
+    await setRootPassword(client.auth, password, context.timeout);
+    await enableWithRole(client.auth, context.timeout);
   }
   context.streams.out("Authentication Enabled\n");
-}
-
-/** Ignores a byte order mark and surrounding whitespace, such as a final newline. */
-async function readPassword(file: string): Promise<string> {
-  const decode = async (): Promise<string> =>
-    new TextDecoder("utf-8", { fatal: true }).decode(await readFile(file));
-  const password = (await orExit(ExitCode.BadArgs, decode, `cannot read --${PASSWORD_FILE}: `)).trim();
-  if (!/^[^\r\n]+$/.test(password)) throw badArgs(`${file} must contain one line with the password`);
-  return password;
 }
 
 /**
@@ -84,37 +70,6 @@ async function isEnabledWith(context: Context, client: Client, password: string)
       `authentication is already enabled, and root has another password than --${PASSWORD_FILE}. ` +
         'Remedy: put the current password into the file, or change it with "etcdctl user passwd root"',
     );
-  }
-}
-
-/**
- * An existing user is replaced by one with the same roles, because a user that was created with --no-password
- * cannot get a password.
- */
-async function setRootPassword(context: Context, client: Client, password: string): Promise<void> {
-  const user = { name: ROOT, password, options: { noPassword: false } };
-  try {
-    await context.call(client, METHOD.userAdd, user);
-  } catch (error) {
-    if (!(error instanceof EtcdError) || error.row !== ErrUserAlreadyExist) throw error;
-    const { roles } = await context.call(client, METHOD.userGet, { name: ROOT });
-    await context.call(client, METHOD.userDelete, { name: ROOT });
-    await context.call(client, METHOD.userAdd, user);
-    for (const role of roles) await context.call(client, METHOD.userGrantRole, { user: ROOT, role });
-  }
-}
-
-/** If the user root lacks the role root, this creates and grants that role first. */
-async function enableWithRole(context: Context, client: Client): Promise<void> {
-  try {
-    await context.call(client, METHOD.authEnable, {});
-  } catch (error) {
-    if (!(error instanceof EtcdError) || error.row !== ErrRootRoleNotExist) throw error;
-    await context.call(client, METHOD.roleAdd, { name: ROOT }).catch((failure: unknown) => {
-      if (!(failure instanceof EtcdError) || failure.row !== ErrRoleAlreadyExist) throw failure;
-    });
-    await context.call(client, METHOD.userGrantRole, { user: ROOT, role: ROOT });
-    await context.call(client, METHOD.authEnable, {});
   }
 }
 
