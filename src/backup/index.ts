@@ -9,7 +9,7 @@ export { registerBackups } from "./backup-metrics.js";
 export { Backups } from "./backups.js";
 export { fetchBackup, withSnapshotFile } from "./fetch-backup.js";
 export { type Labels, lineageOfBackup } from "./labels.js";
-export { type RunningMember, runningMembers, withPeerClient } from "./recover/ask-peers.js";
+export { type RunningMember, runningMembers, statesOf, withPeerClient } from "./recover/ask-peers.js";
 export { listForRecovery } from "./recover/backups.js";
 export { type RecoverPorts, type Recovery, recoverMember } from "./recover/recover.js";
 export * from "./replay/index.js";

@@ -49,6 +49,16 @@ export async function runningMembers(
   return found.flat();
 }
 
+/** Returns what each of `members` reports to --auto-join, by name. */
+export async function statesOf(
+  ask: AskPeers,
+  members: readonly Pick<Member, "name" | "peerUrls">[],
+  list: readonly Pick<Member, "name" | "peerUrls">[],
+): Promise<Map<string, Awaited<ReturnType<typeof pollListed>>>> {
+  const responses = await Promise.all(members.map((entry) => pollListed(ask, entry, list)));
+  return new Map(members.map(({ name }, i) => [name, responses[i]]));
+}
+
 export function askPeers(
   ask: AskPeers,
   own: HistoryRecord,

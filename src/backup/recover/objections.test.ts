@@ -38,7 +38,7 @@ const backups = (changes: Partial<BackupFacts>) => ({
 });
 
 const JOIN_IT =
-  "Add this machine to that cluster as a new member. To replace that cluster instead, stop it, and choose a --bump-revision above its revision.";
+  "Add this machine to that cluster as a new member. To replace that cluster instead, stop it, and add --force.";
 
 test.each<[string, Partial<Facts>, string?]>([
   ["silent members", {}],

@@ -42,7 +42,7 @@ export interface Facts {
 }
 
 const JOIN_IT =
-  "Add this machine to that cluster as a new member. To replace that cluster instead, stop it, and choose a --bump-revision above its revision.";
+  "Add this machine to that cluster as a new member. To replace that cluster instead, stop it, and add --force.";
 
 /** Returns each objection as sentences with a remedy. */
 export function objectionsTo(facts: Facts): string[] {

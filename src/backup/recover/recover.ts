@@ -7,6 +7,7 @@ import { defaultConfig } from "#config";
 import { OfflineError } from "#offline";
 import { installRecovered, RECOVERED_DATABASE, type StoppedMember, withStoppedMember } from "#server";
 import { dataDirPaths, openMemberDatabase, Wal } from "#storage";
+import { freshRevision } from "../fresh-revision.js";
 import { checkRevision } from "../restore.js";
 import { type AskPeers, askPeers } from "./ask-peers.js";
 import { type Backups, backupFactsOf, entriesAfter } from "./backups.js";
@@ -19,8 +20,10 @@ export interface RecoverOptions {
   readonly dataDir: string;
   /** Empty if the WAL is in the data directory. */
   readonly walDir: string;
-  /** How far the revision is raised above the highest one that is known to have been used. */
-  readonly bumpRevision: number;
+  /** How far the revision is raised above the highest one that is known to have been used. By default, the clock decides. */
+  readonly bumpRevision?: number | undefined;
+  /** Keeps no copy of the original files, which halves the free space that is needed. */
+  readonly discardsOriginal?: boolean;
   /** Only gathers the facts. */
   readonly isDryRun?: boolean;
   /** Recovers in spite of objections. */
@@ -94,21 +97,24 @@ async function recover(
     };
   }
   const objections = objectionsTo(facts);
-  const revision = Math.max(facts.revision, facts.backups?.highestRevision ?? 0) + options.bumpRevision;
-  checkRevision(revision - options.bumpRevision, options.bumpRevision);
+  const highest = Math.max(facts.revision, facts.backups?.highestRevision ?? 0);
+  const { bumpRevision = freshRevision(highest, ports.clock.wallTime()) - highest } = options;
+  checkRevision(highest, bumpRevision);
+  const revision = highest + bumpRevision;
   const planned = { facts, objections, revision, original: undefined };
   if (objections.length > 0 && options.isForced !== true) return { ...planned, outcome: "rejected" };
   if (options.isDryRun === true) return { ...planned, outcome: "dry run" };
   const history: History = { ...member.nextHistory, parentIndex: candidate.committed };
   await candidate.finish(facts.self, revision, history);
-  await keepOriginal(files, `${options.dataDir}/${originalPath(history)}`);
+  const original = options.discardsOriginal === true ? undefined : originalPath(history);
+  if (original !== undefined) await keepOriginal(files, `${options.dataDir}/${original}`);
   await files.disk.rename(candidate.path, `${files.dataDir.snapDirectory}/${RECOVERED_DATABASE}`);
   await installRecovered(files, log).catch((error: unknown) => {
     throw new OfflineError(
       `${errorText(error)}. The recovery is committed: fix that, and run the command again or start the member`,
     );
   });
-  return { ...planned, outcome: "recovered", original: originalPath(history) };
+  return { ...planned, outcome: "recovered", original };
 }
 
 /** Applies every entry that can be found to the candidate, and asks who has more. */

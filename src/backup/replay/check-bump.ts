@@ -3,9 +3,7 @@
 // amount is never raised here, because all members must use the same one, whatever their copies of the backups
 // contain.
 //
-// --auto-bump computes the amount for the first member. An earlier restore may have left no backup, so it also
-// derives a revision from the clock. That rises faster than a cluster writes, and so passes whatever followed an
-// earlier --auto-bump.
+// --auto-bump computes the amount for the first member (../fresh-revision.ts).
 
 import { lstatSync, realpathSync } from "node:fs";
 import { errorText } from "#base";
@@ -13,6 +11,7 @@ import { OfflineError } from "#offline";
 import { IDLE_WAIT_MS } from "../archive/schedule.js";
 import { type Backup, backupOf } from "../backup-files.js";
 import { splitSource } from "../fetch-backup.js";
+import { freshRevision } from "../fresh-revision.js";
 import { fileIn, type Identities } from "../store/index.js";
 import { FullBackup } from "./full-backup.js";
 import { type Inventory, inventoryOf } from "./inventory.js";
@@ -28,12 +27,6 @@ const STOPPED_MS = 4 * IDLE_WAIT_MS;
  */
 const UNRECORDED_SHARE = 0.01;
 const UNRECORDED_MAX = 1e7;
-
-/** The clock's revision stays below 10^14 until 2056. Lua, for one, prints larger numbers inexactly. */
-const CLOCK_EPOCH_MS = Date.UTC(2025, 0);
-const CLOCK_REVISIONS_PER_MS = 100;
-/** What --auto-bump adds to a revision that is ahead of the clock's. */
-const USUAL_BUMP = 1e9;
 
 export interface BumpRequest {
   readonly bumpRevision: number;
@@ -91,8 +84,7 @@ export async function checkBump(bump: Bump, listed?: Inventory): Promise<number>
     return bumpRevision;
   }
   const highest = Math.max(revision, ...served.map(({ to }) => to));
-  const byClock = (Date.now() - CLOCK_EPOCH_MS) * CLOCK_REVISIONS_PER_MS;
-  return Math.max(highest < byClock ? byClock : highest + USUAL_BUMP, ...served.map(safeAbove)) - revision;
+  return Math.max(freshRevision(highest, Date.now()), ...served.map(safeAbove)) - revision;
 }
 
 function checkAmount(bump: Bump, served: readonly Served[], safeAbove: (served: Served) => number): void {

@@ -13,6 +13,12 @@ export const CONFIG_FILE: Flag = flag(
   "the member's systemd environment file or YAML file, which supplies what the other flags leave open",
 );
 
+export const PEER_TLS_FLAGS: readonly Flag[] = [
+  flag("cacert", "", "the member's --peer-trusted-ca-file, for asking the other members"),
+  flag("cert", "", "the member's --peer-cert-file"),
+  flag("key", "", "the member's --peer-key-file"),
+];
+
 /** One value of a result, with its name in each output format. */
 interface Column {
   readonly value: string | number;

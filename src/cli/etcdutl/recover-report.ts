@@ -6,12 +6,15 @@ import { abandonCommand, type Directories, nameOf, nextSteps } from "./recover-s
 
 type Facts = Recovery["facts"];
 
-export function reportOf(recovery: Recovery, directories: Directories, hasAutoJoin: boolean): string {
+/** What the next steps depend on. It is undefined if a program takes them. */
+type ByHand = { readonly hasAutoJoin: boolean } | undefined;
+
+export function reportOf(recovery: Recovery, directories: Directories, byHand: ByHand): string {
   const { facts, objections } = recovery;
   const paragraphs = [
     [...copyLines(facts), ...facts.peers.map(peerLine), ...backupLines(facts)],
     objections.map((objection) => `Objection: ${objection}`),
-    outcomeLines(recovery, hasAutoJoin),
+    outcomeLines(recovery, byHand),
     originalLines(recovery, directories),
   ];
   return paragraphs.flatMap((lines) => (lines.length === 0 ? [] : `${lines.join("\n")}\n`)).join("\n");
@@ -54,15 +57,14 @@ function backupLines({ backups, entriesFromArchive }: Facts): string[] {
   ].filter((line) => line !== false);
 }
 
-function outcomeLines({ outcome, facts, revision }: Recovery, hasAutoJoin: boolean): string[] {
+function outcomeLines({ outcome, facts, revision }: Recovery, byHand: ByHand): string[] {
   const name = nameOf(facts.self);
   if (outcome === "rejected") return [];
   if (outcome === "dry run")
     return [`Without --dry-run, ${name} would become a cluster of one at revision ${revision}.`];
   return [
     `${name} is ${outcome === "recovered" ? "now" : "already"} a cluster of one at revision ${revision}.`,
-    "",
-    ...nextSteps(facts, hasAutoJoin, outcome !== "recovered"),
+    ...(byHand === undefined ? [] : ["", ...nextSteps(facts, byHand.hasAutoJoin, outcome !== "recovered")]),
   ];
 }
 

@@ -45,7 +45,7 @@ test("the survivor serves alone at a new revision, keeps its original, and takes
   const [all, walDir] = [[0, 1, 2], path("wal")];
   const [first] = await Promise.all(all.map((i) => start(i, all, i === 0 ? { walDir } : {})));
   await first.kv.put("kept", "v");
-  const run = (...flags: string[]) => recover("d0", "--wal-dir", walDir, ...flags);
+  const run = (...flags: string[]) => recover("d0", "--wal-dir", walDir, `--bump-revision=${BUMP}`, ...flags);
   expect(await run("--timeout", "1ms")).toMatch(/it is in use.*exit 1/s);
   await stop(0);
   expect(await recover("d0")).toMatch(/any --wal-dir.*exit 1/s);
@@ -148,12 +148,44 @@ test("a start finishes an interrupted recovery, unless the data has gone on", as
   for (const name of ["interrupted", "continued"]) cpSync(path("d0"), path(name), { recursive: true });
   await (await start(0, [0], { dataDir: path("continued") })).kv.put("later", "v");
   await stop(0);
-  await recover("d0");
+  await recover("d0", `--bump-revision=${BUMP}`);
   for (const name of ["interrupted", "continued"])
     copyFileSync(path("d0/member/snap/db"), path(`${name}/member/snap/recovered.db`));
   await expect(start(0, [0], { dataDir: path("continued") })).rejects.toThrow("has run on this data since");
   const member = await start(0, [0], { dataDir: path("interrupted") });
   expect((await member.kv.get("k")).header.revision).toBe(2 + BUMP);
+});
+
+test.each([
+  { way: "by default", flags: [], isAbove: true },
+  { way: "with --bump-revision", flags: ["--bump-revision=100"], isAbove: false },
+])("a second recovery of the same data starts above the first: $isAbove $way", async ({ flags, isAbove }) => {
+  await start(0, [0]);
+  await stop(0);
+  cpSync(path("d0"), path("copy"), { recursive: true });
+  await recover("d0", ...flags);
+  const seen = (await (await start(0, [0])).kv.put("k", "v")).header.revision;
+  await stop(0);
+  await recover("copy", ...flags);
+  const { header } = await (await start(0, [0], { dataDir: path("copy") })).kv.get("k");
+  expect(header.revision > seen).toBe(isAbove);
+});
+
+test.each([
+  { id: "first", members: 2 },
+  { id: "", members: 2 },
+  { id: "second", members: 1 },
+])("once the cluster has grown again, --once=$id leaves $members members", async ({ id, members }) => {
+  await start(0, [0]);
+  await stop(0);
+  expect(await recover("d0", "--once=first", "--discard-original")).toMatch(
+    /cluster of one at revision \d+\.\nexit 0/,
+  );
+  expect(readdirSync(path("d0/member")).join()).not.toContain("before-recovery");
+  await (await start(0, [0])).cluster.add([urls[1]], { learner: true });
+  await stop(0);
+  expect(await recover("d0", `--once=${id}`)).toContain("exit 0");
+  expect((await (await start(0, [0])).cluster.list()).members).toHaveLength(members);
 });
 
 test("a mistyped directory is not created", async () => {

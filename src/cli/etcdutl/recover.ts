@@ -7,14 +7,14 @@ import { listForRecovery, loadIdentities, openStore, recoverMember, withPeerClie
 import { badArgs, DiskError, ExitCode, ExitError, errorText, NODE_CLOCK, SeededRandom } from "#base";
 import { withoutUrlPassword } from "#config";
 import { onceUnlocked } from "#offline";
-import type { DialOptions } from "#rpc";
 import { NodeDisk } from "#storage";
 import type { CommandBody } from "../command/command.js";
 import { asOwnerOf } from "../command/privileges.js";
 import { flag, IDENTITY } from "../flags/index.js";
-import { CONFIG_FILE, type Context } from "./context.js";
+import { CONFIG_FILE, type Context, PEER_TLS_FLAGS } from "./context.js";
 import { MemberSettings } from "./member-settings.js";
-import { peerTlsOf } from "./peer-tls.js";
+import { peerFilesOf, peerTlsOf } from "./peer-tls.js";
+import { RecoveryIds } from "./recover-once.js";
 import { reportOf } from "./recover-report.js";
 
 export const RECOVER: CommandBody<Context> = {
@@ -32,10 +32,10 @@ it cannot apply. It keeps a copy of the original files, and it can safely be int
     flag("from", "", "backup directory or s3://BUCKET/PREFIX, whose archive supplies the writes that the member lacks"),
     flag("no-backups", false, "do not read the backup location of --config-file, as when it is lost too"),
     IDENTITY,
-    flag("cacert", "", "the member's --peer-trusted-ca-file, for asking the other members"),
-    flag("cert", "", "the member's --peer-cert-file"),
-    flag("key", "", "the member's --peer-key-file"),
-    flag("bump-revision", 1_000_000_000, "add this number to the highest known revision, and compact there", { type: "uint" }),
+    ...PEER_TLS_FLAGS,
+    flag("bump-revision", 0, "add this number to the highest known revision, instead of deriving the revision from the clock", { type: "uint" }),
+    flag("once", "", "do nothing if this ID is empty, or if this member has been recovered with it before"),
+    flag("discard-original", false, "keep no copy of the original files, so that free space for one database is enough"),
     flag("discard-v2-keys", false, "drop the keys of the v2 API, as the server's flag does"),
     flag("dry-run", false, "only report what this copy, the other members and the backups have"),
     flag("force", false, "recover in spite of objections; writes that only others have are lost, and running members exit"),
@@ -54,16 +54,22 @@ async function recover(context: Context): Promise<undefined> {
   settings?.exportS3Variables(process.env);
   // `asOwnerOf` changes the working directory and the user, so paths are resolved and keys are read first.
   const directories = { dataDir: resolve(directory), walDir: walDir && resolve(walDir) };
+  const once = flags.has("once") ? flags.text("once") : undefined;
+  const disk = new NodeDisk();
+  // This comes before the backups are listed, because a restart must not depend on their location.
+  const skipped = once === undefined ? undefined : await new RecoveryIds(disk, directory).reasonToSkip(once);
+  if (skipped !== undefined) return void streams.out(`${skipped}\n`);
   const options = {
     walDir: directories.walDir,
-    bumpRevision: flags.number("bump-revision"),
+    bumpRevision: flags.has("bump-revision") ? flags.number("bump-revision") : undefined,
+    discardsOriginal: flags.bool("discard-original"),
     isDryRun: flags.bool("dry-run"),
     isForced: flags.bool("force"),
     discardV2Keys: flags.has("discard-v2-keys")
       ? flags.bool("discard-v2-keys")
       : settings?.config.discardV2Keys === true,
   };
-  const [tls, logger] = [tlsOf(context, settings), await context.logger("warn")];
+  const [tls, logger] = [peerTlsOf(settings, peerFilesOf(context)), await context.logger("warn")];
   const store = from === "" ? undefined : openStore(from.startsWith("s3://") ? from : resolve(from));
   try {
     const explain = (error: unknown): never => {
@@ -75,11 +81,12 @@ async function recover(context: Context): Promise<undefined> {
     const backups =
       store && (await listForRecovery(store, await loadIdentities(flags.list("identity"))).catch(explain));
     const ports = {
-      disk: new NodeDisk(),
+      disk,
       clock: NODE_CLOCK,
       random: new SeededRandom(randomInt(2 ** 32)),
       logger,
     };
+    const hasAutoJoin = settings?.config.autoJoin === true;
     await asOwnerOf(directory, async (dataDir, asCaller) => {
       const recovery = await withPeerClient(
         () => tls,
@@ -91,18 +98,22 @@ async function recover(context: Context): Promise<undefined> {
             ),
           ),
       );
-      streams.out(reportOf(recovery, directories, settings?.config.autoJoin === true));
+      streams.out(reportOf(recovery, directories, once === undefined ? { hasAutoJoin } : undefined));
       if (recovery.outcome === "rejected")
         throw new ExitError(
           ExitCode.Error,
           "nothing was changed. Resolve the objections, or override them with --force",
         );
+      if (once !== undefined && !options.isDryRun) await new RecoveryIds(disk, dataDir).record(once);
     });
   } catch (error) {
     if (!(error instanceof DiskError && error.isFull)) throw error;
+    const needed = options.discardsOriginal
+      ? "a copy of its database"
+      : "its WAL and twice its database, or add --discard-original";
     throw new ExitError(
       ExitCode.Error,
-      `${errorText(error)}. The member was not recovered: free up space for its WAL and twice its database, and run the command again`,
+      `${errorText(error)}. The member was not recovered: free up space for ${needed}, and run the command again`,
     );
   } finally {
     store?.close();
@@ -115,10 +126,4 @@ function backupsOf({ flags }: Context, settings: MemberSettings | undefined): st
   if (flags.bool("no-backups")) throw badArgs("--from and --no-backups are mutually exclusive");
   if (flags.text("from") !== "") return flags.text("from");
   throw badArgs("--from is empty: give the location of the backups, or omit the flag if there are none");
-}
-
-function tlsOf({ flags }: Context, settings: MemberSettings | undefined): DialOptions {
-  const [ca, cert, key] = ["cacert", "cert", "key"].map((name) => flags.text(name));
-  if ((cert === "") !== (key === "")) throw badArgs("--cert and --key must be given together");
-  return peerTlsOf(settings, { ca, cert, key });
 }

@@ -25,11 +25,12 @@ import {
 import { badArgs, errorText, type Logger } from "#base";
 import { tlsFailureOf } from "#diagnosis";
 import { membershipIn } from "#offline";
+import type { DialOptions } from "#rpc";
 import { databasePaths, dataDirPaths, NodeDisk, Wal } from "#storage";
 import { shellWord } from "#text";
 import type { Context } from "./context.js";
 import { MemberSettings } from "./member-settings.js";
-import { peerTlsOf } from "./peer-tls.js";
+import { peerFilesOf, peerTlsOf } from "./peer-tls.js";
 import { standbySteps } from "./recover-steps.js";
 import { replaceData } from "./replace-data.js";
 
@@ -64,11 +65,12 @@ export async function restoreMember(
       intended: isJoined ? inFile : inFlag,
     };
     plan = planRestore(lists);
-    let running = await runningIn(plan, settings, clusterId);
+    const tls = peerTlsOf(settings, peerFilesOf(context));
+    let running = await runningIn(plan, tls, clusterId);
     // So can one that shares neither a member nor a CA with the backup, such as production's snapshot on staging.
     if (isCopy([self, ...(inFlag ?? inFile)], inBackup) && hasOtherCA(running, inBackup, settings)) {
       plan = planRestore({ ...lists, inBackup: [] });
-      running = await runningIn(plan, settings, clusterId);
+      running = await runningIn(plan, tls, clusterId);
     }
     checkStopped(running, flags.bool("ignore-unidentified"));
     if (!isJoined) initialCluster = listText(inFlag ?? [self, ...plan.voters]);
@@ -133,11 +135,8 @@ function stepsOf(
   ];
 }
 
-function optionsOf(
-  { args, flags }: Context,
-  given: RestoreOptions,
-  settings: MemberSettings,
-): RestoreOptions {
+function optionsOf(context: Context, given: RestoreOptions, settings: MemberSettings): RestoreOptions {
+  const { args, flags } = context;
   const { config, file } = settings;
   const dataDir = resolve(flags.text("data-dir") || settings.dataDir);
   const walDir = flags.has("wal-dir") ? given.walDir : settings.walDir;
@@ -158,6 +157,16 @@ function optionsOf(
     name,
     peerUrls,
     initialCluster: flags.has("initial-cluster") ? given.initialCluster : listText([{ name, peerUrls }]),
+    ...asNewCluster(context, given),
+  };
+}
+
+/** Returns a token and a revision that no earlier cluster has used, unless the flags give others. */
+export function asNewCluster(
+  { flags }: Context,
+  given: RestoreOptions,
+): Pick<RestoreOptions, "initialClusterToken" | "autoBump"> {
+  return {
     initialClusterToken: flags.has("initial-cluster-token")
       ? given.initialClusterToken
       : `restored-${randomBytes(8).toString("hex")}`,
@@ -175,10 +184,9 @@ async function checkNamedDirectories({ flags }: Context, { dataDir, walDir }: Re
 
 function runningIn(
   { voters, standbys, leftOut }: RestorePlan,
-  settings: MemberSettings,
+  tls: DialOptions,
   newClusterId: bigint,
 ): Promise<RunningMember[]> {
-  const tls = peerTlsOf(settings);
   return withPeerClient(
     () => tls,
     (ask) => runningMembers(ask, [...voters, ...standbys, ...leftOut], newClusterId),

@@ -12,7 +12,7 @@ import type { CommandBody } from "../command/command.js";
 import { CLUSTER_ID, type Flag, flag, HISTORY, IDENTITY } from "../flags/index.js";
 import { pointOf } from "../flags/points.js";
 import { periodLines } from "../print/periods.js";
-import { CONFIG_FILE, type Context } from "./context.js";
+import { CONFIG_FILE, type Context, PEER_TLS_FLAGS } from "./context.js";
 
 const DEFAULT_NAME = "default";
 const DEFAULT_PEER_URL = "http://localhost:2380";
@@ -44,6 +44,8 @@ const RESTORE_FLAGS: readonly Flag[] = [
   flag("bump-revision", 0, "add this number to the revision, so that clients never see it go back; needs --mark-compacted", { type: "uint" }),
   flag("auto-bump", false, "compute --bump-revision, imply --mark-compacted, and print both for the other members"),
   flag("mark-compacted", false, "compact at the raised revision, so that watchers must read the keys again; needs --bump-revision"),
+  flag("auto-join", false, "restore only the first member of --initial-cluster, once all others wait for it on empty data directories"),
+  ...PEER_TLS_FLAGS,
 ];
 
 const IN_A_BUCKET = "The file may also be a backup in an S3 bucket: s3://BUCKET/PREFIX/NAME.\n";
@@ -62,6 +64,9 @@ Given a backup directory or s3://BUCKET/PREFIX, it restores the newest state the
 With --config-file, the argument defaults to the member's backup location, --auto-bump is on, and the token is
 new. The member's former data is moved aside, and its user owns the new files. If it has --auto-join, restore
 only one member: the others join it on empty data directories.
+
+With --auto-join, the same command can run before each member starts, as in the Helm chart. It also turns on
+--auto-bump, and chooses a new token.
 `,
       flags: RESTORE_FLAGS,
       run: restore,
@@ -180,6 +185,11 @@ async function restore(context: Context): Promise<undefined> {
     history: flags.text("history"),
     clusterId: flags.text("cluster-id"),
   };
+  if (flags.bool("auto-join")) {
+    if (flags.has("config-file")) throw badArgs("--auto-join and --config-file are mutually exclusive");
+    const { restoreFirst } = await import("./restore-first.js");
+    return void context.streams.out(`${await restoreFirst(context, options)}\n`);
+  }
   if (flags.has("config-file")) {
     const { restoreMember } = await import("./restore-member.js");
     const { restored, lines } = await restoreMember(context, options);

@@ -73,7 +73,9 @@ describe.each(ARCHIVES)("%s", (archive) => {
       // Another test may listen on the port that the main site had, and would count as its member.
       using exchange = vi.spyOn(PeerHttpClient.prototype, "exchange");
       exchange.mockResolvedValue(noResponse("connection refused", "absent"));
-      const { code, stderr } = await runOurUtl("recover", "--data-dir", dataDir, "--from", from);
+      // This is the amount with which the release has recovered its own copy.
+      const bump = "--bump-revision=1000000000";
+      const { code, stderr } = await runOurUtl("recover", "--data-dir", dataDir, "--from", from, bump);
       expect(code, stderr).toBe(0);
       await expectAnswers(await memberIn(folder, "standby"), answers.unstarted);
     });

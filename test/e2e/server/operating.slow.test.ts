@@ -342,7 +342,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
       "cd manifests; touch etcd.yaml kube-apiserver.yaml kube-controller-manager.yaml kube-scheduler.yaml",
     );
     await members.get(1)!.end();
-    expect(await run(stop)).toContain("m1 is now a cluster of one at revision 2000000");
+    expect(await run(stop)).toMatch(/m1 is now a cluster of one at revision \d{13}/);
     await start([1], cluster);
     expect(await run(settings, resume, "ls manifests")).toMatch(/is healthy.*\netcd.yaml/);
   }, 600_000);

@@ -13,7 +13,7 @@ const DOCS = resolve(import.meta.dirname, "../../../docs");
 const PROGRAMS = "kubectl kubeadm helm etcdctl etcdutl flock ls mkdir mv rmdir xargs".split(" ");
 const VARIABLES: Variables = {
   ...Object.fromEntries(
-    "ADDRESS BACKUP CHANGE HEALTHY LOCATION NAMESPACE NEW NODE PASSWORD REPOSITORY SIZE TAG"
+    "ADDRESS BACKUP BUMP CHANGE HEALTHY LOCATION NAMESPACE NEW NODE PASSWORD REPOSITORY SIZE TAG TOKEN"
       .split(" ")
       .map((name) => [name, "x"]),
   ),
@@ -62,6 +62,7 @@ test.each([
 test.each([
   ["kubernetes.md", "Take over", "REPOSITORY= TAG=", 1, 3],
   ["kubernetes.md", "Go back", "NODE= ADDRESS=", 0, 1],
+  ["kubernetes.md", "Restore", "TOKEN= BUMP=", 1, 3],
   ["helm.md", "A root password", "PASSWORD=", 0, 1],
   ["helm-recovery.md", "While a member is down", "CHANGE= POD=", 0, 2],
   ["helm-recovery.md", "While a member is down", "CHANGE=", 1, 2],

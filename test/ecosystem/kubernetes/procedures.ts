@@ -11,7 +11,7 @@ import type { Guide } from "./guide.js";
 import type { ClusterNode, Variables } from "./node.js";
 import type { Writers } from "./writers.js";
 
-/** The guide's --bump-revision. The test writes far fewer revisions, so all below it were written before a restore. */
+/** A restore raises the revision far above this, and the test writes far fewer, so all below it were written before. */
 const REVISION_BUMP = 1_000_000_000;
 const PATCHES = "--patches /etc/kubernetes/patches";
 
@@ -124,7 +124,10 @@ export class Procedures {
 
     const [stop, restore, start] = this.guide.steps("Restore", 3);
     await Promise.all(this.nodes.map((node) => stop(node)));
-    for (const node of this.nodes) await restore(node, { PEERS: this.cluster.peers });
+    const variables = { PEERS: this.cluster.peers, TOKEN: "restored" };
+    const printed = await restore(first, { ...variables, BUMP: "--auto-bump" });
+    const [BUMP] = /--bump-revision \d+ --mark-compacted/.exec(printed) ?? assert.fail(printed);
+    for (const node of others) await restore(node, { ...variables, BUMP });
     await Promise.all(this.nodes.map((node) => start(node)));
     for (const node of this.nodes) await this.checks.runs(node, image);
     const undone = await this.checks.hasAllWrites((at) => at > status.revision && at < REVISION_BUMP);

@@ -1,0 +1,55 @@
+// Tests `etcdutl snapshot restore --auto-join`, which every member runs with the same arguments before it starts.
+
+import { copyFileSync, existsSync, rmSync } from "node:fs";
+import { setTimeout as pause } from "node:timers/promises";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { etcdutl, keysOf, path, running, setUp, start, stop, tearDown, urls } from "./testkit.js";
+
+const BOTH = [0, 1];
+
+beforeEach(async () => {
+  await setUp();
+  await (await start(2, [2])).kv.put("kept", "v");
+  await stop(2);
+  copyFileSync(path("d2/member/snap/db"), path("saved.db"));
+});
+afterEach(tearDown);
+
+const restore = (i: number) =>
+  etcdutl(
+    ...["snapshot", "restore", path("saved.db"), "--skip-hash-check", "--auto-join", `--name=m${i}`],
+    ...[`--data-dir=${path(`d${i}`)}`, `--initial-advertise-peer-urls=${urls[i]}`],
+    `--initial-cluster=m0=${urls[0]},m1=${urls[1]}`,
+  );
+
+async function restoreAndStart(i: number): Promise<void> {
+  expect(await restore(i)).toContain("exit 0");
+  await start(i, BOTH, { autoJoin: true, initialClusterState: "existing" });
+}
+
+test("the first member waits for the others, and each restore starts above the one before", async () => {
+  let seen = 2;
+  for (let round = 0; round < 2; round++) {
+    const first = restoreAndStart(0);
+    await pause(1000);
+    expect(existsSync(path("d0"))).toBe(false);
+    await Promise.all([first, restoreAndStart(1)]);
+    expect(await keysOf(1)).toEqual(["kept"]);
+    const { kv } = running.get(1)!.client();
+    expect((await kv.get("kept")).header.revision).toBeGreaterThan(seen);
+    seen = (await kv.put("later", "v")).header.revision;
+    await stop(0, 1);
+    for (const i of BOTH) {
+      expect(await restore(i)).toMatch(/already has a member's data.*exit 1/s);
+      rmSync(path(`d${i}`), { recursive: true });
+    }
+  }
+}, 120_000);
+
+test("a first member that has lost its data restores nothing beside a running member", async () => {
+  await Promise.all(BOTH.map((i) => start(i, BOTH, { autoJoin: true })));
+  await stop(0);
+  rmSync(path("d0"), { recursive: true });
+  expect(await restore(0)).toMatch(/Nothing was restored, because m1 is running.*exit 0/s);
+  expect(existsSync(path("d0"))).toBe(false);
+}, 60_000);
