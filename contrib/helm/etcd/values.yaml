@@ -1,4 +1,4 @@
-# docs/helm.md is the guide to this chart, and values.schema.json rejects misspelt values.
+# docs/helm.md is the guide to this chart. Misspelt values are rejected.
 
 # Required: the etcd-ts image in your registry, with its tag.
 image: ""
@@ -12,6 +12,13 @@ retiringPods: 0
 
 # After quorum is lost for good: the name of the pod whose data the cluster continues with. All other pods are stopped.
 survivor: ""
+recovery:
+  # With Argo CD, a pod is recovered only once for each number. Raise it if the same pod survives another outage.
+  number: 1
+  # Recovers without reading the backup location, as when that is lost too.
+  noBackups: false
+  # Recovers in spite of the objections in the pod's log. Writes that the survivor lacks are lost.
+  force: false
 
 # RollingUpdate restarts the pods from the last to the first. With OnDelete, you delete each pod to update it.
 updateStrategy: RollingUpdate
@@ -59,6 +66,8 @@ tls:
     secretName: ""
     # For cert-manager. If empty, the release gets a CA of its own.
     issuerRef: {}
+    # Further DNS names and IP addresses for the members' certificate, such as those of a load balancer.
+    extraNames: []
     # Clients must present a certificate of the CA (mTLS).
     requireCertificate: true
   # Peers always use mTLS, unless the source is none. An existing release cannot change to or from none.
@@ -67,7 +76,7 @@ tls:
     secretName: ""
 
 auth:
-  # If a Secret is named, a Job gives the user root this password and enables authentication.
+  # If a Secret is named, the members enable authentication with this password for root before they serve.
   rootPassword:
     secretName: ""
     key: password
@@ -92,13 +101,11 @@ backup:
   # none or gzip, and the public keys of age (age1...) to encrypt to.
   compression: none
   recipients: []
-  # A Secret whose entry `identity` is the private key. Only the restore step mounts it.
+  # A Secret whose entry `identity` is the private key. Only a restore or a recovery mounts it.
   identitySecretName: ""
   # What a new release starts from: the name of a backup there, or DIRECTORY@REVISION of a continuous backup.
   # Clear it after the install.
   restore: ""
-  # What a restore adds to the backup's revision. A backup from before an earlier restore needs that restore's amount too.
-  bumpRevision: 1000000000
 
 # Limits the space of key prefixes, as in ["/*/=400MB"] (docs/sharing.md). Only compaction frees it, so also set
 # env.ETCD_AUTO_COMPACTION_RETENTION, unless a client compacts.

@@ -38,7 +38,7 @@ export function objectionTo(
   if (ready.length === 0 && kind === "force-again")
     return (
       `this revision continues with the data of pod ${survivor}, which was chosen in an earlier outage and may lack ` +
-      "writes now. Choose one without survivor, or follow docs/helm.md#lost-quorum"
+      "writes now. Choose one without survivor, or follow docs/helm-recovery.md#lost-quorum"
     );
   if (kind === "restore")
     return voters === 0 && ready.length === 0
@@ -71,7 +71,7 @@ export function objectionTo(
   if (restartedLater.length === 0 || staying.length + restartedFirst > quorum) return undefined;
   return (
     `pod ${restartedLater[0]} is not ready, so restarting another member would lose quorum. Repair it ` +
-    "first. If this change is the repair, follow docs/helm.md#while-a-member-is-down"
+    "first. If this change is the repair, follow docs/helm-recovery.md#while-a-member-is-down"
   );
 }
 

@@ -1,6 +1,7 @@
 // What can be checked of the Helm chart without a cluster. `npm run suite helm` runs it in one.
 
 import { execFile } from "node:child_process";
+import { X509Certificate } from "node:crypto";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -50,6 +51,11 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
   test.each([
     ["image=", "image is required"],
     ["replicaCount=3", "replicaCount"],
+    ["auth.rootpassword.secretName=p", "no value auth.rootpassword"],
+    ["backup.claimname=a", "claimname"],
+    ["recovery.force=true", "are for one outage"],
+    ["tls.client.extraNames={a b}", "extraNames"],
+    ["tls.client.source=none,tls.client.extraNames={a}", "extraNames needs"],
     ["fullnameOverride=1st", "cannot name a StatefulSet"],
     ["tls.client.source=none", "every pod could read and change all keys"],
     ["tls.client.requireCertificate=false", "every pod could read and change all keys"],
@@ -104,12 +110,88 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
   });
 
   test.each([
-    ["backup.bumpRevision=null", "1000000000"],
-    ["backup.bumpRevision=12000000005", "12000000005"],
-  ])("with %s, a restore raises the revision by %s", async (value, amount) => {
-    const objects = await render(`backup.claimName=a,backup.restore=000001-new-1@8,${value}`);
-    const [{ args }] = objects["StatefulSet/db-etcd"].spec.template.spec.initContainers;
-    expect(args).toContain(`--bump-revision=${amount}`);
+    ["backup.claimName=a", ["--from=/backup"]],
+    ["backup.url=s3://b/p,recovery.force=true", ["--from=s3://b/p", "--force"]],
+    ["backup.claimName=a,recovery.noBackups=true", []],
+    ["replicas=3", []],
+  ])("with %s, the survivor runs etcdutl recover with %j", async (values, flags) => {
+    const objects = await render(`survivor=db-etcd-1,${values}`);
+    const [{ command, args }] = objects["StatefulSet/db-etcd"].spec.template.spec.initContainers;
+    expect(command).toEqual(["etcdutl", "recover"]);
+    expect(args.filter((word: string) => /^--(from|force)/.test(word))).toEqual(flags);
+  });
+
+  test("without a view of the cluster, the ID of a recovery follows the values alone", async () => {
+    const idOf = async (values: string): Promise<string> =>
+      atob((await render(values))["Secret/db-etcd-recovery"].data.id);
+    const values = ["survivor=", "survivor=db-etcd-1", "survivor=db-etcd-1,recovery.number=2"];
+    expect(await Promise.all(values.map(idOf))).toEqual(["", "db-etcd-1/1/", "db-etcd-1/2/"]);
+  });
+
+  test.each([
+    ["replicas=3", { valueFrom: { secretKeyRef: { name: "db-etcd-formed", optional: true } } }, true],
+    ["env.ETCD_INITIAL_CLUSTER_STATE=new", { value: "new" }, false],
+  ])("with %s, the state of the cluster comes from %j", async (values, source, hasRole) => {
+    const objects = await render(values);
+    const [{ env }] = objects["StatefulSet/db-etcd"].spec.template.spec.containers;
+    expect(env.filter(({ name }: { name: string }) => name === "ETCD_INITIAL_CLUSTER_STATE")).toMatchObject([
+      source,
+    ]);
+    expect("Role/db-etcd-formed" in objects).toBe(hasRole);
+  });
+
+  test("the certificate has the further names and the load balancer's address", async () => {
+    const values =
+      "tls.client.extraNames={etcd.example,2001:db8::1},service.extraSpec.loadBalancerIP=192.0.2.10";
+    const { spec } = (await render(values))["Certificate/db-etcd-server"];
+    expect([spec.dnsNames.at(-1), spec.ipAddresses]).toEqual(["etcd.example", ["2001:db8::1", "192.0.2.10"]]);
+    const { data } = (await render(`${values},tls.client.source=generated`))["Secret/db-etcd-server"];
+    expect(new X509Certificate(atob(data["tls.crt"])).subjectAltName).toMatch(
+      /DNS:etcd.example, IP Address:2001:DB8:0:0:0:0:0:1, IP Address:192.0.2.10$/,
+    );
+  });
+
+  test.each([
+    ["everyone, like the client port", "replicas=3", undefined],
+    ["the clients, the members and the Jobs", "networkPolicy.clientsFrom[0].a=b", 3],
+    ["no client if the peer port has no TLS", "tls.peer.source=none", 2],
+  ])("the tunnel of Istio's ambient mode admits %s", async (_, values, count) => {
+    const { ingress } = (await render(values))["NetworkPolicy/db-etcd"].spec;
+    const rule = ingress.find(({ ports }: { ports: { port: number }[] }) => ports[0].port === 15008);
+    expect(rule.from?.length).toBe(count);
+  });
+
+  test("a parent chart may keep the values of Bitnami's chart and its own beside this chart's", async () => {
+    const parent = copyChart("charts/etcd");
+    const chart = {
+      apiVersion: "v2",
+      name: "shop",
+      version: "1.0.0",
+      dependencies: [{ name: "etcd", version: "*" }],
+    };
+    const own = {
+      prefix: "/shop",
+      replicaCount: 3,
+      image: { tag: "3" },
+      auth: { rbac: {} },
+      service: { peerPort: 2380 },
+    };
+    writeFileSync(join(parent, "Chart.yaml"), JSON.stringify(chart));
+    writeFileSync(join(parent, "values.yaml"), JSON.stringify({ etcd: own }));
+    const values = BASE.replace(/(^|,)/g, "$1etcd.");
+    expect((await render(values, parent))["StatefulSet/db-etcd"].spec.replicas).toBe(3);
+    await expect(render(`${values},etcd.replicaCount=5`, parent)).rejects.toThrow("expects 5 members");
+    await expect(render(`${values},etcd.backup.claimname=a`, parent)).rejects.toThrow("claimname");
+    await expect(render("etcd.replicas=3", parent)).rejects.toThrow("image is required");
+  });
+
+  test("the template that rejects misspelt values knows those of the schema", () => {
+    const { properties } = JSON.parse(readFileSync(join(CHART, "values.schema.json"), "utf8"));
+    const lists = parse(
+      readFileSync(join(CHART, "templates/_open-values.tpl"), "utf8").replace(/^\{\{.*$/gm, ""),
+    );
+    for (const [path, keys] of Object.entries(lists))
+      expect(keys).toEqual(Object.keys(path === "." ? properties : properties[path].properties));
   });
 
   test("cert-manager signs peers with a CA of their own, also if clients have another issuer", async () => {
@@ -164,7 +246,7 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
       return Object.values(objects).flatMap(({ kind, metadata }) => (kind === "Job" ? metadata.name : []));
     };
     const names = [...(await namesFor("etcd:1")), ...(await namesFor("etcd:2"))];
-    expect(new Set(names).size).toBe(6);
+    expect(new Set(names).size).toBe(8);
     expect(names.filter(({ length }) => length > 63)).toEqual([]);
   });
 
@@ -175,9 +257,12 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
         .map(({ metadata }) => `${metadata.labels["app.kubernetes.io/component"]}: ${metadata.name}`)
         .sort();
     expect((await jobsOf("replicas=3")).join()).toMatch(
-      /^auth: db-etcd-auth-\w{5},check: db-etcd-check-\w{5}$/,
+      /^auth: db-etcd-auth-\w{5},check: db-etcd-check-\w{5},formed: db-etcd-formed-\w{5}$/,
     );
-    expect(await jobsOf("fixedJobNames=true")).toEqual(["auth: db-etcd-auth", "check: db-etcd-check"]);
+    expect((await jobsOf("fixedJobNames=true")).slice(0, 2)).toEqual([
+      "auth: db-etcd-auth",
+      "check: db-etcd-check",
+    ]);
   });
 
   test("readiness depends on the disk, and liveness does not", async () => {
@@ -199,18 +284,6 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     const budgetOf = async (values: string): Promise<unknown> =>
       (await render(values))["StatefulSet/db-etcd"].spec.updateStrategy.rollingUpdate.maxUnavailable;
     expect(await Promise.all(["survivor=db-etcd-1", "survivor="].map(budgetOf))).toEqual([2, null]);
-  });
-
-  test("a cluster that only a password protects gets it from a Job that outlasts Helm's timeout", async () => {
-    const plainJobs = async (values: string) =>
-      Object.values(await render(`auth.rootPassword.secretName=p,${values}`)).filter(
-        ({ kind, metadata }) => kind === "Job" && metadata.annotations === undefined,
-      );
-    const [job] = await plainJobs("tls.client.source=none");
-    expect(job.spec.template.spec.containers[0].args).toContain("--dial-timeout=480h");
-    const [changed] = await plainJobs("tls.client.requireCertificate=false");
-    expect(changed.metadata.name).not.toBe(job.metadata.name);
-    expect(await plainJobs("tls.client.requireCertificate=true")).toEqual([]);
   });
 
   test.each([
@@ -245,7 +318,7 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
 
   test("the values of version 0.1.0, as --reuse-values passes them, give the same objects", async () => {
     const added =
-      "survivor updateStrategy rolloutCheck service networkPolicy affinity podLabels serviceAccount " +
+      "survivor recovery updateStrategy rolloutCheck service networkPolicy affinity podLabels serviceAccount " +
       "extraVolumes extraVolumeMounts openShift selectorLabels";
     const values = parse(readFileSync(join(CHART, "values.yaml"), "utf8"));
     for (const name of added.split(" ")) delete values[name];

@@ -53,7 +53,8 @@ export class ControlPlane {
     await eventually("the API server", () => this.api.call("GET", "/readyz"));
     const common = [`--kubeconfig=${this.kubeconfig}`, "--leader-elect=false", "--secure-port=0"];
     // It would create the default directory in the machine's /usr.
-    this.spawn("kube-controller-manager", ...common, `--flex-volume-plugin-dir=${this.home}/volume-plugins`);
+    const plugins = `--flex-volume-plugin-dir=${this.home}/volume-plugins`;
+    this.spawn("kube-controller-manager", ...common, plugins, "--root-ca-file=ca.crt");
     // The scheduler may retry a pod before its own cache shows that the claim is bound, and no later event
     // makes it retry. By default, such a pod then waits for five minutes, which is also Helm's timeout.
     this.spawn("kube-scheduler", ...common, "--pod-max-in-unschedulable-pods-duration=1s");

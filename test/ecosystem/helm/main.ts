@@ -9,6 +9,7 @@ import { createBridge, NODE_NUMBERS } from "../kubernetes/network.js";
 import { ClusterNode, type Site } from "../kubernetes/node.js";
 import { startBreakingPods } from "./broken-pods.js";
 import { ControlPlane } from "./control-plane.js";
+import { disasters, firstSeconds } from "./disasters.js";
 import { limits } from "./limits.js";
 import { maintenance } from "./maintenance.js";
 import { leftovers, outages, repairs, rollouts } from "./outages.js";
@@ -30,6 +31,8 @@ const SCENARIOS = {
   retirement,
   shrinking,
   recovery,
+  disasters,
+  firstSeconds,
   password,
   adoption,
   firstChart,

@@ -147,7 +147,7 @@ export async function repairs(cluster: Cluster): Promise<void> {
     // These volumes are empty, so they need not be deleted.
     await release.run(release.steps("Lost quorum", 4)[3]);
   };
-  await release.stage("the last pod survives, after a wrong choice", 3, survive, [CHECK]);
+  await release.stage("the last pod survives, after a wrong choice", 3, survive, [CHECK, "etcd-0"]);
   await release.uninstall();
 }
 

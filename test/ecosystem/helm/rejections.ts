@@ -22,8 +22,6 @@ export async function rejections(cluster: Cluster): Promise<void> {
   );
   await impossibleAdoptions(cluster);
   console.log("ok        an adoption is rejected if the members would not start, or be cut off");
-  await passwordAfterRestore(cluster);
-  console.log("ok        a restore gets its own Job for the password");
   await narrowRole(cluster);
   console.log("ok        a role without pods and Jobs takes a rollout back");
 }
@@ -54,19 +52,6 @@ async function narrowRole(cluster: Cluster): Promise<void> {
   await release.uninstall();
 }
 
-async function passwordAfterRestore(cluster: Cluster): Promise<void> {
-  const release = new Release(cluster, "restored", "etcd");
-  await release.createNamespace(NO_NODE);
-  const values = `image=${NO_IMAGE},tls.client.source=none,tls.peer.source=none,auth.rootPassword.secretName=p`;
-  const jobs = "kubectl get jobs -o jsonpath='{.items[*].metadata.uid}'";
-  await release.run(`helm install etcd contrib/helm/etcd --set ${values} --no-hooks`);
-  const first = await release.run(jobs);
-  await release.run("kubectl delete statefulset etcd");
-  await release.run(`${UPGRADE} --set backup.claimName=b,backup.restore=a.db --no-hooks`);
-  assert(![first, ""].includes(await release.run(jobs)), "no new Job waits for the members");
-  await release.uninstall();
-}
-
 async function changedNames(cluster: Cluster): Promise<void> {
   const release = new Release(cluster, "names", "etcd");
   await release.createNamespace(NO_NODE);
@@ -83,6 +68,7 @@ async function changedNames(cluster: Cluster): Promise<void> {
 
   await release.run(UPGRADE);
   assert.equal((await peerCertificate()).serialNumber, certificate.serialNumber);
+  await checkExtraNames(release);
   await release.run(
     `${UPGRADE} --set updateStrategy=OnDelete; ${UPGRADE} --set updateStrategy=RollingUpdate`,
   );
@@ -116,6 +102,18 @@ async function changedNames(cluster: Cluster): Promise<void> {
   await release.rejects(`${UPGRADE} --set replicas=6 --wait --timeout 1s`, /UPGRADE FAILED/);
   await release.rejects(release.steps("Growing the volumes", 1)[0], /would lose quorum/, { SIZE: "2Gi" });
   await release.uninstall();
+}
+
+async function checkExtraNames(release: Release): Promise<void> {
+  const certificateWith = async (names: string): Promise<X509Certificate> => {
+    await release.run(`${UPGRADE} --set 'tls.client.source=generated,tls.client.extraNames={${names}}'`);
+    const { data } = await release.get<{ data: Record<string, string> }>("secrets/etcd-server");
+    return new X509Certificate(Buffer.from(data["tls.crt"], "base64"));
+  };
+  await certificateWith("etcd.example");
+  const { serialNumber, subjectAltName } = await certificateWith("etcd.example,192.0.2.10");
+  assert.match(subjectAltName!, /DNS:etcd.example, IP Address:192.0.2.10$/);
+  assert.equal((await certificateWith("etcd.example,192.0.2.10")).serialNumber, serialNumber);
 }
 
 async function customizedAdoption(cluster: Cluster): Promise<void> {
@@ -186,7 +184,11 @@ async function impossibleAdoptions(cluster: Cluster): Promise<void> {
   await release.rejects(`${upgrade}secret,tls.peer.secretName=peers`, /self-signed certificates/);
   await release.run(`${previous},peerTls=files`);
   await release.rejects(`${upgrade}generated`, /the other members do not trust/);
+  await release.run("kubectl create deployment shop --image=shop --replicas=0");
   await release.run(`${upgrade}secret,tls.peer.secretName=peers`);
+  await release.run("kubectl annotate deployment shop meta.helm.sh/release-name=store");
+  await release.rejects(`${upgrade}secret,tls.peer.secretName=peers`, /would delete the Deployment shop/);
+  await release.run("kubectl delete deployment shop");
   await release.run("kubectl create secret generic peers --from-literal=cert.pem=x");
   await release.rejects(`${upgrade}secret,tls.peer.secretName=peers`, /entry tls.crt of the Secret peers/);
 

@@ -61,7 +61,7 @@ export interface Cluster {
   /** A pod that is created while this has its "NAMESPACE/NAME" stays Pending. */
   readonly brokenPods: Set<string>;
   readonly previousChart: string;
-  /** Its image is LAST_IMAGE. It is only built for the scenario that needs it. */
+  /** Its image is LAST_IMAGE. It is only built for the scenarios that need it. */
   readonly lastRelease?: { readonly commit: string; readonly version: string; readonly archive: string };
 }
 
@@ -190,6 +190,13 @@ export class Release {
     await this.run("kubectl create rolebinding deployer --role=deployer --user=deployer");
   }
 
+  /** Creates a claim that all members can mount. */
+  async createClaim(name: string): Promise<void> {
+    const spec = { accessModes: ["ReadWriteMany"], resources: { requests: { storage: "1Gi" } } };
+    const path = `/api/v1/namespaces/${this.namespace}/persistentvolumeclaims`;
+    await this.cluster.controlPlane.api.call("POST", path, { metadata: { name }, spec });
+  }
+
   /** The scripts under a heading of the guide. */
   steps(heading: string, count: number): string[] {
     return helmScriptsOf(join(this.cluster.root, "docs"), heading, count);
@@ -273,6 +280,8 @@ export class Release {
       .filter(
         ({ pod, reason, exitCode }) =>
           reason !== "Started" &&
+          // An upgrade right after the install may delete this Job before it has completed.
+          !(reason === "Stopped" && pod.includes("-formed-")) &&
           !mayFail.some((name) => pod.startsWith(name)) &&
           (reason === "Crashed" || exitCode !== 0),
       );

@@ -3,8 +3,8 @@
 //
 // Runs the commands of docs/helm.md on three real nodes, under writes. Needs what ../kubernetes/needs.mjs checks,
 // the Go etcd (REFERENCE_ETCD_BIN), scripts/kubernetes and scripts/helm.
-// The scenarios are listed below, and the default is all of them. `firstChart` and `lastRelease` need a
-// clone with history.
+// The scenarios are listed below, and the default is all of them. `firstChart`, `lastRelease` and `disasters`
+// need a clone with history.
 //
 //   --jobs N               runs N scenarios at the same time (default 1)
 //   --dns-seconds N        lets CoreDNS cache its responses for N seconds (default 5)
@@ -27,6 +27,8 @@ const SCENARIOS = [
   "retirement",
   "shrinking",
   "recovery",
+  "disasters",
+  "firstSeconds",
   "password",
   "adoption",
   "firstChart",
@@ -56,7 +58,9 @@ const options = {
   previousChart: resolve(values["bitnami-chart"]),
   dnsSeconds: Number(values["dns-seconds"]),
   jobCount: Number(values.jobs),
-  lastRelease: scenarios.includes("lastRelease") ? buildLastRelease() : undefined,
+  lastRelease: scenarios.some((name) => ["lastRelease", "disasters"].includes(name))
+    ? buildLastRelease()
+    : undefined,
   scenarios,
 };
 await launch("helm", options);

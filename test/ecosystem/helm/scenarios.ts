@@ -149,11 +149,7 @@ async function loseVolume(release: Release, pod: string): Promise<void> {
 export async function recovery(cluster: Cluster): Promise<void> {
   const release = new Release(cluster, "recovery", "etcd");
   await release.createNamespace();
-  for (const name of ["backups", "backups-new"])
-    await cluster.controlPlane.api.call("POST", "/api/v1/namespaces/recovery/persistentvolumeclaims", {
-      metadata: { name },
-      spec: { accessModes: ["ReadWriteMany"], resources: { requests: { storage: "1Gi" } } },
-    });
+  for (const name of ["backups", "backups-new"]) await release.createClaim(name);
   const install = `helm install etcd contrib/helm/etcd --set image=${IMAGE},backup.claimName=backups`;
   await release.stage("install with backups, and add a root password", 3, async () => {
     await release.run(
@@ -205,7 +201,7 @@ async function restoreBeside(release: Release, backup: string, keyCount: number)
   const values = {
     image: IMAGE,
     auth: { rootPassword: { secretName: "etcd-password" } },
-    backup: { claimName: "backups", interval: "10s", continuous: true, bumpRevision: 2_000_000_000 },
+    backup: { claimName: "backups", interval: "10s", continuous: true },
   };
   const variables = { NEW: "etcd-new", BACKUP: backup, LOCATION: "backup.claimName=backups-new" };
   const pods = await release.run(POD_IDS);
@@ -237,25 +233,7 @@ export async function password(cluster: Cluster): Promise<void> {
   const get = `etcdctl --endpoints ${release.hostOf("etcd-0")}:2379 ${PATIENT} get k`;
   await release.rejects(get, /user name is empty/);
   await release.run(`${get} --user root:sesame; helm uninstall etcd`);
-  console.log("ok        the password is set before a member stops requiring certificates");
-  await rollbackToPassword(cluster, values);
-}
-
-/** The same upgrade fails before it has set the password, and a rollback applies its revision. */
-async function rollbackToPassword(cluster: Cluster, values: string): Promise<void> {
-  const release = new Release(cluster, "password-rollback", "etcd");
-  await release.createNamespace();
-  await release.run(`helm install etcd contrib/helm/etcd --set image=${IMAGE},replicas=1 --wait`);
-  await release.run("kubectl create secret generic etcd-password --from-literal=misspelt=sesame");
-  await release.rejects(`${UPGRADE} --set ${values} --timeout 1s`, /etcd-auth-first/);
-  await release.run("kubectl delete job etcd-auth-first");
-  await release.run(`kubectl patch secret etcd-password -p '{"stringData": {"password": "sesame"}}'`);
-  // At the second rollback, the member has no TLS any more.
-  await release.run("helm rollback etcd 2 --wait; helm rollback etcd 2 --wait");
-  const get = `etcdctl --endpoints ${release.hostOf("etcd-0")}:2379 ${PATIENT} get k`;
-  await release.rejects(get, /user name is empty/);
-  await release.uninstall();
-  console.log("ok        a rollback to that upgrade sets the password too");
+  console.log("ok        a member that stops requiring certificates has set the password");
 }
 
 /** A release that is laid out like one of Bitnami's chart, and runs the Go etcd, is upgraded to our chart. */

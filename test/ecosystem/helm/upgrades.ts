@@ -47,7 +47,7 @@ export async function firstChart(cluster: Cluster): Promise<void> {
   await release.uninstall();
 }
 
-async function checkOutChart({ root }: Cluster, release: Release, commit: string): Promise<string> {
+export async function checkOutChart({ root }: Cluster, release: Release, commit: string): Promise<string> {
   await release.run(`mkdir old; git -C ${root} archive ${commit} contrib | tar -x -C old`);
   return "old/contrib/helm/etcd";
 }

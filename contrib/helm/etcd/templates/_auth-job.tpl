@@ -1,13 +1,13 @@
-{{/* The spec of a Job that enables authentication. Takes the chart's context, and how long to wait for the members. */}}
+{{/* The spec of a Job that enables authentication. */}}
 
 {{- define "etcd-ts.authJob" -}}
-{{- $timeout := last . }}
-{{- with first . }}
 {{- $address := printf "%s:%s" (include "etcd-ts.serviceHost" .) (include "etcd-ts.servicePort" .) }}
 {{- $hasTls := ne .Values.tls.client.source "none" -}}
 template:
   metadata:
     labels: {{- include "etcd-ts.jobPodLabels" (list . "auth") | nindent 6 }}
+    {{- /* Any other kind of sidecar would keep the Job from completing. */}}
+    annotations: {sidecar.istio.io/nativeSidecar: "true"}
   spec:
     serviceAccountName: {{ include "etcd-ts.name" . }}
     {{- include "etcd-ts.pod" . | nindent 4 }}
@@ -18,11 +18,11 @@ template:
         command: [etcdctl, auth, enable]
         args:
           - --root-password-file=/etc/etcd/password/{{ .Values.auth.rootPassword.key }}
-          - --dial-timeout={{ $timeout }}
-          - --command-timeout={{ $timeout }}
+          - --dial-timeout=2m
+          - --command-timeout=2m
         env:
           - name: ETCDCTL_ENDPOINTS
-            value: {{ include "etcd-ts.scheme" .Values.tls.client }}://{{ $address }}{{ if .mayLackTls }},http://{{ $address }}{{ end }}
+            value: {{ include "etcd-ts.scheme" .Values.tls.client }}://{{ $address }}
           {{- include "etcd-ts.etcdctlTls" . | nindent 10 }}
         volumeMounts:
           - {name: password, mountPath: /etc/etcd/password, readOnly: true}
@@ -36,5 +36,4 @@ template:
       - name: server
         secret: {secretName: {{ include "etcd-ts.serverSecret" . | quote }}}
       {{- end }}
-{{- end }}
 {{- end -}}

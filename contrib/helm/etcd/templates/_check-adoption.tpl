@@ -8,6 +8,16 @@ values must repeat what the release has. These templates take the same dict as t
 {{- $name := .set.metadata.name }}
 {{- $namespace := .set.metadata.namespace }}
 {{- $settings := include "etcd-ts.previousSettings" . | fromJson }}
+{{- if .chart.Chart.IsRoot }}
+  {{- range $kind := list "Deployment" "StatefulSet" "DaemonSet" }}
+    {{- range (lookup "apps/v1" $kind $namespace "").items }}
+      {{- $isOfRelease := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" .) $.chart.Release.Name }}
+      {{- if and $isOfRelease (ne .metadata.uid $.set.metadata.uid) (ne (get .metadata.annotations "helm.sh/resource-policy") "keep") }}
+        {{- fail (printf "Helm would delete the %s %s, which belongs to this release. If Bitnami's chart is a dependency of another chart, replace it there. Otherwise annotate that object with helm.sh/resource-policy=keep" $kind .metadata.name) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
 {{- if dig "lifecycle" "preStop" "" .container }}
   {{- fail "Bitnami's pods have a preStop hook, which removes each member when it stops. First upgrade that release with removeMemberOnContainerTermination=false" }}
 {{- end }}

@@ -29,9 +29,14 @@ container, that container's variables, and the number of listed members.
 {{- if ne (include "etcd-ts.bytes" $claim.resources.requests.storage) (include "etcd-ts.bytes" $values.storage.size) }}
   {{- fail (printf "a StatefulSet cannot change the size of its volumes. Set storage.size=%s, or follow docs/helm.md#growing-the-volumes" $claim.resources.requests.storage) }}
 {{- end }}
-{{- if and $values.backup.restore (not $spec.template.spec.initContainers) }}
-  {{- fail "backup.restore is for a new release with empty volumes. Follow docs/helm.md#restore" }}
+{{- if and $values.backup.restore (not (include "etcd-ts.hasStep" (list .set "restore"))) }}
+  {{- fail "backup.restore is for a new release with empty volumes. Follow docs/helm-recovery.md#restore" }}
 {{- end }}
+{{- end -}}
+
+{{/* Takes a StatefulSet and a name, and prints something if its pods have that init container. */}}
+{{- define "etcd-ts.hasStep" -}}
+{{- range (first .).spec.template.spec.initContainers }}{{ if eq .name (last $) }}true{{ end }}{{ end }}
 {{- end -}}
 
 {{/* Takes a quantity. The API server stores 1.5Gi as 1536Mi. */}}
@@ -91,7 +96,8 @@ then the last that it has reached.
 {{- end }}
 {{- $members = $members | default (max .members .set.spec.replicas) }}
 
-{{- if has "--force-new-cluster=$(IS_RECOVERING)" (.container.args | default list) }}
+{{- /* Before version 0.11.0 of the chart, a survivor had a flag instead of a step. */}}
+{{- if or (include "etcd-ts.hasStep" (list .set "recover")) (has "--force-new-cluster=$(IS_RECOVERING)" (.container.args | default list)) }}
   {{- $survivor := printf "%s-%d" $name $first }}
   {{- if $values.retiringPods }}
     {{- fail "a retiring pod cannot join the survivor. Complete the recovery with retiringPods=0, and shrink the cluster afterwards" }}
@@ -133,7 +139,7 @@ then the last that it has reached.
   {{- else if lt $running $quorum }}
     {{- fail (printf "only %d of the members that stay are ready, and the quorum is %d. Repair the others before you shrink the cluster" $running $quorum) }}
   {{- else if and $isRolling $down (le (add $running $restartedFirst) $quorum) }}
-    {{- fail (printf "%s is not ready, so restarting another member would lose quorum. Repair it first. If this upgrade is the repair, follow docs/helm.md#while-a-member-is-down" (first $down)) }}
+    {{- fail (printf "%s is not ready, so restarting another member would lose quorum. Repair it first. If this upgrade is the repair, follow docs/helm-recovery.md#while-a-member-is-down" (first $down)) }}
   {{- end }}
 {{- end }}
 {{- end -}}

@@ -29,34 +29,26 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
       labelSelector:
         matchLabels: {{- include "etcd-ts.selector" . | nindent 10 }}
-  {{- with .Values.backup.restore }}
+  {{- if or .Values.backup.restore .Values.survivor }}
   initContainers:
-    - name: restore
-      {{- include "etcd-ts.container" $ | nindent 6 }}
-      {{- include "etcd-ts.member" $ | nindent 6 }}
+    - name: {{ empty .Values.survivor | ternary "restore" "recover" }}
+      {{- include "etcd-ts.container" . | nindent 6 }}
+      {{- include "etcd-ts.member" (dict "Values" .Values "Release" .Release "isRecovering" .Values.survivor) | nindent 6 }}
         - {name: tmp, mountPath: /tmp}
-      {{- if $.Values.backup.identitySecretName }}
+      {{- if .Values.backup.identitySecretName }}
         - {name: identity, mountPath: /etc/etcd/identity, readOnly: true}
       {{- end }}
-      command: [etcdutl, snapshot, restore]
-      args:
-        {{- $location := $.Values.backup.url | trimSuffix "/" | default "/backup" }}
-        {{- if contains "@" . }}
-        - {{ print $location "/" | quote }}
-        - --history={{ splitList "@" . | first }}
-        - --at-revision={{ splitList "@" . | last }}
-        {{- else }}
-        - {{ print $location "/" . | quote }}
-        {{- end }}
-        - --name=$(POD_NAME)
+      {{- include (empty .Values.survivor | ternary "etcd-ts.restoreCommand" "etcd-ts.recoverCommand") . | nindent 6 }}
         - --data-dir=/var/lib/etcd/data
-        - --initial-advertise-peer-urls={{ include "etcd-ts.peerUrl" $ }}
-        - --initial-cluster=$(ETCD_INITIAL_CLUSTER)
-        - {{ print "--initial-cluster-token=" . | quote }}
-        # Revisions must not go backwards for clients that have seen later ones.
-        - --bump-revision={{ $.Values.backup.bumpRevision | default 1000000000 | int64 }}
-        - --mark-compacted
-        {{- if $.Values.backup.identitySecretName }}
+        {{- with (.Values.env).ETCD_WAL_DIR }}
+        - {{ print "--wal-dir=" . | quote }}
+        {{- end }}
+        {{- if ne .Values.tls.peer.source "none" }}
+        - --cacert=/etc/etcd/peer/ca.crt
+        - --cert=/etc/etcd/peer/tls.crt
+        - --key=/etc/etcd/peer/tls.key
+        {{- end }}
+        {{- if .Values.backup.identitySecretName }}
         - --identity=/etc/etcd/identity/identity
         {{- end }}
   {{- end }}
@@ -69,9 +61,6 @@ spec:
       command: [etcd]
       args:
         - --auto-join
-        {{- if .Values.survivor }}
-        - --force-new-cluster=$(IS_RECOVERING)
-        {{- end }}
         - --name=$(POD_NAME)
         - --data-dir=/var/lib/etcd/data
         - --listen-client-urls={{ $clientScheme }}://0.0.0.0:2379
@@ -96,6 +85,9 @@ spec:
         # This CA signs only members, so a reverse lookup of a new pod's address would add nothing but delay.
         - --peer-skip-client-san-verification
         {{- end }}
+        {{- end }}
+        {{- if .Values.auth.rootPassword.secretName }}
+        - --auth-root-password-file=/etc/etcd/password/{{ .Values.auth.rootPassword.key }}
         {{- end }}
         {{- if .Values.auth.jwtKey.secretName }}
         - --auth-token=jwt,sign-method=RS256,ttl=10m,priv-key=/etc/etcd/jwt/{{ .Values.auth.jwtKey.key }}
@@ -165,7 +157,7 @@ spec:
         timeoutSeconds: 5
         failureThreshold: 3
   volumes:
-    {{- if .Values.backup.restore }}
+    {{- if or .Values.backup.restore .Values.survivor }}
     - {name: tmp, emptyDir: {}}
     {{- end }}
     {{- range .Values.extraVolumes }}
@@ -175,7 +167,7 @@ spec:
     - name: backup
       persistentVolumeClaim: {claimName: {{ quote . }}}
     {{- end }}
-    {{- if and .Values.backup.restore .Values.backup.identitySecretName }}
+    {{- if and (or .Values.backup.restore .Values.survivor) .Values.backup.identitySecretName }}
     - name: identity
       secret: {secretName: {{ quote .Values.backup.identitySecretName }}}
     {{- end }}
@@ -183,4 +175,39 @@ spec:
     - name: {{ $volume }}
       secret: {secretName: {{ quote $secret }}}
     {{- end }}
+{{- end -}}
+
+{{/* Only the first pod restores. It chooses a revision above all earlier ones, and the other pods join it. */}}
+{{- define "etcd-ts.restoreCommand" -}}
+{{- $location := .Values.backup.url | trimSuffix "/" | default "/backup" -}}
+command: [etcdutl, snapshot, restore]
+args:
+  {{- with .Values.backup.restore }}
+  {{- if contains "@" . }}
+  - {{ print $location "/" | quote }}
+  - --history={{ splitList "@" . | first }}
+  - --at-revision={{ splitList "@" . | last }}
+  {{- else }}
+  - {{ print $location "/" . | quote }}
+  {{- end }}
+  {{- end }}
+  - --auto-join
+  - --name=$(POD_NAME)
+  - --initial-advertise-peer-urls={{ include "etcd-ts.peerUrl" . }}
+  - --initial-cluster=$(ETCD_INITIAL_CLUSTER)
+{{- end -}}
+
+{{- define "etcd-ts.recoverCommand" -}}
+{{- $recovery := .Values.recovery | default dict -}}
+command: [etcdutl, recover]
+args:
+  - --once=$(RECOVERY_ID)
+  {{- /* The pod has no shell with which to use or delete that copy, and a half-full volume has no space for it. */}}
+  - --discard-original
+  {{- if and (or .Values.backup.claimName .Values.backup.url) (not $recovery.noBackups) }}
+  - {{ .Values.backup.url | default "/backup" | print "--from=" | quote }}
+  {{- end }}
+  {{- if $recovery.force }}
+  - --force
+  {{- end }}
 {{- end -}}

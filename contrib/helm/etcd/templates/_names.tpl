@@ -106,6 +106,15 @@ a CA of their own. The wildcard lets the cluster grow without new certificates.
 {{- $name := include "etcd-ts.name" . -}}
 {{- $members := print "*." (include "etcd-ts.domain" .) -}}
 {{- $namespace := .Release.Namespace -}}
+{{- $extra := .Values.tls.client.extraNames | default list -}}
+{{- /* Another issuer may reject a certificate with an address. */}}
+{{- if not .Values.tls.client.issuerRef }}
+  {{- $extra = append $extra ((.Values.service).extraSpec).loadBalancerIP | compact | uniq }}
+{{- end }}
+{{- $addresses := list }}
+{{- range $extra }}
+  {{- if regexMatch "^[0-9.]+$|:" . }}{{ $addresses = append $addresses . }}{{ end }}
+{{- end -}}
 client:
   - secret: {{ $name }}-server
     commonName: {{ $name }}-server
@@ -116,6 +125,12 @@ client:
       - {{ $name }}.{{ $namespace }}
       - {{ $name }}
       - localhost
+      {{- range $extra }}
+      {{- if not (has . $addresses) }}
+      - {{ quote . }}
+      {{- end }}
+      {{- end }}
+    ipAddresses: {{ toJson $addresses }}
   - secret: {{ $name }}-root
     commonName: root
     dnsNames: []

@@ -68,18 +68,22 @@ securityContext:
 {{- end }}
 {{- end -}}
 
-{{/* The environment and the volumes of a member, and of the container that restores its data. */}}
+{{/* The environment and the volumes of a member, and of the container that restores or recovers its data. */}}
 {{- define "etcd-ts.member" -}}
 env:
   - name: POD_NAME
     valueFrom: {fieldRef: {fieldPath: metadata.name}}
   - name: ETCD_INITIAL_CLUSTER
     value: {{ include "etcd-ts.initialCluster" . | quote }}
-  {{- if .Values.survivor }}
-  {{- /* After a failed upgrade, client-side apply can leave this in later pods, which must not depend on it. */}}
-  - name: IS_RECOVERING
+  {{- if .isRecovering }}
+  - name: RECOVERY_ID
     valueFrom:
-      secretKeyRef: {name: {{ include "etcd-ts.name" . }}-recovery, key: is-recovering, optional: true}
+      secretKeyRef: {name: {{ include "etcd-ts.name" . }}-recovery, key: id}
+  {{- end }}
+  {{- if not (hasKey (.Values.env | default dict) "ETCD_INITIAL_CLUSTER_STATE") }}
+  - name: ETCD_INITIAL_CLUSTER_STATE
+    valueFrom:
+      secretKeyRef: {name: {{ include "etcd-ts.name" . }}-formed, key: initial-cluster-state, optional: true}
   {{- end }}
   - name: ETCDCTL_ENDPOINTS
     value: {{ include "etcd-ts.scheme" .Values.tls.client }}://$(POD_NAME).{{ include "etcd-ts.domain" . }}:2379
@@ -113,6 +117,9 @@ server: {{ include "etcd-ts.serverSecret" . | quote }}
 {{- end }}
 {{- if ne .Values.tls.peer.source "none" }}
 peer: {{ include "etcd-ts.peerSecret" . | quote }}
+{{- end }}
+{{- with .Values.auth.rootPassword.secretName }}
+password: {{ quote . }}
 {{- end }}
 {{- with .Values.auth.jwtKey.secretName }}
 jwt: {{ quote . }}

@@ -2,7 +2,21 @@
 
 {{- $name := include "etcd-ts.name" . }}
 {{- $replicas := int .Values.replicas }}
-{{- if not .Values.image }}
+{{- /*
+A parent chart may keep values of its own in the maps that Bitnami's chart has too, so the schema leaves those open.
+*/}}
+{{- if .Chart.IsRoot }}
+  {{- range $path, $known := include "etcd-ts.openValues" . | fromYaml }}
+    {{- range $key, $_ := eq $path "." | ternary $.Values (get $.Values $path | default dict) }}
+      {{- if not (has $key $known) }}
+        {{- fail (printf "this chart has no value %s. Its values.yaml lists them all" (print $path "." $key | trimAll ".")) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- else if ne (.Values.replicaCount | default $replicas | int) $replicas }}
+  {{- fail (printf "the parent chart expects %v members (replicaCount), but replicas is %d. Give both the same value" .Values.replicaCount $replicas) }}
+{{- end }}
+{{- if not (and .Values.image (kindIs "string" .Values.image)) }}
   {{- fail "image is required, because no public registry has etcd-ts. Push it to yours, and pass --set image=REGISTRY/etcd:TAG" }}
 {{- end }}
 {{- if or (gt (len $name) 52) (not (regexMatch "^[a-z]([a-z0-9-]*[a-z0-9])?$" $name)) }}
@@ -14,6 +28,9 @@
   {{- end }}
 {{- end }}
 {{- with .Values.tls.client }}
+  {{- if and .extraNames (not (has .source (list "generated" "cert-manager"))) }}
+    {{- fail "tls.client.extraNames needs tls.client.source=generated or cert-manager" }}
+  {{- end }}
   {{- if and .issuerRef (ne .source "cert-manager") }}
     {{- fail "tls.client.issuerRef needs tls.client.source=cert-manager" }}
   {{- end }}
@@ -41,6 +58,11 @@
   {{- end }}
   {{- if or $.Values.backup.restore (eq (toString $.Values.updateStrategy) "OnDelete") }}
     {{- fail "survivor needs updateStrategy=RollingUpdate, and cannot be combined with backup.restore" }}
+  {{- end }}
+{{- end }}
+{{- with .Values.recovery }}
+  {{- if and (or .force .noBackups) (not $.Values.survivor) }}
+    {{- fail "recovery.force and recovery.noBackups are for one outage. Set them to false when you clear survivor" }}
   {{- end }}
 {{- end }}
 {{- with .Values.service }}

@@ -34,6 +34,21 @@ spec:
     {{- end }}
     - ports: [{port: 2380}]
       from: [{{ toJson $members }}]
+    {{- /*
+    In Istio's ambient mode, all connections arrive through a tunnel at port 15008, which leads to every port of the
+    pod. So it admits the clients only if the peer port requires a certificate. The kubelet's probes come from two
+    fixed addresses there.
+    */}}
+    - ports: [{port: 15008}]
+      {{- if eq .Values.tls.peer.source "none" }}
+      from: {{ list $members $jobs | toJson }}
+      {{- else if $policy.clientsFrom }}
+      from: {{ concat $policy.clientsFrom (list $members $jobs) | toJson }}
+      {{- end }}
+    {{- if $policy.metricsFrom }}
+    - ports: [{port: 2381}]
+      from: [{ipBlock: {cidr: 169.254.7.127/32}}, {ipBlock: {cidr: "fd16:9254:7127:1337:ffff:ffff:ffff:ffff/128"}}]
+    {{- end }}
   {{- with $policy.egress }}
   egress: {{ append . (dict "to" (list $members)) | toJson }}
   {{- end }}

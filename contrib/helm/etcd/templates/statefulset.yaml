@@ -13,7 +13,7 @@ metadata:
     {{- end }}
 spec:
   {{- with .Values.survivor }}
-  # Only this pod gets --force-new-cluster, so no second cluster can be forced. All claims are kept.
+  # Only this pod is recovered, so there can be no second cluster. All claims are kept.
   replicas: 1
   ordinals: {start: {{ splitList "-" . | last | atoi }}}
   {{- else }}

@@ -47,6 +47,9 @@ spec:
   {{- with .dnsNames }}
   dnsNames: {{ toJson . }}
   {{- end }}
+  {{- with .ipAddresses }}
+  ipAddresses: {{ toJson . }}
+  {{- end }}
   # The alerts warn 30 days before a certificate expires, which is when the default of 90 days would be renewed.
   duration: 8760h
   usages: [digital signature, key encipherment, server auth, client auth]

@@ -1,6 +1,7 @@
 {{- /*
 Creates each CA and certificate unless its Secret exists. The Secrets outlive the release, as its volumes do. A
 certificate is issued again by the same CA if its Secret has been deleted, or if it lacks one of the release's names.
+Helm cannot read IP addresses from a certificate, so an annotation lists them.
 */}}
 {{- $days := 3650 }}
 {{- range $side, $certificates := include "etcd-ts.certificates" . | fromYaml }}
@@ -13,14 +14,18 @@ certificate is issued again by the same CA if its Secret has been deleted, or if
   {{- end }}
   {{- $caCert := get $caData "tls.crt" }}
   {{- $secrets := dict $caName $caData }}
+  {{- $addresses := dict }}
   {{- range $certificates }}
-    {{- $data := (lookup "v1" "Secret" $.Release.Namespace .secret).data }}
+    {{- $secret := lookup "v1" "Secret" $.Release.Namespace .secret }}
+    {{- $data := $secret.data }}
+    {{- $_ := set $addresses .secret (join "," .ipAddresses) }}
+    {{- $hasAddresses := eq (dig "metadata" "annotations" "etcd-ts/ip-addresses" "" $secret) (get $addresses .secret) }}
     {{- if and $data (ne (get $data "ca.crt") $caCert) }}
       {{- fail (printf "the Secret %s is not from the CA in the Secret %s. Restore that Secret, or use tls.%s.source=secret" .secret $caName $side) }}
     {{- end }}
-    {{- if or (not $data) (include "etcd-ts.missingNames" (list (get $data "tls.crt") .dnsNames)) }}
+    {{- if or (not $data) (not $hasAddresses) (include "etcd-ts.missingNames" (list (get $data "tls.crt") .dnsNames)) }}
       {{- $ca := buildCustomCert $caCert (get $caData "tls.key") }}
-      {{- $new := genSignedCert .commonName nil .dnsNames $days $ca }}
+      {{- $new := genSignedCert .commonName (.ipAddresses | default list) .dnsNames $days $ca }}
       {{- $data = dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) "ca.crt" $caCert }}
     {{- end }}
     {{- $_ := set $secrets .secret $data }}
@@ -35,6 +40,9 @@ metadata:
   labels: {{- include "etcd-ts.labels" $ | nindent 4 }}
   annotations:
     helm.sh/resource-policy: keep
+    {{- with get $addresses $name }}
+    etcd-ts/ip-addresses: {{ quote . }}
+    {{- end }}
 data: {{ toJson $data }}
   {{- end }}
 {{- end }}

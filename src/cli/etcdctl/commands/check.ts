@@ -67,6 +67,12 @@ export const CHECK: CtlCommand = {
       load: async () => (await import("./check-rollout.js")).CHECK_ROLLOUT,
     },
     {
+      name: "formed",
+      short: "Records in a Secret of the Helm chart that its cluster exists",
+      hidden: true,
+      load: async () => (await import("./check-formed.js")).CHECK_FORMED,
+    },
+    {
       name: "stop",
       short: "Waits until a rollout no longer needs the member of this pod",
       hidden: true,
