@@ -172,6 +172,7 @@ class Member {
           return member.hasLeader;
         },
         node: { committedEntries: (from: number, to: number) => this.entries.slice(from - 1, to - 1) },
+        propose: () => this.put(),
         read: (waiter: { onReady(): void; onFailed(error: RpcError): void }) => {
           const error = this.confirm();
           return error === undefined ? waiter.onReady() : waiter.onFailed(error);
@@ -374,7 +375,7 @@ describe("a failure", () => {
       () =>
         vi
           .spyOn(member.bucket, "write")
-          .mockImplementation(async (name) => member.files.set(`${name}~`, utf8("")).size),
+          .mockImplementation(async (name) => member.files.set(`~${name}`, utf8("")).size),
       `the server accepted ${nameAtSecond(0)}, but does not list it; some servers do that if the prefix contains // or ./`,
     ],
   ])("%s is counted and reported with the remedy", async (_, cause, error) => {
@@ -415,24 +416,6 @@ describe("a failure", () => {
     member.bucket.faultOf = () => "fail";
     await clock.runTo(30);
     expect([backups.restorable, backups.figures.failures]).toEqual([undefined, 1]);
-  });
-
-  test.each([
-    [
-      "is logged",
-      false,
-      [{ level: "info", message: "cannot check for earlier backups", error: `${URL} did not respond` }],
-    ],
-    ["is not logged if the member is stopping", true, []],
-  ])("of the check for earlier backups %s", async (_, isStopping, lines) => {
-    member.bucket.faultOf = () => "hang";
-    const backups = member.start();
-    backups.checkBootstrap();
-    await turns(1);
-    if (isStopping) backups.close();
-    else member.bucket.timeOut();
-    await turns(1);
-    expect(member.logger.lines).toEqual(lines);
   });
 });
 

@@ -301,15 +301,3 @@ test("an interrupted backup leaves nothing behind, and only this cluster's backu
     "etcd-d-19700101T000000Z.db",
   ]);
 });
-
-test("a bootstrap beside the backups of another cluster ID warns, and a restart does not", async () => {
-  const earlier = "etcd-abc-20200101T000000Z.db";
-  writeFileSync(join(root, earlier), "data");
-  const warnings = (): string[] => lines.filter((line) => line.includes("bootstrapped an empty cluster"));
-  await start(root, join(root, "data"));
-  await expect.poll(warnings).toEqual([expect.stringContaining(earlier)]);
-  await etcd?.stop();
-  const url = await start(root, join(root, "data"));
-  await expect.poll(() => metric(url, "etcd_backup_last_success_timestamp_seconds")).toBeGreaterThan(0);
-  expect(warnings()).toHaveLength(1);
-});

@@ -8,8 +8,8 @@
 import { randomInt } from "node:crypto";
 import { type Clock, errorText, type Logger, systemErrorText, type Timer } from "#base";
 import { dataDirOf, type EtcdConfig, withDefaults, withoutUrlPassword } from "#config";
-import { ErrNoLeader, type MemberId } from "#proto";
-import { confirmed, type Server } from "#server";
+import { ErrNoLeader, type MemberId, Operation } from "#proto";
+import { confirmed, proposeOwn, type Server } from "#server";
 import { DataReserve } from "#storage";
 import { Archiver } from "./archive/archiver.js";
 import { memberLogOf } from "./archive/member-log.js";
@@ -17,11 +17,12 @@ import { HISTORY_ID_WAIT_MS } from "./archive/schedule.js";
 import { BackupBucket, type Bucket } from "./backup-bucket.js";
 import { BackupDirectory, tryToLoad } from "./backup-directory.js";
 import type { Destination } from "./backup-files.js";
-import { watchAlone } from "./divergence.js";
+import { compareWithLog, watchAlone } from "./divergence.js";
 import { OUT_OF_TURN_MAX, type Turn, turnOf } from "./due.js";
-import { warnOfEarlierBackups } from "./earlier-backups.js";
+import { plainWriteCheck } from "./keep-encrypting.js";
 import { Keeper } from "./keeper.js";
 import { Adoption } from "./legacy/adoption.js";
+import { LogTerms } from "./log-terms.js";
 import type { Policy } from "./retention.js";
 import { BucketStore } from "./store/bucket-store.js";
 import { DirectoryStore } from "./store/directory-store.js";
@@ -89,6 +90,9 @@ export class Backups {
   private misdated: Turn["misdated"] = new Set();
   private readonly keeper: Keeper;
   private readonly adoption: Adoption;
+  private readonly terms: LogTerms;
+  /** Rejects if the files would be plain by mistake. */
+  private readonly checkEncryption: (() => Promise<void>) | undefined;
   /** The values of the metrics. `newestAt` is in Unix milliseconds. */
   readonly figures = { newestAt: 0, newestBytes: 0, failures: 0, intervalMs: 0, unmanaged: 0 };
   /** Undefined without --backup-continuous. */
@@ -118,8 +122,7 @@ export class Backups {
     const encoding = encodingOf(config);
     const common = { intervalMs, keep, encoding, random: ports?.random ?? (() => randomInt(2 ** 32)) };
     if (backupDir === "") {
-      const open = (): Bucket =>
-        ports?.openBucket() ?? new BucketStore(backupUrl, undefined, undefined, (text) => logger.warn(text));
+      const open = (): Bucket => ports?.openBucket() ?? new BucketStore(backupUrl);
       const bucket = new BackupBucket(open(), clusterId.toString(16), encoding);
       const archiveStore = backupContinuous ? open() : undefined;
       const where = { "backup-url": withoutUrlPassword(backupUrl) };
@@ -161,13 +164,19 @@ export class Backups {
   ) {
     const { archiveStore, encoding, intervalMs, random } = settings;
     this.figures.intervalMs = intervalMs;
+    const clusterId = server.booted.clusterId.toString(16);
+    const checkOf = (store: BackupStore) =>
+      encoding.isPlainByDefault ? plainWriteCheck(store, clusterId) : undefined;
+    this.checkEncryption = checkOf(destination.store);
+    this.terms = new LogTerms(server.replica);
     const aloneAfter = watchAlone(server);
     const confirm = (): Promise<number> => this.confirmState();
     this.adoption = new Adoption({ server, store: destination.store, confirm, clock, logger });
     this.keeper = new Keeper({
       adoption: this.adoption,
       store: destination.store,
-      clusterId: server.booted.clusterId.toString(16),
+      clusterId,
+      compare: (labels) => compareWithLog(labels, this.terms, server.replica),
       policy: settings,
       history: () => server.history.current,
       isClosed: () => this.isClosed,
@@ -181,6 +190,7 @@ export class Backups {
     this.archiver = new Archiver({
       log: memberLogOf(server, clock),
       store: archiveStore,
+      beforeRound: checkOf(archiveStore),
       isBilled: destination instanceof BackupBucket,
       encoding,
       clock,
@@ -198,18 +208,10 @@ export class Backups {
    */
   start(members: readonly { readonly id: MemberId }[]): void {
     this.startedAtMs = this.clock.now();
+    this.terms.update();
     this.archiver?.start();
     const before = members.filter(({ id }) => id < this.server.booted.localId).length;
     this.scheduleCheck(before * Math.min(STAGGER_MS, this.settings.intervalMs / members.length));
-  }
-
-  /** Runs in the background, because a location that hangs must not delay the start. */
-  checkBootstrap(): void {
-    const { destination, server, clock, logger } = this;
-    warnOfEarlierBackups(destination.store, server, clock.wallTime(), logger).catch((error: unknown) => {
-      // The first backup fails for the same reason, and warns with a remedy.
-      if (!this.isClosed) logger.info("cannot check for earlier backups", { error: errorText(error) });
-    });
   }
 
   /** The oldest and the newest time that this member knows to be restorable, by the names of the files. */
@@ -273,6 +275,8 @@ export class Backups {
           this.soonMs = RETRY_MS + (random() % RETRY_MS);
         return;
       }
+      // Otherwise all backups of an idle cluster would end in an entry that a copy of its data has too.
+      if (this.archiver === undefined) proposeOwn(this.server.replica, Operation.Alarm, {});
       await this.checkListed(name);
       deleted += await this.keeper.prune();
       await this.survey();
@@ -333,6 +337,7 @@ export class Backups {
   /** @returns the name of the backup, or undefined if another member is writing or has just written one */
   private async write(): Promise<string | undefined> {
     const { archiver, server, keeper } = this;
+    await this.checkEncryption?.();
     // The state is confirmed afterwards, so it is not from before the directory's first entry.
     const directory = archiver?.finder.directory;
     let madeAt = await this.confirmState();
@@ -341,6 +346,7 @@ export class Backups {
     // The view has exactly the state of this mark, because nothing is awaited between them.
     const mark = server.tasks.timeline.mark();
     if (mark === undefined) throw new Error("the member is installing a snapshot");
+    const term = this.terms.termOf(mark.index);
     const view = await server.booted.origin.backend.openView();
     try {
       const image = await view.exportSnapshot();
@@ -348,7 +354,7 @@ export class Backups {
         image,
         madeAt,
         () => this.isClosed,
-        (wanted) => keeper.claim(wanted, mark.index),
+        (wanted) => keeper.claim(wanted, mark.index, term),
       );
       if (name !== undefined && directory !== undefined)
         await archiver?.addBase(directory, { ...mark, name });

@@ -2,14 +2,16 @@
 // original, and so has a disk that was rolled back. The keeper labels such files, because the proof does not
 // outlast the process, and retention then leaves them alone (ownership.ts).
 //
-// There are two proofs. The archiver finds that a directory has an entry that its log lacks. And the only
-// member of a cluster has created every entry after its start, so no other process can have saved one of them.
+// There are three proofs. The archiver finds that a directory has an entry that its log lacks. The label of a full
+// backup names such an entry (log-terms.ts). And the only member of a cluster has created every entry after its
+// start, so no other process can have saved one of them.
 //
 // After a recovery, the same holds for the files of the parent history that have entries which the survivor lacked.
 
-import type { Server } from "#server";
+import { confirmed, type Server } from "#server";
 import { stemOf } from "./backup-files.js";
-import { isNamedAfter, lineageOfArchive, type Origin } from "./labels.js";
+import { type BackupLabel, isNamedAfter, lineageOfArchive, type Origin } from "./labels.js";
+import { hasEntry, type LogTerms } from "./log-terms.js";
 import type { Holdings, Owner } from "./ownership.js";
 
 export interface Evidence {
@@ -19,20 +21,44 @@ export interface Evidence {
   readonly foreign: readonly string[];
 }
 
+/** For the stem of a backup, whether it is of this member's log. It has no entry for a backup if that is unknown. */
+export type Comparison = ReadonlyMap<string, boolean>;
+
+/** @param labels of the member's history, listed before this call */
+export async function compareWithLog(
+  labels: readonly BackupLabel[],
+  terms: LogTerms,
+  replica: Server["replica"],
+): Promise<Comparison> {
+  // After a linearizable read, the log has every entry that another member had saved before.
+  const isAhead = labels.some(({ index = 0 }) => index > replica.appliedIndex);
+  const isCurrent = isAhead && replica.hasLeader && (await confirmed(replica)) === undefined;
+  const runs = terms.update();
+  const comparison = new Map<string, boolean>();
+  for (const { backup, index, term } of labels) {
+    if (index === undefined) continue;
+    if (isCurrent && index > replica.node.last.index) comparison.set(stemOf(backup), false);
+    const isOwn = term === undefined ? undefined : hasEntry(runs, index, term);
+    if (isOwn !== undefined) comparison.set(stemOf(backup), isOwn);
+  }
+  return comparison;
+}
+
 /**
  * Returns the stems of the backups, and the names of the directories, that need a label. It is pure.
  * @param run begins the nonce of every label that this process has written
  */
 export function newlyDiverged(
   holdings: Holdings,
-  { clusterId, history }: Owner,
+  { clusterId, history, comparison }: Owner,
   { aloneAfter = Number.POSITIVE_INFINITY, foreign }: Evidence,
   run: string,
 ): string[] {
   if (history === null) return [];
   const { labels, directories } = holdings;
   const backups = labels.backups
-    .filter(({ id, index = 0, nonce }) => id === history.id && index > aloneAfter && !nonce.startsWith(run))
+    .filter(({ id, nonce }) => id === history.id && !nonce.startsWith(run))
+    .filter(({ backup, index = 0 }) => index > aloneAfter || comparison?.get(stemOf(backup)) === false)
     .map(({ backup }) => stemOf(backup));
   const hasOwnId = (name: string): boolean =>
     isNamedAfter(name, history.id) || lineageOfArchive(labels, clusterId, name)?.id === history.id;

@@ -1,36 +1,25 @@
-// Warns when a member has bootstrapped an empty cluster although its backup location holds backups. That is how
-// machines that were rebuilt with their old flags show. Backups of every cluster ID count, because a restore with
-// a new token gives the data an ID that those flags do not.
+// Finds the backups that forbid a member to bootstrap an empty cluster. Machines that have lost their disks, or
+// start before those are mounted, would otherwise serve an empty store without authentication.
 
-import type { Logger } from "#base";
-import type { Server } from "#server";
-import { backupOf } from "./backup-files.js";
-import type { BackupStore } from "./store/index.js";
+import { listHistories } from "./archive/listing.js";
+import { lookalikeOf } from "./backup-files.js";
+import { lineageOfBackup, loadLabels, NO_LABELS } from "./labels.js";
+import { type BackupStore, unlessDenied } from "./store/index.js";
 
-/** The names of backups have this resolution. */
-const NAME_STEP_MS = 1000;
-
-/** Call it when the member is ready, before it serves clients. */
-export async function warnOfEarlierBackups(
-  store: BackupStore,
-  server: Server,
-  nowMs: number,
-  logger: Logger,
-): Promise<void> {
-  if (server.booted.origin.peers.length === 0) return;
-  // A member that starts long after the others also finds the backups of their new cluster.
-  const isEmpty = server.state.store.keyCount === 0;
-  const beganMs = server.history.current?.createdMs ?? nowMs;
-  const ownPrefix = `etcd-${server.booted.clusterId.toString(16)}-`;
-  const earlier = (await store.list("", "etcd-"))
-    .flatMap(({ name, bytes }) => backupOf(name, bytes) ?? [])
-    .filter(({ name, madeAt }) => !name.startsWith(ownPrefix) || (isEmpty && madeAt + NAME_STEP_MS < beganMs))
-    .sort((a, b) => b.madeAt - a.madeAt);
-  if (earlier.length === 0) return;
-  logger.warn("bootstrapped an empty cluster, although the backup location has earlier backups", {
-    location: store.location,
-    newest: earlier[0].name,
-    remedy:
-      "if this machine has lost its data, stop this member, move its data directory away, and add it to the surviving cluster or restore a backup. With --auto-join, members do not bootstrap beside backups",
-  });
+/**
+ * Whether a location has backups with this cluster ID, or of a cluster that was restored from those. A restore
+ * with a new token gives the data an ID that the members' original flags do not.
+ * @param clusterId in hex
+ */
+export async function hasBackupsOf(store: BackupStore, clusterId: string): Promise<boolean> {
+  const own = await store.list("", `etcd-${clusterId}-`);
+  if (own.some(({ name, bytes }) => lookalikeOf(name, bytes) !== undefined)) return true;
+  // Credentials may cover only the names of this cluster's full backups.
+  if ((await unlessDenied(listHistories(store, clusterId), [])).length > 0) return true;
+  const labels = await unlessDenied(loadLabels(store), NO_LABELS);
+  const ownIds = new Set(labels.histories.filter((one) => one.clusterId === clusterId).map(({ id }) => id));
+  if (ownIds.size === 0) return false;
+  return (await unlessDenied(store.list("", "etcd-"), [])).some(({ name }) =>
+    lineageOfBackup(labels, name)?.ancestors.some((id) => ownIds.has(id)),
+  );
 }

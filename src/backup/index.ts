@@ -7,6 +7,7 @@ export type { Bucket } from "./backup-bucket.js";
 export { type Backup, backupOf, backupsIn } from "./backup-files.js";
 export { registerBackups } from "./backup-metrics.js";
 export { Backups } from "./backups.js";
+export { hasBackupsOf } from "./earlier-backups.js";
 export { fetchBackup, withSnapshotFile } from "./fetch-backup.js";
 export { type Labels, lineageOfBackup } from "./labels.js";
 export { type RunningMember, runningMembers, statesOf, withPeerClient } from "./recover/ask-peers.js";

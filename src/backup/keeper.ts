@@ -8,9 +8,10 @@ import { type Clock, errorText, type Logger, systemErrorText } from "#base";
 import { listGroup, listHistories, listHistory, listNewest } from "./archive/listing.js";
 import { archiveDirectory, lastPart } from "./archive/names.js";
 import { type Backup, backupOf, lookalikeOf, stemOf } from "./backup-files.js";
-import { type Evidence, newlyDiverged } from "./divergence.js";
+import { type Comparison, type Evidence, newlyDiverged } from "./divergence.js";
 import {
   archiveLabelPath,
+  type BackupLabel,
   backupLabelPath,
   divergedLabelPath,
   historyLabelPath,
@@ -23,7 +24,7 @@ import {
 import { type Adoption, NO_VERDICTS } from "./legacy/adoption.js";
 import type { ArchiveDirectory, Holdings, Owner } from "./ownership.js";
 import { abandonedOf, type Cut, type Plan, type Policy, planRetention } from "./retention.js";
-import { type BackupStore, isDenied } from "./store/index.js";
+import { type BackupStore, isDenied, unlessDenied } from "./store/index.js";
 
 /** While the full backups do not change, the rest of the location is listed this often. */
 const RELIST_MS = 600_000;
@@ -49,6 +50,8 @@ export interface KeeperOptions {
   readonly followed: () => Iterable<string>;
   /** What shows that a file with this history's ID is not of this member's log. */
   readonly evidence: () => Evidence;
+  /** Compares the labels of this history's backups with the member's log. */
+  readonly compare?: (labels: readonly BackupLabel[]) => Promise<Comparison>;
   /** Decides about the files from before history IDs. Without it, they are left alone. */
   readonly adoption?: Pick<Adoption, "judge">;
   /** Tells how old a listing is, and which backups are dated in the future. */
@@ -72,6 +75,7 @@ export class Keeper {
   /** The backups of other clusters that have stopped, as of the last pruning. */
   private abandoned: readonly string[] = [];
   private verdicts = NO_VERDICTS;
+  private comparison: Comparison = new Map();
   private listed: { readonly holdings: Holdings; readonly key: string; readonly atMs: number } | undefined;
   /** The warnings that are in force. Each is logged once. */
   private readonly warned = new Set<string>();
@@ -88,6 +92,7 @@ export class Keeper {
       clusterId,
       history: history(),
       written: this.written,
+      comparison: this.comparison,
       adopted: this.verdicts.adopted,
       followed: new Set([...followed()].map(lastPart)),
     };
@@ -104,12 +109,13 @@ export class Keeper {
    * Labels a backup that is about to get its name. Names have a resolution of one second, so two members may
    * want the same one. Each writes its label before it looks for the other's, so at most one of them goes on.
    * @param index of the last entry in the backup
+   * @param term of that entry
    * @returns false if the name is taken
    */
-  async claim(name: string, index: number): Promise<boolean> {
+  async claim(name: string, index: number, term?: number): Promise<boolean> {
     const { store } = this.options;
     const stem = stemOf(name);
-    const [path, hasId] = [this.labelOf(stem, index), this.options.history() !== null];
+    const [path, hasId] = [this.labelOf(stem, index, term), this.options.history() !== null];
     await this.labelHistory(this.listed?.holdings.labels ?? NO_LABELS);
     await this.writeLabel(path);
     const hasRival = (await this.listLabels()).backups.some(
@@ -157,9 +163,7 @@ export class Keeper {
   /** Credentials that cover only this cluster's files are no fault, so a denial is not logged. */
   private async findAbandoned(): Promise<void> {
     const { store, clusterId, policy, clock } = this.options;
-    const files = await store
-      .list("", "etcd-")
-      .catch((error) => (isDenied(error) ? [] : Promise.reject(error)));
+    const files = await unlessDenied(store.list("", "etcd-"), []);
     const backups = files.flatMap(({ name, bytes }) => backupOf(name, bytes) ?? []);
     const others = backups.filter((backup) => backup.clusterId !== clusterId);
     this.abandoned = abandonedOf(others, policy, clock.wallTime()).map(({ name }) => name);
@@ -175,12 +179,20 @@ export class Keeper {
     const files = await this.listFiles();
     const found = { ...files, directories, labels: await this.listLabels() };
     this.verdicts = (await adoption?.judge(found, this.owner, evidence().foreign)) ?? NO_VERDICTS;
+    await this.compare(found.labels);
     const holdings = await this.withDiverged(found);
     const key = this.keyOf(files);
     await this.addMissingLabels(holdings);
     this.listed = { holdings, key, atMs: clock.now() };
     this.report(this.planFor(holdings).unmanaged);
     return holdings;
+  }
+
+  private async compare({ backups }: Labels): Promise<void> {
+    const { compare, history } = this.options;
+    const ownId = history()?.id;
+    if (compare !== undefined && ownId !== undefined)
+      this.comparison = await compare(backups.filter(({ id }) => id === ownId));
   }
 
   private async listDirectory(path: string): Promise<ArchiveDirectory[]> {
@@ -274,10 +286,10 @@ export class Keeper {
       await this.writeLabel(historyLabelPath(clusterId, history));
   }
 
-  private labelOf(stem: string, index?: number): string {
+  private labelOf(stem: string, index?: number, term?: number): string {
     const { history, policy, random } = this.options;
     const [spanMs, nonce] = [policy.keep * policy.intervalMs, this.run + random().toString(16)];
-    return backupLabelPath({ backup: `${stem}.db`, id: history()?.id, spanMs, nonce, index });
+    return backupLabelPath({ backup: `${stem}.db`, id: history()?.id, spanMs, nonce, index, term });
   }
 
   private async writeLabel(path: string): Promise<void> {

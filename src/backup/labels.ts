@@ -3,7 +3,7 @@
 // They are in a hidden directory, because scripts and older releases rely on the names of all other files.
 //
 //   .histories/history-CLUSTER-ID-CAUSE-CREATED[-ANCESTOR]...    where a history came from
-//   .histories/backup-CLUSTER-TIME-ID-SPAN-NONCE[-INDEX]         the history of etcd-CLUSTER-TIME.db
+//   .histories/backup-CLUSTER-TIME-ID-SPAN-NONCE[-INDEX[.tTERM]] the history of etcd-CLUSTER-TIME.db
 //   .histories/archive-CLUSTER-DIRECTORY-ID                      that of a directory that is not named after it
 //   .histories/diverged-CLUSTER-NAME                             a backup or directory that is not of the same
 //                                                                log as all others with its history ID
@@ -21,7 +21,7 @@ const NO_ID = "none";
 // Another program may have compressed a label, which adds a suffix.
 const HISTORY = /^history-([0-9a-f]+)-([0-9a-f]{16})-([a-z-]+)-(\d+)((?:-[0-9a-f]{16})*)(?:\..*)?$/;
 const BACKUP =
-  /^backup-([0-9a-f]+)-(\d{8}T\d{6}Z)-([0-9a-f]{16}|none)-(\d+)-([0-9a-f]+)(?:-(\d+))?(?:\..*)?$/;
+  /^backup-([0-9a-f]+)-(\d{8}T\d{6}Z)-([0-9a-f]{16}|none)-(\d+)-([0-9a-f]+)(?:-(\d+)(?:\.t(\d+))?)?(?:\..*)?$/;
 const ARCHIVE = /^archive-([0-9a-f]+)-(\d+-[a-z]+-[0-9a-f]{8})-([0-9a-f]{16})(?:\..*)?$/;
 const DIVERGED = /^diverged-([0-9a-f]+)-([^.]+)(?:\..*)?$/;
 
@@ -60,6 +60,8 @@ export interface BackupLabel extends Label {
   readonly nonce: string;
   /** The index of the last entry in the backup, if it is known. */
   readonly index?: number | undefined;
+  /** The term of that entry. It is a suffix of the name, which earlier releases ignore. */
+  readonly term?: number | undefined;
 }
 
 export interface ArchiveLabel extends Label {
@@ -104,12 +106,13 @@ export function labelsOf(paths: readonly string[], onlyCluster?: string): Labels
       createdMs: Number(created),
       ancestors: ancestors.split("-").slice(1),
     })),
-    backups: parse(BACKUP, ([clusterId, time, id, span, nonce, index]) => ({
+    backups: parse(BACKUP, ([clusterId, time, id, span, nonce, index, term]) => ({
       backup: `etcd-${clusterId}-${time}.db`,
       id: id === NO_ID ? undefined : id,
       spanMs: Number(span),
       nonce,
       index: index === undefined ? undefined : Number(index),
+      term: term === undefined ? undefined : Number(term),
     })),
     archives: parse(ARCHIVE, ([, directory, id]) => ({ directory, id })),
     diverged: parse(DIVERGED, ([, name]) => ({ name })),
@@ -177,10 +180,12 @@ export function backupLabelPath({
   spanMs,
   nonce,
   index,
+  term,
 }: Omit<BackupLabel, keyof Label>): string {
   const clusterAndTime = backup.slice("etcd-".length, backup.indexOf("."));
   const span = Math.min(Math.ceil(spanMs), Number.MAX_SAFE_INTEGER);
-  return `${LABELS_DIRECTORY}/backup-${clusterAndTime}-${id ?? NO_ID}-${span}-${nonce}${index === undefined ? "" : `-${index}`}`;
+  const last = index === undefined ? "" : `-${index}${term === undefined ? "" : `.t${term}`}`;
+  return `${LABELS_DIRECTORY}/backup-${clusterAndTime}-${id ?? NO_ID}-${span}-${nonce}${last}`;
 }
 
 export function archiveLabelPath({ clusterId, directory, id }: Omit<ArchiveLabel, "path">): string {

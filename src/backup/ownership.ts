@@ -20,6 +20,8 @@ export interface Owner {
   readonly written: ReadonlySet<string>;
   /** The names of the archive's directories that this process has found to be of its own log. */
   readonly followed: ReadonlySet<string>;
+  /** Whether the backups with these stems are of its log, as far as their labels show. */
+  readonly comparison?: ReadonlyMap<string, boolean>;
   /** The stems and directories without a history ID that count as its own. */
   readonly adopted?: ReadonlySet<string>;
 }
@@ -90,7 +92,9 @@ export class Ownership {
       const [labeled, rival] = idsOfBackup(this.holdings.labels, stem);
       const isWritten = this.owner.written.has(stem);
       const unlabeled = isWritten ? this.ownId : (this.ofBases.get(stem) ?? this.ofAdopted(stem));
-      const hasDiverged = !isWritten && (this.diverged.has(stem) || unlabeled === CONTESTED);
+      // A copy of the data labels the backups of the original too.
+      const isProven = isWritten || this.owner.comparison?.get(stem) === true;
+      const hasDiverged = !isProven && (this.diverged.has(stem) || unlabeled === CONTESTED);
       this.ofBackups.set(stem, rival !== undefined || hasDiverged ? CONTESTED : (labeled ?? unlabeled));
     }
     return this.ofBackups.get(stem);

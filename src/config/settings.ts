@@ -187,8 +187,8 @@ const BACKUPS = {
   backupContinuous: ["backup-continuous", "bool", false, "Also archives the writes between backups, so that any point in time can be restored. Needs --backup-dir or --backup-url.", { isOwn: true }],
   /** With "gzip", backups are compressed, and their names end in `.gz`. */
   backupCompression: ["backup-compression", "enum", "none" as BackupCompression, "`gzip` compresses backups, and `none` does not.", { values: ["none", "gzip"], isOwn: true }],
-  /** Public keys of age (`age1...`). If there are any, backups are encrypted to all of them. */
-  backupRecipients: ["backup-recipients", "list", [], "Public keys of age (`age1...`) to encrypt backups to. The private key of any one of them decrypts a backup.", { isOwn: true }],
+  /** Public keys of age (`age1...`). If there are any, backups are encrypted to all of them. `["none"]` ends that. */
+  backupRecipients: ["backup-recipients", "list", [], "Public keys of age (`age1...`) to encrypt backups to. The private key of any one of them decrypts a backup. `none` ends the encryption.", { isOwn: true }],
   /** A file with more public keys, one per line. It is read when the member starts. */
   backupRecipientsFile: ["backup-recipients-file", "string", "", "File with public keys of age to encrypt backups to, one per line. It is read at startup.", { isOwn: true }],
 } as const satisfies Rows;

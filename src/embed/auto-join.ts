@@ -2,9 +2,8 @@
 // for its cluster, and the backup location.
 
 import type { Server as HttpServer, IncomingMessage } from "node:http";
-import { type Inventory, inventoryOf, newestArguments } from "#backup";
-import { errorText, type Logger, splitUrl } from "#base";
-import { dataDirOf, type Environment, type EtcdConfig, withDefaults } from "#config";
+import { type Logger, splitUrl } from "#base";
+import type { Environment, EtcdConfig } from "#config";
 import { AUTO_JOIN_PATH } from "#peer";
 import {
   type Booted,
@@ -17,14 +16,10 @@ import {
   type Server,
   waitText,
 } from "#server";
-import { shellWord } from "#text";
 import type { Listeners } from "./listeners.js";
+import { restoreInstructions } from "./restore-instructions.js";
 
 export type AutoJoinOptions = BootOptions & Environment & { readonly ask: Questions };
-
-const WITH_SETTINGS =
-  "With a settings file, it is enough to restore one member: replace all arguments by --config-file /etc/default/etcd";
-const START_EMPTY = "To start an empty cluster instead, use a backup location without backups";
 
 /** One attempt to start a member with --auto-join. */
 export class AutoJoin {
@@ -116,53 +111,4 @@ export function logOutdated(error: unknown, logger: Logger): void {
   // The rest of the message tells an operator how to do by hand what happens now.
   const [cause] = (error instanceof Error ? error.message : String(error)).split(". ");
   logger.warn("auto-join: this member's data is outdated, so it will join under a new ID", { cause });
-}
-
-/** Returns how to restore the newest state at the backup location, or undefined if it has no backups. */
-async function restoreInstructions(given: EtcdConfig): Promise<string | undefined> {
-  const config = withDefaults(given);
-  const location = config.backupDir || config.backupUrl;
-  const inventory = location === "" ? undefined : await inventoryOf(location);
-  if (inventory === undefined) return undefined;
-  if (inventory.backups.length === 0) return recoveryInstructions(inventory);
-  const { source, what } = restoreSource(inventory);
-  const command = [
-    "etcdutl snapshot restore",
-    ...source.map(shellWord),
-    ...(inventory.backups[0].name.endsWith(".age") ? ["--identity PRIVATE_KEY_FILE"] : []),
-    `--name ${shellWord(config.name)}`,
-    `--data-dir ${shellWord(dataDirOf(config))}`,
-    ...(config.walDir === "" ? [] : [`--wal-dir ${shellWord(config.walDir)}`]),
-    `--initial-cluster ${shellWord(config.initialCluster)}`,
-    `--initial-cluster-token ${shellWord(config.initialClusterToken)}`,
-    `--initial-advertise-peer-urls ${shellWord(config.initialAdvertisePeerUrls.join(","))}`,
-  ].join(" ");
-  return (
-    `restore the same backup on every member, then start them again. For this member and ${what}: ` +
-    `\`${command}\`. ${WITH_SETTINGS}. ${START_EMPTY}`
-  );
-}
-
-/** Another program may have converted or moved every full backup. What is left still proves that there was data. */
-function recoveryInstructions({ location, converted, histories }: Inventory): string | undefined {
-  const restore = `restore the same backup from ${location} on every member, then start them again`;
-  if (converted.length > 0)
-    return `convert ${converted[0].name} back from its unknown format, ${restore}. ${START_EMPTY}`;
-  if (histories.some(({ segments }) => segments.length > 0))
-    return `put the full backups back beside their archive, ${restore}. ${START_EMPTY} or an archive`;
-  return undefined;
-}
-
-/** Returns the arguments that name the newest state, and a description of it. */
-function restoreSource(inventory: Inventory): { source: readonly string[]; what: string } {
-  const { location, backups, histories } = inventory;
-  const clusters = new Set(backups.map(({ clusterId }) => clusterId)).size;
-  const warning =
-    clusters > 1 ? ` (the backups there are of ${clusters} clusters, so check the ID in its name)` : "";
-  const what = histories.length === 0 ? `the newest backup${warning}` : "the newest archived state";
-  try {
-    return { source: newestArguments(inventory), what };
-  } catch (error) {
-    return { source: [location], what: `a state that you must choose (${errorText(error)})` };
-  }
 }

@@ -271,7 +271,6 @@ export class Etcd {
     for (const address of config.listenMetricsUrls) logger.info("serving metrics", { address });
     await server.ready();
     if (autoJoin !== undefined) await autoJoin.finish(server);
-    else backups?.checkBootstrap();
     if (config.authRootPasswordFile !== "") {
       const client = this.client({ onAttemptFailed() {} });
       const isEnabled = (): boolean => server.state.auth.enabled;

@@ -52,6 +52,8 @@ export interface ArchiverOptions {
   readonly isBilled: boolean;
   /** How segments are compressed and encrypted. */
   readonly encoding: Encoding;
+  /** The round fails if this rejects. */
+  readonly beforeRound?: (() => Promise<void>) | undefined;
   /** Runs the schedule and the deadlines. */
   readonly clock: Clock;
   /** Receives failures, gaps and new histories. */
@@ -222,7 +224,8 @@ export class Archiver {
   }
 
   private async round(): Promise<boolean> {
-    const { log, store } = this.options;
+    const { log, store, beforeRound } = this.options;
+    if (beforeRound !== undefined) await beforeRound();
     if (await this.hearsOfProgress()) return true;
     const known = await this.finder.knownEnd();
     if (known !== undefined && (await this.follow(known)) === "done") return true;

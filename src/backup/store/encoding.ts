@@ -11,6 +11,8 @@ import type { Chunks } from "./store.js";
 export interface Encoding {
   /** "", ".gz", ".age" or ".gz.age". */
   readonly suffix: string;
+  /** Set if the settings neither have a key nor say `none`. */
+  readonly isPlainByDefault?: boolean;
   encode(chunks: Chunks): AsyncIterable<Uint8Array>;
 }
 
@@ -36,10 +38,12 @@ export function encodingOf(settings: EncodingSettings): Encoding {
     throw new ConfigError(
       `--backup-compression must be none or gzip, not ${JSON.stringify(backupCompression)}`,
     );
-  const recipients = loadRecipients(backupRecipients, backupRecipientsFile);
+  const isDeclined = backupRecipients.join() === "none";
+  const recipients = loadRecipients(isDeclined ? [] : backupRecipients, backupRecipientsFile);
   const isEncrypted = recipients.length > 0;
   return {
     suffix: (isCompressed ? ".gz" : "") + (isEncrypted ? ".age" : ""),
+    isPlainByDefault: !isEncrypted && !isDeclined,
     encode(chunks: Chunks): AsyncIterable<Uint8Array> {
       const compressed = isCompressed ? gzip(chunks) : PLAIN.encode(chunks);
       return isEncrypted ? encrypt(compressed, recipients) : compressed;

@@ -4,6 +4,6 @@
 export { readDecoded } from "./decoding.js";
 export { type Encoding, encodingOf, PLAIN, splitEncoding } from "./encoding.js";
 export { type Identities, loadIdentities } from "./keys.js";
-export { isDenied, isTransient, openStore, withStore } from "./open-store.js";
+export { isDenied, isTransient, openStore, unlessDenied, withStore } from "./open-store.js";
 export { parseBucketUrl } from "./s3-client.js";
 export * from "./store.js";

@@ -33,3 +33,8 @@ export function isTransient(error: unknown): boolean {
 export function isDenied(error: unknown): boolean {
   return statusOf(error) === 403 || ["EACCES", "EPERM"].includes(errorCode(error) ?? "");
 }
+
+/** Resolves to `fallback` if the call is denied. */
+export function unlessDenied<T>(call: Promise<T>, fallback: T): Promise<T> {
+  return call.catch((error: unknown) => (isDenied(error) ? fallback : Promise.reject(error)));
+}

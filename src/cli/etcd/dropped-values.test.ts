@@ -25,27 +25,30 @@ test.each([
   ["prefix-quotas", "prefixQuotas", ["/a/=1MB", "/b/=2MB"]],
   ["audit-log-read-prefixes", "auditLogReadPrefixes", ["/a/", "/b/"]],
   ["backup-recipients", "backupRecipients", KEYS],
-])("the values of a repeated --%s add up, and an empty one clears all but quotas", (flag, field, [a, b]) => {
+])("the values of a repeated --%s add up, and only the word none clears them", (flag, field, [a, b]) => {
   const outcomeOf = (...values: string[]) => {
     const line = values.map((value) => `--${flag}=${value}`).join(" ");
     const { config } = parse(line) as { config: object };
     return { values: Reflect.get(config, field), warnings: warningsOf(line).length };
   };
-  const isCleared = flag !== "prefix-quotas";
-  const dropping = isCleared ? 1 : 0;
-  expect(outcomeOf(a, b)).toEqual({ values: [a, b], warnings: flag === "backup-recipients" ? 1 : 0 });
+  const isRecipients = flag === "backup-recipients";
+  const both = { values: [a, b], warnings: isRecipients ? 1 : 0 };
+  expect([outcomeOf(a, b), outcomeOf(a, "", b), outcomeOf(a, b, "")]).toEqual([both, both, both]);
   expect(outcomeOf(`${a},${b}`)).toEqual({ values: [a, b], warnings: 0 });
-  expect(outcomeOf("", a)).toEqual({ values: [a], warnings: 0 });
-  expect(outcomeOf(a, "", b)).toEqual({ values: isCleared ? [b] : [a, b], warnings: dropping });
-  expect(outcomeOf(a, b, "")).toEqual({ values: isCleared ? [] : [a, b], warnings: dropping });
+  expect([outcomeOf("", a), outcomeOf(a, ""), outcomeOf(b, "none", a)]).toEqual(
+    Array(3).fill({ values: [a], warnings: 0 }),
+  );
+  expect(outcomeOf(a, b, "none")).toEqual({ values: isRecipients ? ["none"] : [], warnings: 0 });
+  // The word was meant to make way for a new value, and not to end the protection.
+  expect([outcomeOf(""), outcomeOf(a, "none", "")]).toEqual(Array(2).fill({ values: [], warnings: 0 }));
 });
 
 test.each([
-  [[KEYS[0], ""], true],
-  [[KEYS[0], "", KEYS[1]], false],
-])("the recipients %j warn that backups are not encrypted: %s", (values, isPlain) => {
-  const [warning] = warningsOf(values.map((value) => `--backup-recipients=${value}`).join(" "));
-  expect(/not encrypted/i.test(warning)).toBe(isPlain);
+  ["--audit-log= --backup-dir=", { auditLog: "stdout", backupDir: "/b" }],
+  ["--audit-log=none --backup-dir=none", { auditLog: "", backupDir: "" }],
+  ["--wal-dir=/w --wal-dir=", { walDir: "" }],
+])("after an earlier value, %s gives %j", (line, config) => {
+  expect(parse(line)).toMatchObject({ config });
 });
 
 test("repeated feature gates add up, and the last value of a gate counts, as in etcd", () => {

@@ -8,26 +8,18 @@ import { ETCD_FLAGS } from "./flags.js";
 /** The flags that etcd has are reported only if they are lists, which an operator may expect to add up. */
 export function repetitionWarnings(given: FlagValues): string[] {
   const replaced = ETCD_FLAGS.filter(({ name }) => given.replaced.has(name));
-  const warnings = replaced.flatMap(({ name, type, isAdditive, isOwn }) => {
+  const warnings = replaced.flatMap(({ name, type, isOwn }) => {
     const fault = `--${name} is given more than once, and its earlier values are ignored`;
-    if (name === "backup-recipients" && given.list(name).length === 0) return CLEARED_RECIPIENTS;
-    // Such a flag is replaced only by an empty value.
-    if (isAdditive) return fault;
     if (type === "list") return `${fault}. To use all of them, give it once, with commas between the values`;
     return isOwn ? fault : [];
   });
   return given.joined.has("backup-recipients") ? [...warnings, JOINED_RECIPIENTS] : warnings;
 }
 
-/** The empty value may come from a variable that is unset by mistake. */
-const CLEARED_RECIPIENTS =
-  "backups are NOT encrypted, because --backup-recipients is given more than once, and its last value is empty, which clears the earlier keys. " +
-  "To encrypt them, remove the empty flag";
-
 /** The operator may have meant to replace a key that is retired or has leaked. */
 const JOINED_RECIPIENTS =
   "--backup-recipients is given more than once, so the keys of all these flags can decrypt new backups. To replace the earlier keys, " +
-  "remove them, or put an empty --backup-recipients= between them and the new keys. To keep all of them, give the flag once, with commas between the keys";
+  "remove them, or put --backup-recipients=none between them and the new keys. To keep all of them, give the flag once, with commas between the keys";
 
 /** A configuration file overrules all flags and variables, as in etcd. Those that etcd lacks are reported. */
 export function overruledByFile(given: FlagValues, env: Environment): string[] {

@@ -3,7 +3,7 @@
 // the parser, the environment variables, the configuration file, the help and docs/configuration.md.
 
 import { type EtcdConfig, type Extras, isRow, type Kind, type Row, type Rows } from "#config";
-import { type Flag, type FlagType, type FlagValue, flag } from "../flags/index.js";
+import { type Flag, type FlagType, type FlagValue, flag, NONE } from "../flags/index.js";
 import * as values from "./flag-values.js";
 
 export interface EtcdFlag extends Flag, Pick<Extras, "inFile" | "isFileList" | "isOwn"> {
@@ -70,6 +70,7 @@ export function flagsOf(group: string, rows: Rows, section = ""): EtcdFlag[] {
 function flagOf(group: string, row: Row, setting: string | undefined): EtcdFlag {
   const [name, kind, fallback, help, { zero, min = 0, ...extras } = {}] = row;
   const { read = copyOf, write = copyOf, ...syntax } = SYNTAX[kind];
+  const isClearedByWord = extras.isOwn === true && (kind === "string" || kind === "list");
   return {
     ...syntax,
     ...(kind === "word" ? { parse: values.anyCase(...(extras.values ?? [])) } : {}),
@@ -84,11 +85,12 @@ function flagOf(group: string, row: Row, setting: string | undefined): EtcdFlag 
     help,
     // Of etcd's own flags, only the feature gates add up.
     isAdditive: kind === "gates" || (kind === "list" && extras.isOwn === true),
-    // No release has let an empty value drop quotas, so units rely on passing a variable that may be empty.
-    isClearable: name !== "prefix-quotas",
+    isClearedByWord,
     default: zero === "shown" ? 0 : (write(fallback) as FlagValue),
     read: (value) => {
       if (value === 0 && zero !== undefined) return fallback;
+      // The member must be able to tell a wish for plain backups from a key that is missing.
+      if (isClearedByWord && String(value) === NONE && name !== "backup-recipients") return copyOf(fallback);
       const field = read(value);
       return typeof field === "number" && min > 0 ? Math.max(min, field) : field;
     },

@@ -151,7 +151,7 @@ The flags have the same names and meanings as in etcd 3.7. [Changing a setting](
 - **Flags**: Write \`--name value\` or \`--name=value\`. Boolean flags need the \`=\`, as in \`--pre-vote=false\`. Durations look like \`100ms\`, \`5s\` or
   \`1h30m\`. Commas separate the entries of a list.
 - **Repeated flags**: The last value counts, as in etcd. Only the values of these flags add up: ${ADDITIVE.join(", ")}.
-  An empty value clears the earlier ones, except for quotas and feature gates.
+  For the flags that etcd lacks, an empty value changes nothing, and \`none\` clears the earlier paths or entries.
 - **Environment**: Each flag has a variable, such as \`${envName("ETCD", EXAMPLE)}\` for \`--${EXAMPLE.name}\`. If both are set, they must have the same value.
   An empty variable is ignored.
 - **File**: With \`--config-file FILE\`, all other flags and variables are ignored. The file is YAML or JSON. A flag's key in the file is its name,

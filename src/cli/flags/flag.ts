@@ -30,8 +30,11 @@ export interface Flag {
    * list flag does that.
    */
   readonly isAdditive?: boolean;
-  /** Whether an empty value of an additive list drops the earlier ones. */
-  readonly isClearable?: boolean;
+  /**
+   * Whether only the word `none` drops the flag's earlier values. An empty value does not, because it may come
+   * from a variable that is unset by mistake.
+   */
+  readonly isClearedByWord?: boolean;
   /** Replaces the type's parser. It throws a ValueError for an invalid value. */
   readonly parse?: (text: string) => FlagValue;
 }

@@ -5,6 +5,9 @@
 import { ValueError } from "#base";
 import { type Flag, type FlagValue, type FlagValues, parseValue } from "./flag.js";
 
+/** Turns off a flag that has `isClearedByWord`. */
+export const NONE = "none";
+
 /** The flags on the command line could not be parsed. */
 export class FlagError extends Error {
   override readonly name = "FlagError";
@@ -55,7 +58,7 @@ export function assign(values: FlagValues, flag: Flag, text: string, syntax: Fla
 
 function repeatedValue(
   values: FlagValues,
-  { name, isAdditive, isClearable }: Flag,
+  { name, isAdditive, isClearedByWord }: Flag,
   later: FlagValue,
   syntax: FlagSyntax,
 ): FlagValue {
@@ -63,12 +66,13 @@ function repeatedValue(
   if (typeof later === "string" && isAdditive) return `${earlier},${later}`;
   const kept = [later].flat();
   const differs = [earlier].flat().some((entry) => !kept.includes(entry));
-  const isCleared = isClearable && kept.length === 0;
+  const isCleared = isClearedByWord && [earlier, later].some((value) => String(value) === NONE);
+  if (isClearedByWord && !isCleared && String(later) === "") return earlier;
   values.joined.delete(name);
   if (Array.isArray(later) && (isAdditive || syntax.joinsLists) && !isCleared) {
     if (differs) values.joined.add(name);
     return [...values.list(name), ...later];
   }
-  if (differs) values.replaced.add(name);
+  if (differs && !isCleared) values.replaced.add(name);
   return later;
 }

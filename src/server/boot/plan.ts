@@ -8,6 +8,7 @@
 // Whether the member may then vote is a separate decision (../voting).
 
 import type { EtcdConfig } from "#config";
+import { type FindBackups, rejectBesideBackups } from "./beside-backups.js";
 import { checkNoDataWithoutLog } from "./data-matches-log.js";
 import { findCluster } from "./find-cluster.js";
 import { createLog, type FirstCluster, firstStart, newCluster, resumeFirstStart } from "./first-start.js";
@@ -25,6 +26,8 @@ export interface ClusterSources {
   readonly firstCluster?: () => Promise<FirstCluster>;
   /** Waits until a cluster has accepted this very data directory, so that the other members need no further check. */
   readonly autoJoin?: () => Promise<FirstCluster>;
+  /** Searches the member's backup location, if it has one. */
+  readonly findBackups?: FindBackups | undefined;
 }
 
 export async function openOrCreateLog(parts: BootContext, sources: ClusterSources): Promise<LocalMember> {
@@ -51,10 +54,13 @@ export async function openOrCreateLog(parts: BootContext, sources: ClusterSource
 }
 
 async function clusterOf(parts: BootContext, sources: ClusterSources): Promise<FirstCluster> {
-  const { discover = async (config) => config, firstCluster, autoJoin } = sources;
+  const { discover = async (config) => config, firstCluster, autoJoin, findBackups } = sources;
   if (autoJoin !== undefined) return autoJoin();
   if (firstCluster !== undefined) return firstCluster();
   const config = await discover(parts.config);
   await checkInitialCluster(config, parts.logger);
-  return config.initialClusterState === "existing" ? findCluster(config, parts.ask) : newCluster(config);
+  if (config.initialClusterState === "existing") return findCluster(config, parts.ask);
+  const cluster = newCluster(config);
+  if (findBackups !== undefined) await rejectBesideBackups(parts, cluster, findBackups);
+  return cluster;
 }
