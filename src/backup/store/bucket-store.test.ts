@@ -179,12 +179,3 @@ test.each([
   await expect(store.delete("file")).rejects.toMatchObject({ message });
   expect(sent).toHaveLength(count);
 });
-
-test("by default, a fallback is reported on stderr", async () => {
-  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-  for (const name of ["AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_S3_STRICT"]) vi.stubEnv(name, "");
-  vi.stubEnv("AWS_S3_ADDRESSING_STYLE", "path");
-  const pages = [{}, { KeyCount: 0 }];
-  await storeWith({ ListObjectsV2: () => pages.shift()! }).store.list("");
-  expect(write.mock.calls).toEqual([[expect.stringMatching(/^Warning: S3 requests fall back .*\n$/)]]);
-});

@@ -47,15 +47,11 @@ export class BucketStore implements BackupStore {
   private readonly client: S3Client;
   private readonly deadlines: Deadlines;
 
-  /**
-   * @param warn is told when requests change to a fallback, or back
-   * @throws Error if the location is not an S3 URL, or if the SDK is not installed
-   */
+  /** @throws Error if the location is not an S3 URL, or if the SDK is not installed */
   constructor(
     url: string,
     clock: Clock = NODE_CLOCK,
     private readonly library: S3Library = loadLibrary(),
-    warn = (message: string): void => void process.stderr.write(`Warning: ${message}\n`),
   ) {
     const location = withoutUrlPassword(url);
     this.location = location;
@@ -64,7 +60,7 @@ export class BucketStore implements BackupStore {
     if (parsed === undefined)
       throw new Error(`a bucket URL must have the form s3://BUCKET/PREFIX, not ${location}`);
     ({ Bucket: this.Bucket, prefix: this.prefix } = parsed);
-    this.client = new ReloadingClient(library, clock, warn);
+    this.client = new ReloadingClient(library, clock);
     this.deadlines = new Deadlines(location, clock);
   }
 

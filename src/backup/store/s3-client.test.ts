@@ -11,8 +11,7 @@ const NO_LISTING = {};
 
 /** Returns a client whose profile asks for virtual hosts, and the styles in which it sends its requests. */
 function clientOf(errorOf: (style: string) => object | undefined) {
-  for (const name of ["AWS_ACCESS_KEY_ID", "AWS_S3_ADDRESSING_STYLE", "AWS_PROFILE", "AWS_S3_STRICT"])
-    vi.stubEnv(name, "");
+  for (const name of ["AWS_ACCESS_KEY_ID", "AWS_S3_ADDRESSING_STYLE", "AWS_PROFILE"]) vi.stubEnv(name, "");
   vi.stubEnv("AWS_ENDPOINT_URL", "http://localhost:1");
   const styles: string[] = [];
   const created: object[] = [];
@@ -39,11 +38,10 @@ function clientOf(errorOf: (style: string) => object | undefined) {
     DeleteObjectCommand: class {},
     parseKnownFiles,
   };
-  const warnings: string[] = [];
-  const client = new ReloadingClient(library as never, new ManualClock(), (text) => warnings.push(text));
+  const client = new ReloadingClient(library as never, new ManualClock());
   const send = (command: object = new ListObjectsV2Command()): Promise<unknown> =>
     client.send(command, { abortSignal: new AbortController().signal });
-  return { created, styles, send, warnings };
+  return { created, styles, send };
 }
 
 test("the SDK gets our connections, deadlines that spare a slow upload, and no newer checksums", async () => {
@@ -79,65 +77,9 @@ test.each([
   { code: "ECONNREFUSED" },
   { name: "AccessDenied", $metadata: { httpStatusCode: 403 } },
   NO_LISTING,
-])("a server without host names for buckets gets the path style, as it did from 0.5.0: %o", async (error) => {
+])("a request that fails with %o is not repeated in another addressing style", async (error) => {
   const { styles, send } = clientOf((style) => (style === "virtual" ? error : undefined));
-  await send();
-  await send();
-  expect(styles).toEqual(["virtual", "path", "path"]);
-});
-
-test("an outage of DNS does not change the style for a server that needs virtual hosts", async () => {
-  let hasDns = false;
-  const { styles, send } = clientOf((style) => {
-    if (style === "path") return { name: "PathStyleDomainForbidden" };
-    return hasDns ? undefined : { code: "EAI_AGAIN" };
-  });
-  await expect(send()).rejects.toThrow();
-  hasDns = true;
-  await send();
-  expect(styles).toEqual(["virtual", "path", "virtual"]);
-});
-
-test("an upload never changes the style, in which it could reach another bucket", async () => {
-  let error: object | undefined;
-  const { styles, send } = clientOf((style) => (style === "virtual" ? NO_LISTING : error));
-  await send();
-  for (error of [{ code: "EAI_AGAIN" }, { name: "NoSuchBucket" }])
-    await expect(send({})).rejects.toThrow("path failed");
-  expect(styles).toEqual(["virtual", "path", "path", "path"]);
-});
-
-test("a rejected key is reported, although the first style does not reach the bucket", async () => {
-  const rejection = { name: "InvalidAccessKeyId", $metadata: { httpStatusCode: 403 } };
-  const { send } = clientOf((style) => (style === "virtual" ? NO_LISTING : rejection));
-  await expect(send()).rejects.toMatchObject(rejection);
-});
-
-test("a style from the variable has the same fallback", async () => {
-  const { styles, send } = clientOf((style) => (style === "virtual" ? NO_LISTING : undefined));
-  vi.stubEnv("AWS_S3_ADDRESSING_STYLE", "virtual");
-  await send();
-  expect(styles).toEqual(["virtual", "path"]);
-});
-
-test("a bucket that neither style finds is reported with the error of the configured one", async () => {
-  await expect(clientOf(() => ({ name: "NoSuchBucket" })).send()).rejects.toThrow("virtual failed");
-});
-
-test("each change of the way is logged once, with its cause", async () => {
-  let working = "";
-  const { send, warnings } = clientOf((style) => (style === working ? undefined : { name: "NoSuchBucket" }));
-  for (working of ["virtual", "path", "path", "virtual"]) await Promise.all([send(), send()]);
-  expect(warnings).toEqual([
-    expect.stringMatching(/fall back .* path style.* virtual failed; AWS_S3_STRICT/),
-    expect.stringMatching(/return to the configured .* path failed/),
-  ]);
-});
-
-test("AWS_S3_STRICT forbids the other style", async () => {
-  const { styles, send } = clientOf((style) => (style === "virtual" ? { name: "NoSuchBucket" } : undefined));
-  vi.stubEnv("AWS_S3_STRICT", "true");
-  await expect(send()).rejects.toThrow("virtual failed");
+  await expect(send()).rejects.toThrow(error === NO_LISTING ? "not an S3 listing" : "virtual failed");
   expect(styles).toEqual(["virtual"]);
 });
 

@@ -4,8 +4,7 @@
 // The SDK reads a key once, but a member runs for longer than a key is valid. So after a failure that the
 // configuration may have caused, the SDK's client is replaced by one that reads the files again.
 //
-// There are up to four ways to the bucket (s3-settings.ts). A request starts with the last one that has worked, and
-// after a failure takes the next that differs only in what may have caused it. Every change of the way is logged.
+// A request never leaves the configured proxy, region or addressing style, because an egress policy may rely on them.
 
 import { readFile } from "node:fs/promises";
 import {
@@ -20,18 +19,8 @@ import {
 } from "#base";
 import { SILENCE_MS } from "./deadlines.js";
 import { S3Connections } from "./s3-connections.js";
-import {
-  explained,
-  type Failure,
-  listsObjects,
-  mostTelling,
-  NoListingError,
-  type RequestKind,
-  type Suspects,
-  statusOf,
-  suspectsOf,
-} from "./s3-failures.js";
-import { describeWay, isStrict, type Settings, type Way, waysOf } from "./s3-settings.js";
+import { explained, listsObjects, mayBeStale, NoListingError, statusOf } from "./s3-failures.js";
+import { type S3Settings, type Settings, s3Settings } from "./s3-settings.js";
 
 /** The configuration is read again at most this often, because that may run a program or call STS. */
 export const RELOAD_MS = 5000;
@@ -79,122 +68,68 @@ export function parseBucketUrl(url: string): { Bucket: string; prefix: string } 
   return { Bucket, prefix: path === "" ? "" : `${path}/` };
 }
 
-interface Candidate extends Way {
-  readonly name: string;
-  readonly connections: S3Connections;
-  /** The SDK's client, which is created at its first use. */
-  readonly client: () => S3Client;
-}
-
 interface Loaded {
-  readonly candidates: Promise<Candidate[]>;
+  readonly client: Promise<S3Client>;
   readonly sinceMs: number;
 }
 
 export class ReloadingClient implements S3Client {
-  /** By the name of their way. They outlast a reload. */
-  private readonly connections = new Map<string, S3Connections>();
+  /** They outlast a reload. */
+  private readonly connections = new S3Connections(process.env);
   private current: Loaded | undefined;
-  /** Why the CA bundle cannot be read. That matters only if the system's CAs do not suffice. */
-  private bundleError: unknown;
   /** The number of clients in a row that were replaced because a request never ended. */
   private hangs = 0;
-  private isClosed = false;
-  /** The name of the fallback in use. */
-  private fallback: string | undefined;
 
   constructor(
     private readonly library: S3Library,
     private readonly clock: Clock,
-    private readonly warn: (message: string) => void,
   ) {}
 
   async send(command: object, { abortSignal }: { abortSignal: AbortSignal }): Promise<S3Fields> {
-    const kind = this.kindOf(command);
-    const failures = new Map<Candidate, Failure & Suspects>();
-    let [loaded, mayReload] = [this.loaded(), true];
-    for (;;) {
-      const all = await unlessAborted(loaded.candidates, abortSignal).catch((error: unknown) => {
-        this.expire(loaded, RELOAD_MS);
-        throw explained(error, undefined);
-      });
-      const way = this.nextOf(all, failures);
-      if (way === undefined) break;
+    for (let mayReload = true; ; mayReload = false) {
+      const loaded = this.loaded();
       try {
-        // While the SDK waits for credentials, it ignores the signal.
-        const sent = way.client().send(command, { abortSignal, requestTimeout: 0 });
-        const response = await unlessAborted(sent, abortSignal);
-        if (kind === "list" && !listsObjects(response)) throw new NoListingError(response.$metadata);
-        this.hangs = 0;
-        if (failures.size > 0) this.prefer(way, all, [...failures.values()][0].error);
-        return response;
+        return await this.sendWith(loaded, command, abortSignal);
       } catch (error) {
-        const suspects = suspectsOf(kind, error, way.connections.isSilent);
-        failures.set(way, { ...suspects, error, isDirect: way.isDirect });
         if (abortSignal.aborted) {
-          this.onHung(loaded, way, all);
+          this.onHung(loaded);
           throw error;
         }
-        if (suspects.files || statusOf(error) === undefined) this.expire(loaded, RELOAD_MS);
-        if (!suspects.files || !mayReload || this.current === loaded) continue;
-        [loaded, mayReload] = [this.loaded(), false];
-        failures.clear();
+        const isStale = mayBeStale(error);
+        if (isStale || statusOf(error) === undefined) this.expire(loaded, RELOAD_MS);
+        if (isStale && mayReload && this.current !== loaded) continue;
+        // After a failover by DNS, retries would keep a connection to the former address open for good. Many
+        // buckets deny all deletions.
+        if (!(command instanceof this.library.DeleteObjectCommand)) this.connections.closeIdle();
+        throw explained(error);
       }
     }
-    // After a failover by DNS, retries would keep a connection to the former address open for good.
-    if (kind !== "delete") for (const { connections } of failures.keys()) connections.closeIdle();
-    throw explained(mostTelling([...failures.values()]), this.bundleError);
-  }
-
-  private nextOf(
-    all: readonly Candidate[],
-    failures: ReadonlyMap<Candidate, Suspects>,
-  ): Candidate | undefined {
-    if (failures.size === 0) return all.find(({ name }) => name === this.fallback) ?? all[0];
-    const mayHelp = (way: Candidate): boolean =>
-      [...failures].some(
-        ([failed, { region, style, route }]) =>
-          (region || way.region === failed.region) &&
-          (style || way.forcePathStyle === failed.forcePathStyle) &&
-          ((route && failed.connections.hasProxy) || way.isDirect === failed.isDirect),
-      );
-    return all.find((way) => !failures.has(way) && mayHelp(way));
-  }
-
-  private prefer(way: Candidate, [configured]: readonly Candidate[], cause: unknown): void {
-    const fallback = way === configured ? undefined : way.name;
-    if (fallback === this.fallback) return;
-    this.fallback = fallback;
-    const change = `(${way.name}) after this failure: ${errorText(explained(cause, this.bundleError))}`;
-    this.warn(
-      fallback === undefined
-        ? `S3 requests return to the configured settings ${change}`
-        : `S3 requests fall back to other settings ${change}; AWS_S3_STRICT=true forbids that`,
-    );
-  }
-
-  private kindOf(command: object): RequestKind {
-    if (command instanceof this.library.ListObjectsV2Command) return "list";
-    if (command instanceof this.library.GetObjectCommand) return "get";
-    return command instanceof this.library.DeleteObjectCommand ? "delete" : "write";
   }
 
   /** The SDK's clients own nothing but these connections. */
   destroy(): void {
-    this.isClosed = true;
-    for (const connections of this.connections.values()) connections.close();
+    this.connections.close();
+  }
+
+  private async sendWith(loaded: Loaded, command: object, abortSignal: AbortSignal): Promise<S3Fields> {
+    const client = await unlessAborted(loaded.client, abortSignal);
+    // While the SDK waits for credentials, it ignores the signal.
+    const response = await unlessAborted(
+      client.send(command, { abortSignal, requestTimeout: 0 }),
+      abortSignal,
+    );
+    if (command instanceof this.library.ListObjectsV2Command && !listsObjects(response))
+      throw new NoListingError(response.$metadata);
+    this.hangs = 0;
+    return response;
   }
 
   /**
    * All requests of a client wait for the same `credential_process`, which has no timeout. Each replacement may
-   * leave such a process behind, so the backoff doubles. A route that has stayed silent is left.
+   * leave such a process behind, so the backoff doubles.
    */
-  private onHung(loaded: Loaded, way: Candidate, all: readonly Candidate[]): void {
+  private onHung(loaded: Loaded): void {
     if (this.expire(loaded, backoffMs({ firstMs: RELOAD_MS, maxMs: Infinity }, this.hangs))) this.hangs++;
-    const suspects = { files: false, region: false, style: false, route: way.connections.isSilent };
-    const other = this.nextOf(all, new Map([[way, suspects]]));
-    if (other !== undefined && !this.isClosed)
-      this.prefer(other, all, new Error("the server did not respond"));
   }
 
   /** Makes the next request read the configuration again, if it is this old. Returns whether it is. */
@@ -205,35 +140,27 @@ export class ReloadingClient implements S3Client {
   }
 
   private loaded(): Loaded {
-    this.current ??= { candidates: this.load(), sinceMs: this.clock.now() };
+    this.current ??= { client: this.load(), sinceMs: this.clock.now() };
     return this.current;
   }
 
-  private async load(): Promise<Candidate[]> {
+  private async load(): Promise<S3Client> {
     const profiles = await this.library.parseKnownFiles?.({ ignoreCache: true });
     const profile = profiles?.[process.env.AWS_PROFILE || "default"] ?? {};
-    const candidates = waysOf(process.env, profile).map((way) => this.candidateOf(way, profile));
-    const [{ caBundle }] = candidates;
-    this.bundleError = undefined;
+    const settings = s3Settings(process.env, profile);
+    this.connections.trust(settings.caBundle && (await this.readBundle(settings.caBundle)));
+    return this.create(settings, profile);
+  }
+
+  private async readBundle(path: string): Promise<string | undefined> {
     try {
-      const bundle = caBundle && (await this.library.readFile?.(caBundle, "latin1"));
-      for (const { connections } of candidates) connections.trust(bundle?.replace(BYTE_ORDER_MARK, ""));
+      return (await this.library.readFile?.(path, "latin1"))?.replace(BYTE_ORDER_MARK, "");
     } catch (error) {
-      this.bundleError = error;
+      throw new Error(`the CA bundle cannot be read: ${errorText(error)}`, { cause: error });
     }
-    return candidates;
   }
 
-  private candidateOf(way: Way, profile: Settings): Candidate {
-    const name = describeWay(way);
-    const route = way.isDirect ? "direct" : isStrict(process.env) ? "only" : "configured";
-    const connections = this.connections.get(name) ?? new S3Connections(route, process.env, this.clock);
-    this.connections.set(name, connections);
-    let client: S3Client | undefined;
-    return { ...way, name, connections, client: () => (client ??= this.create(way, profile, connections)) };
-  }
-
-  private create({ region, forcePathStyle }: Way, profile: Settings, { agents }: S3Connections): S3Client {
+  private create({ region, forcePathStyle }: S3Settings, profile: Settings): S3Client {
     return new this.library.S3Client({
       region,
       forcePathStyle,
@@ -251,7 +178,7 @@ export class ReloadingClient implements S3Client {
         // This is for the SDK's own requests to STS. Ours turn it off, because they have the store's deadlines.
         requestTimeout: SILENCE_MS,
         throwOnRequestTimeout: true,
-        ...agents,
+        ...this.connections.agents,
       },
     });
   }

@@ -7,7 +7,6 @@ import { type AddressInfo, connect } from "node:net";
 import { pipeline } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { ManualClock } from "#testing";
 import { Authority } from "../../../test/e2e/client/certificates.js";
 import { S3Connections } from "./s3-connections.js";
 import type { Settings } from "./s3-settings.js";
@@ -24,7 +23,7 @@ async function portOf(server: Server, host = "127.0.0.1"): Promise<number> {
 /** Starts a server. `request` makes a new connection to it, and resolves to the status or the error's code. */
 async function clientOf(env: Settings) {
   const port = await portOf(createHttpsServer(identity, (_, response) => response.end()));
-  const connections = new S3Connections("only", env, new ManualClock());
+  const connections = new S3Connections(env);
   onTestFinished(() => connections.close());
   const options = {
     host: "127.0.0.1",
@@ -78,7 +77,7 @@ test.each([
   ["127.0.0.1", false],
 ])("the handshake with the host %s has the server name %s", async (host, servername) => {
   const server = createHttpsServer(await authority.issue({ dns: ["localhost"], ips: ["127.0.0.1"] }));
-  const connections = new S3Connections("only", {}, new ManualClock());
+  const connections = new S3Connections({});
   onTestFinished(() => connections.close());
   connections.trust(authority.cert);
   get({ host, port: await portOf(server, host), agent: connections.agents.httpsAgent }).on("error", () => {});

@@ -1,7 +1,5 @@
 // Opens the connections of the S3 client: with our CAs, and through the proxy that HTTPS_PROXY or HTTP_PROXY
 // names. The SDK supports neither variable, and Node does so only from version 24 on.
-//
-// Each instance keeps to one route. s3-client.ts decides when another one is tried.
 
 import { once } from "node:events";
 import {
@@ -21,39 +19,19 @@ import {
   rootCertificates,
   type SecureContext,
 } from "node:tls";
-import type { Clock } from "#base";
 import { trustOptions } from "#rpc";
 import { SILENCE_MS } from "./deadlines.js";
 import { TunnelError } from "./s3-failures.js";
 import { proxyFor, type Settings } from "./s3-settings.js";
 
-/** How long a route may take to provide a connection, if there is another one. */
-const TUNNEL_MS = 10_000;
-
-/** How long a server may take for its first response in a tunnel. It leaves time for the other route. */
-const FIRST_RESPONSE_MS = SILENCE_MS / 3;
-
-/** "configured" follows the proxy variables, and "only" does so without a fallback. "direct" ignores them. */
-export type Route = "configured" | "only" | "direct";
-
 export class S3Connections {
   /** Given only options, the SDK would send large bodies through an agent of its own, without them. */
   readonly agents = { httpAgent: this.agent(false), httpsAgent: this.agent(true) };
-  /** Whether a proxy applies to a server that was asked for. */
-  hasProxy = false;
-  /** Whether nothing has arrived since the last connection was asked for. */
-  isSilent = false;
-  /** After a first response or timeout, the server may just be slow, so it gets the whole deadline. */
-  private isPatient = false;
   private readonly connecting = new Set<{ destroy(error: Error): void }>();
   private extraCa: string | undefined;
   private context: SecureContext | undefined;
 
-  constructor(
-    private readonly route: Route,
-    private readonly env: Settings,
-    private readonly clock: Clock,
-  ) {}
+  constructor(private readonly env: Settings) {}
 
   /** Makes new connections trust these CAs, in PEM, in addition to the system's. */
   trust(extraCa: string | undefined): void {
@@ -95,44 +73,24 @@ export class S3Connections {
 
   private async open(isTls: boolean, host: string, port: number): Promise<Socket> {
     const proxy = proxyFor(this.env, isTls, host, port);
-    const { route } = this;
-    this.hasProxy ||= proxy !== undefined;
-    this.isSilent = true;
-    const hasFallback = proxy !== undefined && route !== "only";
-    const timeoutMs = hasFallback ? TUNNEL_MS : SILENCE_MS;
     const target = `${isIPv6(host) ? `[${host}]` : host}:${port}`;
-    const isDirect = proxy === undefined || route === "direct";
-    const plain = isDirect
-      ? await this.direct(host, port, timeoutMs)
-      : await this.tunnel(proxy, target, timeoutMs).catch((error: unknown) => {
-          throw new TunnelError(host, isTls, error);
-        });
-    const socket = isTls ? withTls(plain, this.tlsOptions(host)) : plain;
-    if (hasFallback && !isDirect && !this.isPatient) this.limitFirstResponse(socket, target);
-    return socket.once("data", () => {
-      this.isSilent = false;
-      this.isPatient = true;
-    });
+    const plain =
+      proxy === undefined
+        ? await this.direct(host, port)
+        : await this.tunnel(proxy, target).catch((error: unknown) => {
+            throw new TunnelError(host, isTls, error);
+          });
+    return isTls ? withTls(plain, this.tlsOptions(host)) : plain;
   }
 
-  /** Some proxies grant every tunnel before they dial. A command would spend its only deadline in such a tunnel. */
-  private limitFirstResponse(socket: Socket, target: string): void {
-    const timer = this.clock.setTimer(FIRST_RESPONSE_MS, () => {
-      this.isPatient = true;
-      if (this.isSilent) socket.destroy(new Error(`${target} did not respond through the proxy`));
-    });
-    const clear = (): void => this.clock.clearTimer(timer);
-    socket.once("data", clear).once("close", clear);
-  }
-
-  private async direct(host: string, port: number, timeoutMs: number): Promise<Socket> {
+  private async direct(host: string, port: number): Promise<Socket> {
     const socket = connect({ host, port, noDelay: true });
-    const timer = setTimeout(() => socket.destroy(new Error(`${host} did not respond`)), timeoutMs);
+    const timer = setTimeout(() => socket.destroy(new Error(`${host} did not respond`)), SILENCE_MS);
     await this.connected(socket).finally(() => clearTimeout(timer));
     return socket;
   }
 
-  private async tunnel(proxy: string, target: string, timeoutMs: number): Promise<Socket> {
+  private async tunnel(proxy: string, target: string): Promise<Socket> {
     const url = new URL(proxy.includes("://") ? proxy : `http://${proxy}`);
     const login = Buffer.from(percentDecoded(`${url.username}:${url.password}`)).toString("base64");
     const headers = { host: target, ...(url.username !== "" && { "proxy-authorization": `Basic ${login}` }) };
@@ -142,7 +100,7 @@ export class S3Connections {
       url.protocol === "https:"
         ? httpsRequest(origin, { ...options, ...this.tlsOptions(url.hostname.replace(/[[\]]/g, "")) })
         : httpRequest(origin, options);
-    const timer = setTimeout(() => request.destroy(new Error("it did not respond")), timeoutMs);
+    const timer = setTimeout(() => request.destroy(new Error("it did not respond")), SILENCE_MS);
     const connected = this.connected(request.end()).finally(() => clearTimeout(timer));
     const [{ statusCode, statusMessage }, socket] = (await connected) as [IncomingMessage, Socket];
     if (statusCode === 200) return socket.setNoDelay();

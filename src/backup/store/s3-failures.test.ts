@@ -5,11 +5,9 @@ import { errorText } from "#base";
 import {
   explained,
   listsObjects,
-  mostTelling,
+  mayBeStale,
   NoListingError,
-  type RequestKind,
   readFailureText,
-  suspectsOf,
   TunnelError,
 } from "./s3-failures.js";
 import { httpError } from "./testkit.js";
@@ -22,64 +20,31 @@ function noResponse(code: string | undefined, message = String(code)): Error {
   return Object.assign(new Error(message), { code });
 }
 
-test.each<[RequestKind, Error, string]>([
-  ["list", response(500, "InternalError"), "region style"],
-  ["get", response(404, "NoSuchKey"), "region style"],
-  ["write", response(500, "InternalError"), ""],
-  ["write", response(400, "ExpiredToken"), "files"],
-  ["write", response(401, "Unauthorized"), "files"],
-  ["write", response(403, "AccessDenied"), "files route"],
-  ["delete", response(403, "AccessDenied"), "files"],
-  ["write", response(400, "AuthorizationHeaderMalformed"), "files region"],
-  ["write", response(400, "InvalidRegion"), "files region"],
-  ["write", response(400, "InvalidRegionName"), "files region"],
-  ["write", response(403, "SignatureDoesNotMatch"), "files region route"],
-  ["write", response(502, "UnknownError"), "route"],
-  ["list", new NoListingError({ httpStatusCode: 200 }), "region route style"],
-  ["write", noResponse("ECONNRESET"), ""],
-  ["write", noResponse("SELF_SIGNED_CERT_IN_CHAIN"), "files"],
-  ["write", noResponse("UNABLE_TO_GET_ISSUER_CERT_LOCALLY"), "files"],
-  ["write", noResponse("UNABLE_TO_VERIFY_LEAF_SIGNATURE"), "files"],
-])('a %s request that fails with %s has the suspects "%s"', (kind, error, expected) => {
-  const suspects = Object.entries(suspectsOf(kind, error, false)).filter(([, isSuspect]) => isSuspect);
-  expect(suspects.map(([name]) => name).sort()).toEqual(expected.match(/\w+/g) ?? []);
+test.each<[Error, boolean]>([
+  [response(500, "InternalError"), false],
+  [response(404, "NoSuchKey"), false],
+  [response(400, "ExpiredToken"), true],
+  [response(401, "Unauthorized"), true],
+  [response(403, "AccessDenied"), true],
+  [noResponse("ECONNRESET"), false],
+  [noResponse("SELF_SIGNED_CERT_IN_CHAIN"), true],
+  [noResponse("UNABLE_TO_GET_ISSUER_CERT_LOCALLY"), true],
+  [noResponse("UNABLE_TO_VERIFY_LEAF_SIGNATURE"), true],
+])("whether %s may come from a file that has changed is %s", (error, expected) => {
+  expect(mayBeStale(error)).toBe(expected);
 });
 
-test("a silent connection makes the route a suspect only for a request without a response", () => {
-  const errors = [noResponse("ETIMEDOUT"), response(500, "InternalError")];
-  expect(errors.map((error) => suspectsOf("delete", error, true).route)).toEqual([true, false]);
-});
-
-const TUNNEL = new TunnelError("s3", true, noResponse("ECONNREFUSED"));
-const TUNNEL_TEXT = "cannot reach s3 through the proxy of HTTPS_PROXY (ECONNREFUSED)";
-const RESET = noResponse("ECONNRESET");
-const NO_BUCKET = response(404, "NoSuchBucket");
-const DENIED = response(403, "AccessDenied");
-
-test("a failed tunnel names the proxy's variable, and keeps the code by which the SDK retries", () => {
-  expect(TUNNEL).toMatchObject({ message: TUNNEL_TEXT, code: "ECONNREFUSED" });
-});
-
-test.each<[string, Error[], Error[], Error]>([
-  ["the first that reached the bucket", [RESET, NO_BUCKET, response(400, "InvalidRegion")], [DENIED], DENIED],
-  ["the first, if none reached the bucket and no tunnel failed", [RESET], [NO_BUCKET], RESET],
-  ["the tunnel's, if there was no direct attempt", [TUNNEL, RESET], [], TUNNEL],
-  ["a direct response rather than a failed tunnel", [TUNNEL], [NO_BUCKET], NO_BUCKET],
-])("among the failures of a request, the reported one is %s", (_, proxied, direct, expected) => {
-  const failures = [...proxied, ...direct].map((error) => ({ error, isDirect: direct.includes(error) }));
-  expect(mostTelling(failures)).toBe(expected);
-});
-
-test("if neither the proxy nor the server responds, the error names both failures", () => {
-  const failures = [TUNNEL, RESET].map((error) => ({ error, isDirect: error === RESET }));
-  expect(mostTelling(failures)).toMatchObject({
-    message: `${TUNNEL_TEXT}, nor directly (ECONNRESET)`,
-    code: "ECONNRESET",
+test("a failed tunnel names the proxy's variables, and keeps the code by which the SDK retries", () => {
+  expect(new TunnelError("s3", true, noResponse("ECONNREFUSED"))).toMatchObject({
+    message:
+      "cannot reach s3 through the proxy of HTTPS_PROXY (ECONNREFUSED); to connect directly, add the host to NO_PROXY",
+    code: "ECONNREFUSED",
   });
 });
 
 const NO_URL = "the S3 endpoint is not a URL: AWS_ENDPOINT_URL must have the form https://HOST:PORT";
-const NOT_S3 = "and not in S3's format: check AWS_ENDPOINT_URL, and any gateway in front of the server";
+const NOT_S3 =
+  "and not in S3's format: check AWS_ENDPOINT_URL, NO_PROXY, and any gateway in front of the server";
 const IN_REGION = { $response: { headers: { "x-amz-bucket-region": "eu-west-1" } } };
 
 // The errors are created in each test, because their message may be replaced.
@@ -108,7 +73,7 @@ test.each<[string, () => Error]>([
     () => new NoListingError({ httpStatusCode: 200 }),
   ],
 ])("a known failure is reported with its remedy: %s", (message, errorOf) => {
-  expect(errorText(explained(errorOf(), undefined))).toBe(message);
+  expect(errorText(explained(errorOf()))).toBe(message);
 });
 
 test.each<[string, () => unknown]>([
@@ -121,17 +86,15 @@ test.each<[string, () => unknown]>([
   ["a rejection without a value", () => undefined],
 ])("%s has no known remedy, and is passed on unchanged", (_, errorOf) => {
   const error = errorOf();
-  expect(explained(error, undefined)).toBe(error);
+  expect(explained(error)).toBe(error);
   expect(errorText(error)).toBe(errorText(errorOf()));
 });
 
-test.each([
-  [undefined, "set AWS_CA_BUNDLE to a PEM file with its CA"],
-  [new Error("no such file"), "the CA bundle cannot be read: no such file"],
-])("with the bundle's error %s, an untrusted certificate gets the remedy: %s", (bundleError, remedy) => {
+test("an untrusted certificate gets a remedy", () => {
   const cause = noResponse("DEPTH_ZERO_SELF_SIGNED_CERT", "self-signed certificate");
-  expect(explained(cause, bundleError)).toMatchObject({
-    message: `the S3 server's certificate is not trusted (self-signed certificate); ${remedy}`,
+  expect(explained(cause)).toMatchObject({
+    message:
+      "the S3 server's certificate is not trusted (self-signed certificate); set AWS_CA_BUNDLE to a PEM file with its CA",
     cause,
   });
 });

@@ -18,7 +18,7 @@ afterEach(() => {
 /** Returns a client whose fake SDK records its configurations, and the number of the client of each attempt. */
 function clientOf(profile: Settings = {}, overrides: Partial<S3Library> = {}) {
   for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) vi.stubEnv(name, undefined);
-  const [configs, attempts, warnings] = [[] as S3Fields[], [] as number[], [] as string[]];
+  const [configs, attempts] = [[] as S3Fields[], [] as number[]];
   const respond = vi.fn(async (_config: S3Fields, _options: object): Promise<S3Fields> => ({}));
   const parseKnownFiles = vi.fn(async (_: object) => ({ default: profile }));
   class S3Client {
@@ -34,7 +34,7 @@ function clientOf(profile: Settings = {}, overrides: Partial<S3Library> = {}) {
   }
   const library = { ...new FakeBucket().library, S3Client, parseKnownFiles, ...overrides };
   const clock = new ManualClock();
-  const client = new ReloadingClient(library, clock, (text) => warnings.push(text));
+  const client = new ReloadingClient(library, clock);
   const send = (Command = library.PutObjectCommand, abortSignal = new AbortController().signal) =>
     client.send(new Command({}), { abortSignal }).catch((error: Error) => error.message);
   /** Sends a request that the SDK never finishes, and aborts it after `ms`. */
@@ -47,7 +47,7 @@ function clientOf(profile: Settings = {}, overrides: Partial<S3Library> = {}) {
     controller.abort(new Error("too late"));
     expect(await sent).toBe("too late");
   };
-  return { attempts, clock, configs, hang, library, parseKnownFiles, respond, send, warnings };
+  return { attempts, clock, configs, hang, library, parseKnownFiles, respond, send };
 }
 
 test("the SDK reads its files without its cache, and a request has our signal instead of its timeout", async () => {
@@ -140,37 +140,15 @@ test("a client that hangs is replaced, with a backoff that doubles until a reque
   expect(attempts).toEqual([1, 1, 2, 2, 3, 3, 4, 4, 5]);
 });
 
-test.each<Settings>([{ region: "eu-west-1" }, { "s3.addressing_style": "path" }])(
-  "a request that hangs is no reason to leave the setting %j",
-  async (profile) => {
-    const { attempts, hang, warnings } = clientOf(profile);
-    await hang(0);
-    expect([attempts, warnings]).toEqual([[1], []]);
+test.each(["PutObjectCommand", "GetObjectCommand"] as const)(
+  "a %s stays in a region that is rejected",
+  async (command) => {
+    const { configs, library, respond, send } = clientOf({ region: "eu-west-1", endpoint_url: "own" });
+    respond.mockRejectedValue(Object.assign(httpError(400, "wrong region"), { name: "InvalidRegion" }));
+    expect(await send(library[command])).toBe("wrong region");
+    expect(configs.map(({ region }) => region)).toEqual(["eu-west-1"]);
   },
 );
-
-test.each([
-  ["PutObjectCommand", "InvalidRegion", ["eu-west-1", "us-east-1"]],
-  ["PutObjectCommand", "NoSuchBucket", ["eu-west-1"]],
-  ["GetObjectCommand", "NoSuchBucket", ["eu-west-1", "us-east-1"]],
-] as const)("a %s that fails with %s is sent to the regions %j", async (command, name, regions) => {
-  const { configs, library, respond, send } = clientOf({ region: "eu-west-1", endpoint_url: "own" });
-  respond.mockRejectedValue(Object.assign(httpError(400, name), { name }));
-  await send(library[command]);
-  expect(configs.map(({ region }) => region)).toEqual(regions);
-});
-
-test("the direct route is tried if any attempt through the proxy was forbidden", async () => {
-  vi.spyOn(S3Connections.prototype, "trust").mockImplementation(function (this: S3Connections) {
-    this.hasProxy = true;
-  });
-  const { library, respond, send, warnings } = clientOf({ region: "eu-west-1" });
-  respond.mockRejectedValueOnce(httpError(403, "no")).mockRejectedValueOnce(httpError(500, "no"));
-  await send(library.GetObjectCommand);
-  expect(warnings).toEqual([
-    expect.stringContaining("(region eu-west-1, virtual style, bypassing the proxy)"),
-  ]);
-});
 
 test.each([
   ["PutObjectCommand", 1],
@@ -183,22 +161,20 @@ test.each([
   expect(closeIdle).toHaveBeenCalledTimes(count);
 });
 
-test("the connections of both routes trust the CA bundle, without its byte order mark", async () => {
+test("the connections trust the CA bundle, without its byte order mark", async () => {
   const trust = vi.spyOn(S3Connections.prototype, "trust");
   const readFile = async (path: string, encoding: "latin1") =>
     Buffer.from(`\ufeff${path}`).toString(encoding);
   await clientOf({ ca_bundle: "ca.pem" }, { readFile }).send();
-  expect(trust.mock.calls).toEqual([["ca.pem"], ["ca.pem"]]);
+  expect(trust.mock.calls).toEqual([["ca.pem"]]);
 });
 
-test.each<[Settings, string]>([
+test.each<[Settings, unknown]>([
   [{ ca_bundle: "ca.pem" }, "the CA bundle cannot be read: it is missing"],
-  [{}, "set AWS_CA_BUNDLE to a PEM file with its CA"],
-])("with the profile %j, only an untrusted certificate leads to the hint: %s", async (profile, hint) => {
-  const { respond, send } = clientOf(profile, { readFile: () => Promise.reject(new Error("it is missing")) });
-  expect(await send()).toEqual({});
-  respond.mockRejectedValue(Object.assign(new Error("unknown CA"), { code: "SELF_SIGNED_CERT_IN_CHAIN" }));
-  expect(await send()).toBe(`the S3 server's certificate is not trusted (unknown CA); ${hint}`);
+  [{}, {}],
+])("with the profile %j and no readable bundle, a request gives %j", async (profile, outcome) => {
+  const { send } = clientOf(profile, { readFile: () => Promise.reject(new Error("it is missing")) });
+  expect(await send()).toEqual(outcome);
 });
 
 /** Loads the SDK from a directory with these files in node_modules. */

@@ -1,5 +1,5 @@
 // Tests the routes to an S3 server, which are direct or through a proxy: their deadlines, their connections,
-// and when the client changes between them. The server and the proxy are on loopback.
+// and that the client keeps to the configured one. The server and the proxy are on loopback.
 
 import { once } from "node:events";
 import { type Agent, createServer, get, type Server } from "node:http";
@@ -9,7 +9,7 @@ import { text } from "node:stream/consumers";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { ManualClock, turns } from "#testing";
 import { ReloadingClient } from "./s3-client.js";
-import { type Route, S3Connections } from "./s3-connections.js";
+import { S3Connections } from "./s3-connections.js";
 import { FakeBucket } from "./testkit.js";
 
 afterEach(() => {
@@ -17,7 +17,8 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-const NO_TUNNEL = "cannot reach 127.0.0.1 through the proxy of HTTP_PROXY";
+const noTunnel = (cause: string): string =>
+  `cannot reach 127.0.0.1 through the proxy of HTTP_PROXY (${cause}); to connect directly, add the host to NO_PROXY`;
 
 async function portOf(server: Server): Promise<number> {
   const sockets: Socket[] = [];
@@ -52,112 +53,12 @@ async function network(proxyDoes: "forward" | "refuse" | "nothing" = "forward") 
   return { HTTP_PROXY, port, proxy, request, server, tunnels };
 }
 
-async function routeOf(route: Route, hasProxy: boolean, proxyDoes?: "refuse" | "nothing") {
-  const [found, clock] = [await network(proxyDoes), new ManualClock()];
-  const connections = new S3Connections(route, hasProxy ? { HTTP_PROXY: found.HTTP_PROXY } : {}, clock);
-  onTestFinished(() => connections.close());
-  const request = (path?: string): Promise<string> =>
-    found.request(connections.agents.httpAgent, path).catch((error: Error) => error.message);
-  return { ...found, clock, connections, request };
-}
-
-test.each<[Route, boolean, number]>([
-  ["configured", true, 1],
-  ["only", true, 1],
-  ["direct", true, 0],
-  ["configured", false, 0],
-])(
-  "the route %s (a proxy is set: %s) opens %i tunnels, and leaves no timer",
-  async (route, hasProxy, count) => {
-    const { clock, connections, request, tunnels } = await routeOf(route, hasProxy);
-    expect(connections).toMatchObject({ hasProxy: false, isSilent: false });
-    const [set, clear] = [vi.spyOn(globalThis, "setTimeout"), vi.spyOn(globalThis, "clearTimeout")];
-    onTestFinished(() => clear.mockRestore());
-    const response = request();
-    const timers = set.mock.results.map(({ value }) => value);
-    set.mockRestore();
-    expect(connections).toMatchObject({ hasProxy, isSilent: true });
-    expect([await response, connections.isSilent]).toEqual(["ok", false]);
-    const areCleared = timers.map((timer) => clear.mock.calls.some(([cleared]) => cleared === timer));
-    expect([tunnels, areCleared, clock.pending]).toEqual([Array(count).fill(undefined), [true], 0]);
-  },
-);
-
-test.each<[Route, boolean, number, string]>([
-  ["configured", true, 10_000, `${NO_TUNNEL} (it did not respond)`],
-  ["only", true, 60_000, `${NO_TUNNEL} (it did not respond)`],
-  ["direct", true, 10_000, "127.0.0.1 did not respond"],
-  ["configured", false, 60_000, "127.0.0.1 did not respond"],
-])("the route %s (a proxy is set: %s) has %i ms to connect", async (route, hasProxy, ms, message) => {
-  const { request } = await routeOf(route, hasProxy);
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-  const response = request();
-  vi.advanceTimersByTime(ms - 1);
-  expect(vi.getTimerCount()).toBe(1);
-  vi.advanceTimersByTime(1);
-  expect(vi.getTimerCount()).toBe(0);
-  vi.useRealTimers();
-  expect(await response).toBe(message);
-});
-
-test("a refused tunnel is reported with the proxy's status", async () => {
-  const { request } = await routeOf("configured", true, "refuse");
-  expect(await request()).toBe(`${NO_TUNNEL} (it responded with 403 Forbidden)`);
-});
-
-test("the first tunnel is given up if it stays silent for 20 s, but later ones are not", async () => {
-  const { clock, port, request, server } = await routeOf("configured", true);
-  const response = request("/silent");
-  await once(server, "request");
-  clock.advance(19_999);
-  expect(clock.pending).toBe(1);
-  clock.advance(1);
-  expect(await response).toBe(`127.0.0.1:${port} did not respond through the proxy`);
-  void request("/silent");
-  await once(server, "request");
-  expect(clock.pending).toBe(0);
-});
-
-test.each<[string, Route, boolean]>([
-  ["on a route without a fallback", "only", false],
-  ["without a tunnel", "direct", false],
-  ["once a tunnel has worked", "configured", true],
-])("the first response has no deadline of its own %s", async (_, route, hasWorked) => {
-  const { clock, connections, request, server } = await routeOf(route, true);
-  if (hasWorked) await request();
-  await turns(1);
-  connections.closeIdle();
-  void request("/silent");
-  await once(server, "request");
-  expect(clock.pending).toBe(0);
-});
-
-test("the deadline for the first response ends with its connection", async () => {
-  const { clock, connections, request, server } = await routeOf("configured", true);
-  const response = request("/silent");
-  await once(server, "request");
-  connections.close();
-  expect([await response, clock.pending]).toEqual(["socket hang up", 0]);
-});
-
-test("a connection is used again until the idle ones are closed", async () => {
-  const { connections, request, tunnels } = await routeOf("only", true);
-  const counts: number[] = [];
-  for (const closesIdle of [false, false, true]) {
-    if (closesIdle) connections.closeIdle();
-    await request();
-    await turns(1);
-    counts.push(tunnels.length);
-  }
-  expect(counts).toEqual([1, 1, 2]);
-});
-
 /** Returns a client whose fake SDK makes each request through the agent that it was given. */
-async function clientOf(proxyDoes: "refuse" | "nothing", AWS_S3_STRICT = "") {
+async function clientOf(proxyDoes: "forward" | "refuse" | "nothing", NO_PROXY = "") {
   const found = await network(proxyDoes);
   for (const name of Object.keys(process.env)) if (/^AWS_|_PROXY$/i.test(name)) vi.stubEnv(name, undefined);
   vi.stubEnv("HTTP_PROXY", found.HTTP_PROXY);
-  vi.stubEnv("AWS_S3_STRICT", AWS_S3_STRICT);
+  vi.stubEnv("NO_PROXY", NO_PROXY);
   class S3Client {
     constructor(private readonly config: object) {}
     async send() {
@@ -166,52 +67,71 @@ async function clientOf(proxyDoes: "refuse" | "nothing", AWS_S3_STRICT = "") {
     }
     destroy(): void {}
   }
-  const warnings: string[] = [];
-  const library = { ...new FakeBucket().library, S3Client };
-  const client = new ReloadingClient(library, new ManualClock(), (warning) => warnings.push(warning));
+  const client = new ReloadingClient({ ...new FakeBucket().library, S3Client }, new ManualClock());
   onTestFinished(() => client.destroy());
-  const send = (abortSignal = new AbortController().signal): Promise<unknown> =>
-    client.send({}, { abortSignal }).then(
+  const send = (): Promise<unknown> =>
+    client.send({}, { abortSignal: new AbortController().signal }).then(
       ({ body }) => body,
       ({ message }) => message,
     );
-  return { ...found, client, send, warnings };
+  return { ...found, client, send };
 }
 
-const bypassAfter = (failure: string): string =>
-  "S3 requests fall back to other settings (region unset, virtual style, bypassing the proxy) " +
-  `after this failure: ${failure}; AWS_S3_STRICT=true forbids that`;
+test.each([
+  { proxy: "forward", NO_PROXY: "", outcome: "ok", tunnels: 1, reached: 1 },
+  {
+    proxy: "refuse",
+    NO_PROXY: "",
+    outcome: noTunnel("it responded with 403 Forbidden"),
+    tunnels: 1,
+    reached: 0,
+  },
+  { proxy: "refuse", NO_PROXY: "127.0.0.1", outcome: "ok", tunnels: 0, reached: 1 },
+] as const)(
+  "with a proxy that would $proxy and NO_PROXY=$NO_PROXY, $reached requests arrive",
+  async (row) => {
+    const { send, server, tunnels } = await clientOf(row.proxy, row.NO_PROXY);
+    let reached = 0;
+    server.on("request", () => reached++);
+    expect([await send(), tunnels.length, reached]).toEqual([row.outcome, row.tunnels, row.reached]);
+  },
+);
 
-test("a proxy that refuses the tunnel is bypassed from then on", async () => {
-  const { send, tunnels, warnings } = await clientOf("refuse");
-  expect([await send(), await send(), tunnels.length]).toEqual(["ok", "ok", 1]);
-  expect(warnings).toEqual([bypassAfter(`${NO_TUNNEL} (it responded with 403 Forbidden)`)]);
-});
-
-test("a proxy that has stayed silent until a request's deadline is bypassed by the next request", async () => {
-  const [{ proxy, send, warnings }, controller] = [await clientOf("nothing"), new AbortController()];
-  const first = send(controller.signal);
-  await once(proxy, "connect");
-  controller.abort(new Error("too late"));
-  expect([await first, warnings]).toEqual(["too late", [bypassAfter("the server did not respond")]]);
-  expect(await send()).toBe("ok");
-});
-
-test("a request that is aborted because the client is closed causes no fallback", async () => {
-  const [{ client, proxy, send, warnings }, controller] = [await clientOf("nothing"), new AbortController()];
-  const sent = send(controller.signal);
-  await once(proxy, "connect");
-  controller.abort(new Error("closed"));
-  client.destroy();
-  expect([await sent, warnings]).toEqual(["closed", []]);
-});
-
-test("with AWS_S3_STRICT, a silent proxy is waited for until the client is closed", async () => {
-  const { client, proxy, send } = await clientOf("nothing", "true");
+test.each([
+  [true, noTunnel("it did not respond")],
+  [false, "127.0.0.1 did not respond"],
+])("a connection (through a proxy: %s) has a minute to open", async (hasProxy, message) => {
+  const { HTTP_PROXY, request } = await network();
+  const connections = new S3Connections(hasProxy ? { HTTP_PROXY } : {});
+  onTestFinished(() => connections.close());
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const response = request(connections.agents.httpAgent).catch((error: Error) => error.message);
+  vi.advanceTimersByTime(59_999);
+  expect(vi.getTimerCount()).toBe(1);
+  vi.advanceTimersByTime(1);
+  expect(vi.getTimerCount()).toBe(0);
+  vi.useRealTimers();
+  expect(await response).toBe(message);
+});
+
+test("a connection is used again until the idle ones are closed", async () => {
+  const { HTTP_PROXY, request, tunnels } = await network();
+  const connections = new S3Connections({ HTTP_PROXY });
+  onTestFinished(() => connections.close());
+  const counts: number[] = [];
+  for (const closesIdle of [false, false, true]) {
+    if (closesIdle) connections.closeIdle();
+    await request(connections.agents.httpAgent);
+    await turns(1);
+    counts.push(tunnels.length);
+  }
+  expect(counts).toEqual([1, 1, 2]);
+});
+
+test("a silent proxy is waited for until the client is closed", async () => {
+  const { client, proxy, send } = await clientOf("nothing");
   const sent = send();
   await once(proxy, "connect");
-  vi.advanceTimersByTime(59_999);
   client.destroy();
-  expect(await sent).toBe(`${NO_TUNNEL} (the connection was canceled)`);
+  expect(await sent).toBe(noTunnel("the connection was canceled"));
 });

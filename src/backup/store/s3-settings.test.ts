@@ -1,13 +1,5 @@
 import { expect, test } from "vitest";
-import {
-  describeWay,
-  isStrict,
-  proxyFor,
-  type S3Settings,
-  type Settings,
-  s3Settings,
-  waysOf,
-} from "./s3-settings.js";
+import { proxyFor, type S3Settings, type Settings, s3Settings } from "./s3-settings.js";
 
 const OWN = { AWS_ENDPOINT_URL: "http://127.0.0.1:9000" };
 
@@ -53,26 +45,3 @@ test.each([
   expect(proxyFor(env, true, host, 443)).toBe(isProxied ? "secure" : undefined);
   expect(proxyFor(env, false, host, 443)).toBe(isProxied ? "plain" : undefined);
 });
-
-test("AWS_S3_STRICT is off only if it is unset or clearly says so", () => {
-  const values = [undefined, "", "false", "0", "No", "OFF", "true", "ture", "not", "10"];
-  expect(values.filter((AWS_S3_STRICT) => isStrict({ AWS_S3_STRICT }))).toEqual([
-    "true",
-    "ture",
-    "not",
-    "10",
-  ]);
-});
-
-test.each<[Settings, Settings, string[]]>([
-  [{}, {}, ["region unset, virtual style"]],
-  [OWN, { region: "b" }, ["region b, path style", "region us-east-1, path style"]],
-  [{}, { endpoint_url: "own" }, ["region us-east-1, virtual style"]],
-])(
-  "the variables %j and the profile %j give the ways %j, with and then without the proxy",
-  (env, profile, ways) => {
-    const direct = ways.map((way) => `${way}, bypassing the proxy`);
-    expect(waysOf(env, profile).map(describeWay)).toEqual([...ways, ...direct]);
-    expect(waysOf({ ...env, AWS_S3_STRICT: "true" }, profile).map(describeWay)).toEqual([ways[0]]);
-  },
-);

@@ -33,38 +33,6 @@ export function s3Settings(env: Settings, profile: Settings): S3Settings {
   };
 }
 
-/** One way to reach the bucket. */
-export interface Way extends S3Settings {
-  /** Whether it ignores the proxy variables. */
-  readonly isDirect: boolean;
-}
-
-/** Whether AWS_S3_STRICT forbids fallbacks. A misspelt value does, because it may guard an egress policy. */
-export function isStrict(env: Settings): boolean {
-  return !/^(false|0|no|off)?$/i.test(env.AWS_S3_STRICT ?? "");
-}
-
-/**
- * Returns the configured way, followed by the fallbacks. A machine's proxy, and its profile's region and style, may
- * be meant for other servers, and 0.5.0 ignored them.
- */
-export function waysOf(env: Settings, profile: Settings): Way[] {
-  const settings = s3Settings(env, profile);
-  if (isStrict(env)) return [{ ...settings, isDirect: false }];
-  const plain = s3Settings(
-    { ...env, AWS_S3_ADDRESSING_STYLE: undefined },
-    { ...profile, region: undefined, "s3.addressing_style": undefined },
-  );
-  const differs = plain.region !== settings.region || plain.forcePathStyle !== settings.forcePathStyle;
-  const all = differs ? [settings, plain] : [settings];
-  return [false, true].flatMap((isDirect) => all.map((one) => ({ ...one, isDirect })));
-}
-
-export function describeWay({ isDirect, region, forcePathStyle }: Way): string {
-  const style = forcePathStyle ? "path" : "virtual";
-  return `region ${region ?? "unset"}, ${style} style${isDirect ? ", bypassing the proxy" : ""}`;
-}
-
 /** Returns the value of the proxy variable that applies to a server, or undefined for a direct connection. */
 export function proxyFor(env: Settings, isTls: boolean, host: string, port: number): string | undefined {
   const proxy = isTls ? env.https_proxy || env.HTTPS_PROXY : env.http_proxy || env.HTTP_PROXY;

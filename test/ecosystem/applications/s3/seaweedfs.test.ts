@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { ClientRequest, createServer, type RequestListener } from "node:http";
-import { type AddressInfo, connect, createServer as createTcpServer } from "node:net";
+import { type AddressInfo, connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
@@ -39,7 +39,6 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
   let server: Program;
   let port: number;
   let clock: ManualClock;
-  let warnings: string[];
   /** The server creates these outside its directory. */
   const sockets: string[] = [];
   const path = (name: string): string => join(directory, name);
@@ -61,11 +60,9 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     writeFileSync(path("config"), "");
     useKey("writer");
     clock = new ManualClock();
-    warnings = [];
   }
 
-  const newStore = (): BucketStore =>
-    new BucketStore("s3://backups/etcd", clock, loadLibrary(S3_MODULES), (text) => warnings.push(text));
+  const newStore = (): BucketStore => new BucketStore("s3://backups/etcd", clock, loadLibrary(S3_MODULES));
 
   function open(): BucketStore {
     const store = newStore();
@@ -295,25 +292,6 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     expect(await open().list("", "first")).toHaveLength(1);
   });
 
-  test("if the proxy grants a tunnel that leads nowhere, the server is tried directly", async () => {
-    const targets = await useProxy(undefined, await freePort());
-    vi.stubEnv("AWS_MAX_ATTEMPTS", "1");
-    expect(await open().list("", "first")).toHaveLength(1);
-    expect(targets).toHaveLength(1);
-  });
-
-  test("if the first tunnel stays silent, the server is tried directly within the deadline", async () => {
-    const silent = createTcpServer((socket) => socket.on("error", () => {}));
-    await once(silent.listen(0, "127.0.0.1"), "listening");
-    onTestFinished(() => void silent.close());
-    await useProxy(undefined, (silent.address() as AddressInfo).port);
-    const listing = open().list("", "first");
-    const [socket] = await once(silent, "connection");
-    await once(socket, "data");
-    clock.advance(SILENCE_MS / 2);
-    expect(await listing).toHaveLength(1);
-  });
-
   /** Starts a server that responds to listings with this status and body, or with an empty listing. */
   async function serve(rejection: () => readonly [number, string] | undefined): Promise<number> {
     const other = createServer((_, response) => {
@@ -329,38 +307,16 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     [403, "<Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error>"],
     [502, "<html><body>Bad gateway<hr></body></html>"],
     [200, "<html><body>Sign in</body></html>"],
-  ])("after the response %d the other route is tried, and kept only if it works", async (status, body) => {
-    let admitted: string[] = [];
+  ])("after the response %d through the proxy, the server is not tried directly", async (status, body) => {
     const seen: string[] = [];
-    const serveRoute = (route: string): Promise<number> =>
-      serve(() => (seen.push(route) && admitted.includes(route) ? undefined : [status, body]));
-    await useProxy(undefined, await serveRoute("proxy"));
+    await useProxy(undefined, await serve(() => (seen.push("proxy") ? [status, body] : undefined)));
     vi.stubEnv("HTTP_PROXY", process.env.HTTPS_PROXY);
-    vi.stubEnv("AWS_ENDPOINT_URL", `http://127.0.0.1:${await serveRoute("direct")}`);
+    vi.stubEnv("AWS_ENDPOINT_URL", `http://127.0.0.1:${await serve(() => void seen.push("direct"))}`);
     vi.stubEnv("AWS_MAX_ATTEMPTS", "1");
-    const store = open();
-    const routesOf = async (
-      routes: string[],
-      call: () => Promise<unknown> = () => store.list(""),
-    ): Promise<string> => {
-      admitted = routes;
-      const outcome = await call().then(
-        () => "ok",
-        () => "rejected",
-      );
-      return [...seen.splice(0), outcome].join(" ");
-    };
-    expect(await routesOf([])).toBe("proxy direct rejected");
-    if (status !== 200) expect(await routesOf(["direct"], () => store.delete("a"))).toBe("proxy rejected");
-    expect(await routesOf(["direct"])).toBe("proxy direct ok");
-    expect(await routesOf(["direct", "proxy"])).toBe("direct ok");
-    expect(await routesOf(["proxy"])).toBe("direct proxy ok");
-    expect(await routesOf(["direct"], () => Promise.all([store.list(""), store.list("")]))).toMatch(
-      /direct ok$/,
-    );
-    expect(warnings.map((text) => text.includes("bypassing the proxy"))).toEqual([true, false, true]);
-    vi.stubEnv("AWS_S3_STRICT", "true");
-    expect(await routesOf(["direct"], () => open().list(""))).toBe("proxy rejected");
+    await expect(open().list("")).rejects.toThrow();
+    vi.stubEnv("NO_PROXY", "127.0.0.1");
+    await open().list("");
+    expect(seen).toEqual(["proxy", "direct"]);
   });
 
   test.each(["127.0.0.1", "localhost"])("the endpoint %s without a scheme is reported", async (host) => {
@@ -374,17 +330,14 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     expect(await open().list("", "first")).toHaveLength(1);
   });
 
-  test("a server that rejects the profile's region gets us-east-1, as it did from 0.5.0", async () => {
-    let wanted = "us-east-1";
+  test("a server that rejects the profile's region gets no other, unless AWS_REGION names one", async () => {
     const regions = await useStrictServer((region) =>
-      region === wanted ? undefined : "AuthorizationHeaderMalformed",
+      region === "us-east-1" ? undefined : "AuthorizationHeaderMalformed",
     );
-    const store = open();
-    await store.list("");
-    await store.list("");
-    wanted = "eu-west-1";
-    await store.list("");
-    expect(regions).toEqual(["eu-west-1", "us-east-1", "us-east-1", "us-east-1", "eu-west-1"]);
+    await expect(open().list("")).rejects.toThrow("AuthorizationHeaderMalformed");
+    vi.stubEnv("AWS_REGION", "us-east-1");
+    await open().list("");
+    expect(regions).toEqual(["eu-west-1", "us-east-1"]);
     vi.stubEnv("AWS_ENDPOINT_URL", process.env.AWS_ENDPOINT_URL?.replace("http:", "https:"));
     await expect(open().list("")).rejects.toThrow("does not respond with TLS");
   });
@@ -397,7 +350,7 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
       regions.push(region);
       const code = errorFor(region);
       if (code === undefined) return void response.end(EMPTY_LISTING);
-      response.writeHead(code === "SignatureDoesNotMatch" ? 403 : 400);
+      response.writeHead(400);
       response.end(`<Error><Code>${code}</Code><Message>${code}</Message></Error>`);
     });
     await once(strict.listen(0, "127.0.0.1"), "listening");
@@ -406,25 +359,6 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     writeFileSync(path("config"), "[default]\nregion = eu-west-1\n");
     return regions;
   }
-
-  test.each(["InvalidRegionName", "InvalidRegion", "SignatureDoesNotMatch"])(
-    "a server may reject the profile's region with %s",
-    async (code) => {
-      const regions = await useStrictServer((region) => (region === "us-east-1" ? undefined : code));
-      await open().list("");
-      expect(regions).toEqual(["eu-west-1", "us-east-1"]);
-    },
-  );
-
-  test("a wrong secret is not reported as a wrong region, and the region is kept", async () => {
-    let error: string | undefined = "SignatureDoesNotMatch";
-    const regions = await useStrictServer((region) => (region === "eu-west-1" ? error : "InvalidRegion"));
-    const store = open();
-    await expect(store.list("")).rejects.toThrow("SignatureDoesNotMatch");
-    error = undefined;
-    await store.list("");
-    expect(regions).toEqual(["eu-west-1", "us-east-1", "eu-west-1"]);
-  });
 
   test("a credential_process that hangs is started again", async () => {
     const key = JSON.stringify({ Version: 1, AccessKeyId: "writer", SecretAccessKey: "dummy" });
@@ -440,18 +374,8 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     expect(await store.list("", "first")).toHaveLength(1);
   });
 
-  test("with AWS_S3_STRICT, the proxy's denial is final", async () => {
+  test("the proxy's denial is final", async () => {
     await useProxy("wrong");
-    vi.stubEnv("AWS_S3_STRICT", "true");
-    await expect(open().list("")).rejects.toThrow(/HTTPS_PROXY \(it responded with 407 [\w ]+\)$/);
-  });
-
-  test("if the proxy denies the tunnel, the server is tried directly, and an error names both ways", async () => {
-    await useProxy("wrong");
-    expect(await open().list("", "first")).toHaveLength(1);
-    vi.stubEnv("AWS_ENDPOINT_URL", `https://127.0.0.1:${await freePort()}`);
-    const listing = open().list("");
-    await expect(listing).rejects.toThrow(/HTTPS_PROXY \(it responded with 407 .*nor directly/);
-    await expect(listing).rejects.toMatchObject({ code: "ECONNREFUSED" });
+    await expect(open().list("")).rejects.toThrow(/HTTPS_PROXY \(it responded with 407 .*NO_PROXY$/);
   });
 });
