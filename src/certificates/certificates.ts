@@ -1,6 +1,6 @@
 // Loads the certificates of the client port or the peer port, from the configured files or from --auto-tls.
 // All files, including CAs and revocation lists, are reloaded when they change, so a renewal needs no
-// restart. Open connections are not affected.
+// restart. Open connections are affected only if their certificate is revoked.
 //
 // A renewal replaces the certificate and the key one after the other. Until they match again, the previous
 // pair stays in use. CAs and revocation lists are reloaded independently, so that a broken certificate file
@@ -312,13 +312,7 @@ async function load(
 /** A member without a peer certificate serves no TLS, but still verifies the members that do. */
 function onlyTrustedCas({ trustedCaFile }: TransportSecurity, logger: Logger): Certificates | undefined {
   if (trustedCaFile === "") return undefined;
-  try {
-    return new Certificates({ ...defaultConfig().peerTls, trustedCaFile }, {}, logger);
-  } catch (error) {
-    // Earlier releases did not read the file, so a restart must not fail.
-    logger.warn("failed to read --peer-trusted-ca-file; trusting the system's CAs instead", { error });
-    return undefined;
-  }
+  return new Certificates({ ...defaultConfig().peerTls, trustedCaFile }, {}, logger);
 }
 
 /** With --peer-auto-tls every member's certificate is self-signed, so it cannot be verified. */

@@ -1,18 +1,22 @@
 // Tests TLS for clients and between members, with self-signed certificates, certificates from a CA, and
 // renewals.
 
+import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { request } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { TLSSocket } from "node:tls";
+import { connect, TLSSocket } from "node:tls";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Client, fetchPage } from "#client";
 import { defaultConfig, type TransportSecurity } from "#config";
 import { ZapShapedLogger } from "#observability";
+import { turns, until } from "#testing";
 import { Authority } from "../../test/e2e/client/certificates.js";
 import { freePort } from "../../test/support/ports.js";
 import { Etcd } from "./etcd.js";
+
+const WATCH = '{"create_request":{"key":"YQ=="}}';
 
 let root: string;
 let open: { close(): Promise<void> | void }[];
@@ -52,6 +56,52 @@ function clientOf(etcd: Etcd, tls: object): Client {
   open.push(client);
   return client;
 }
+
+test("a new CRL closes the connections of the certificates that it revokes, and no others", async () => {
+  const authority = await Authority.create();
+  const server = await authority.issue({ ips: ["127.0.0.1"] });
+  const save = (name: string, content: string | Buffer): string => {
+    writeFileSync(join(root, name), content);
+    return join(root, name);
+  };
+  const etcd = await start({
+    certFile: save("cert", server.cert),
+    keyFile: save("key", server.key),
+    trustedCaFile: save("ca", authority.cert),
+    crlFile: save("crl", await authority.revocationList([])),
+  });
+  const [alice, bob] = await Promise.all(
+    ["alice", "bob"].map((commonName) => authority.issue({ commonName })),
+  );
+  const sockets = [alice, bob].flatMap((identity) =>
+    ["h2", "http/1.1"].map((protocol) => {
+      const options = { ...identity, ca: authority.cert, ALPNProtocols: [protocol] };
+      const socket = connect(etcd.clientPort(), "127.0.0.1", options).on("error", () => {});
+      open.push({ close: () => void socket.destroy() });
+      // Each starts a request that stays open.
+      if (protocol === "h2") socket.write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0");
+      else
+        socket.write(`POST /v3/watch HTTP/1.1\r\nHost: a\r\nContent-Length: ${WATCH.length}\r\n\r\n${WATCH}`);
+      return socket;
+    }),
+  );
+  await Promise.all(sockets.map((socket) => once(socket, "data")));
+  save("crl", await authority.revocationList([alice]));
+  await until(() => sockets[0].closed && sockets[1].closed);
+  await turns();
+  expect(sockets.map(({ closed }) => closed)).toEqual([true, true, false, false]);
+});
+
+test.each([
+  ["missing", /missing: no such file/],
+  ["ca", undefined],
+])("a member without a peer certificate, and with the peer CA file %s", async (name, error) => {
+  writeFileSync(join(root, "ca"), (await Authority.create()).cert);
+  const peerTls = { ...defaultConfig().peerTls, trustedCaFile: join(root, name) };
+  const settings = { listenPeerUrls: [], listenClientUrls: ["http://127.0.0.1:0"], peerTls };
+  const starting = Etcd.start(settings, { memory: true }).then((etcd) => etcd.stop());
+  await (error === undefined ? starting : expect(starting).rejects.toThrow(error));
+});
 
 test("autoTls generates a self-signed certificate", async () => {
   const etcd = await start({ autoTls: true });

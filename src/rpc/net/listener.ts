@@ -49,6 +49,8 @@ export class RpcListener {
   private bound: BoundPort | undefined;
   private readonly undecided: Undecided;
   private tls: ServerTls | undefined;
+  /** The open connections that have shown a certificate. */
+  private readonly verified = new Set<TLSSocket>();
   private readonly log: LimitedLog;
 
   constructor(private readonly options: ListenerOptions) {
@@ -61,11 +63,18 @@ export class RpcListener {
   }
 
   /**
-   * Replaces the certificate, CAs, revocation list and allowed names for new connections. It has no effect on
-   * a plaintext port.
+   * Replaces the certificate, CAs, revocation list and allowed names for new connections, and closes the open
+   * ones whose certificate is revoked. It has no effect on a plaintext port.
    */
   setTls(rules: ServerTls): void {
-    if (this.tls !== undefined) this.tls = rules;
+    if (this.tls === undefined) return;
+    this.tls = rules;
+    for (const socket of this.verified) {
+      const revocation = rules.revocationOf?.(socket);
+      if (revocation === undefined) continue;
+      this.noteRejected(remoteName(socket), socket.servername || "", revocation);
+      socket.destroy();
+    }
   }
 
   /** Starts listening. Rejects if the address cannot be bound. */
@@ -140,7 +149,10 @@ export class RpcListener {
           .then(() => rules.check(secured, fault))
           // A malformed certificate must not crash the process.
           .catch((error: unknown) => `the certificate cannot be checked: ${errorText(error)}`)
-          .then((rejection) => this.onChecked(secured, rules, rejection));
+          // A CRL may have been loaded during the handshake.
+          .then((rejection) =>
+            this.onChecked(secured, rules, rejection ?? this.tls?.revocationOf?.(secured)),
+          );
       },
     });
   }
@@ -153,6 +165,7 @@ export class RpcListener {
     }
     this.options.rpc?.group.dispatcher.onConnected();
     socket.authorized = rules.clientAuthorities !== undefined;
+    if (socket.authorized) this.verified.add(socket.once("close", () => this.verified.delete(socket)));
     if (socket.alpnProtocol === "h2") this.toRpc(socket, undefined, this.options.http);
     else if (socket.alpnProtocol === "http/1.1") this.toHttp(socket);
     else this.sniff(socket, undefined);

@@ -90,7 +90,12 @@ export interface ServerTls {
    *  @param fault OpenSSL's objection to the client's certificate (`certificateFault`)
    *  @returns why the connection is rejected, or undefined if it is accepted */
   check(socket: TLSSocket, fault?: string): string | undefined | Promise<string | undefined>;
+  /** Returns why a connection that earlier rules have accepted must be closed, if its certificate is now revoked. */
+  revocationOf?(socket: TLSSocket): string | undefined;
 }
+
+/** The serial numbers in each client's chain, if its port has a CRL. Node returns that chain only once. */
+const SERIALS = new WeakMap<TLSSocket, readonly string[]>();
 
 export class TlsRules implements ServerTls {
   readonly options: TlsOptions;
@@ -154,11 +159,17 @@ export class TlsRules implements ServerTls {
     if (!isGood) return explainTlsError({ code: fault })?.go ?? `${NOT_VERIFIED}: ${fault}`;
     if (!this.allows(certificate)) return REJECTED;
     if (this.settings.membersOnly === true && hasClientMark(certificate)) return MARKED_AS_CLIENT;
-    const serial = this.revokedSerial(certificate);
-    if (serial !== undefined) return `transport: certificate serial ${serial} revoked`;
+    if (this.settings.crl !== undefined) SERIALS.set(socket, revocableSerials(certificate));
+    const revocation = this.revocationOf(socket);
+    if (revocation !== undefined) return revocation;
     noteCommonName(socket, certificate);
     if (this.settings.checkAddress !== true || socket.remoteAddress === undefined) return undefined;
     return addressMismatch(certificate, socket.remoteAddress, this.resolver);
+  }
+
+  revocationOf(socket: TLSSocket): string | undefined {
+    const serial = SERIALS.get(socket)?.find((one) => this.revoked.has(plainSerial(one)));
+    return serial && `transport: certificate serial ${serial.toLowerCase()} revoked`;
   }
 
   /**
@@ -181,16 +192,13 @@ export class TlsRules implements ServerTls {
     if (allowedCn.length > 0) return allowedCn.includes(commonNameIn(certificate));
     return allowedHostnames.length === 0 || allowedHostnames.some((host) => isValidFor(certificate, host));
   }
+}
 
-  /** Returns the serial number of the first revoked certificate in the client's chain. */
-  private revokedSerial(shown: X509Certificate): string | undefined {
-    if (this.revoked.size === 0) return undefined;
-    for (const one of certificatesOf(shown)) {
-      const isRoot = one !== shown && one.subject === one.issuer;
-      if (!isRoot && this.revoked.has(plainSerial(one.serialNumber))) return one.serialNumber.toLowerCase();
-    }
-    return undefined;
-  }
+/** Returns the serial numbers in a client's chain, except that of its root. */
+function revocableSerials(shown: X509Certificate): string[] {
+  return [...certificatesOf(shown)]
+    .filter((one) => one === shown || one.subject !== one.issuer)
+    .map(({ serialNumber }) => serialNumber);
 }
 
 /** Maps OpenSSL's errors about a certificate and key pair to Go's messages. */
