@@ -1,10 +1,10 @@
-// Finds the certificates that the CRLs in a certificate directory revoke. A CRL lists serial numbers, and a
-// renewal gives the same key a new one, so a revoked certificate must never be renewed.
+// Finds the certificates that the CRLs in a certificate directory revoke. They are not renewed, because the Go
+// etcd and earlier releases would accept the same key under its new serial number.
 
 import type { X509Certificate } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { errorText } from "#base";
-import { plainSerial, revokedSerials } from "#rpc";
+import { firstSerial, revokedSerials } from "#rpc";
 import { type Files, failure } from "./files.js";
 
 /** Such a file must be a CRL. Any other with a `CANDIDATE` name is one if it has the PEM label. */
@@ -19,14 +19,15 @@ export function revocationsIn(files: Files): (certificate: X509Certificate) => s
   const lists = readdirSync(files.directory)
     .filter((file) => CANDIDATE.test(file))
     .map((file) => ({ path: files.path(file), serials: serialsIn(files.path(file), file) }));
-  return ({ serialNumber }) => lists.find(({ serials }) => serials?.has(plainSerial(serialNumber)))?.path;
+  return ({ serialNumber }) => lists.find(({ serials }) => serials?.has(firstSerial(serialNumber)))?.path;
 }
 
 function serialsIn(path: string, file: string): ReadonlySet<string> | undefined {
   let content: Buffer | undefined;
   try {
     content = readFileSync(path);
-    return CRL_NAME.test(file) || content.includes("BEGIN X509 CRL") ? revokedSerials(content) : undefined;
+    if (!CRL_NAME.test(file) && !content.includes("BEGIN X509 CRL")) return undefined;
+    return new Set([...revokedSerials(content)].map(firstSerial));
   } catch (error) {
     // Other unreadable files are reported where certificates are listed.
     if (content === undefined && !/crl/i.test(file)) return undefined;

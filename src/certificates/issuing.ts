@@ -5,7 +5,7 @@ import "./reflect-metadata.js";
 import { createPrivateKey, type KeyObject, randomBytes, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
 import * as x509 from "@peculiar/x509";
-import { CLIENT_MARK } from "#rpc";
+import { CLIENT_MARK, newSerial, renewedSerial } from "#rpc";
 
 x509.cryptoProvider.set(webcrypto as never);
 
@@ -47,6 +47,7 @@ interface Content {
   readonly subject: string | x509.Name;
   readonly notAfter: Date;
   readonly extensions: x509.Extension[];
+  readonly serialNumber?: string;
 }
 
 interface Signer {
@@ -111,7 +112,7 @@ function renewedContent(old: x509.X509Certificate, notAfter: Date): Content {
   const extensions = old.extensions
     .filter((one) => !(one instanceof x509.AuthorityKeyIdentifierExtension))
     .map((one) => (isForbidden(one) ? new x509.KeyUsagesExtension(digitalSignature, one.critical) : one));
-  return { subject: old.subjectName, notAfter, extensions };
+  return { subject: old.subjectName, notAfter, extensions, serialNumber: renewedSerial(old.serialNumber) };
 }
 
 async function sign(authority: Identity, content: Content, publicKey: x509.PublicKeyType) {
@@ -124,11 +125,12 @@ async function sign(authority: Identity, content: Content, publicKey: x509.Publi
   });
 }
 
-function certify({ subject, notAfter, extensions }: Content, publicKey: x509.PublicKeyType, signer: Signer) {
+function certify(content: Content, publicKey: x509.PublicKeyType, signer: Signer) {
+  const { subject, notAfter, extensions, serialNumber = newSerial() } = content;
   return x509.X509CertificateGenerator.create({
     subject,
     issuer: signer.subject,
-    serialNumber: randomBytes(15).toString("hex"),
+    serialNumber,
     notBefore: new Date(Date.now() - BACKDATE_MS),
     notAfter,
     publicKey,

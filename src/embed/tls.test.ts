@@ -14,6 +14,7 @@ import { ZapShapedLogger } from "#observability";
 import { turns, until } from "#testing";
 import { Authority } from "../../test/e2e/client/certificates.js";
 import { freePort } from "../../test/support/ports.js";
+import { issue, newAuthority, renew } from "../certificates/issuing.js";
 import { Etcd } from "./etcd.js";
 
 const WATCH = '{"create_request":{"key":"YQ=="}}';
@@ -58,8 +59,11 @@ function clientOf(etcd: Etcd, tls: object): Client {
 }
 
 test("a new CRL closes the connections of the certificates that it revokes, and no others", async () => {
-  const authority = await Authority.create();
-  const server = await authority.issue({ ips: ["127.0.0.1"] });
+  const tomorrow = new Date(Date.now() + 86_400_000);
+  const authority = await newAuthority("ca", tomorrow);
+  const server = await issue(authority, { commonName: "m", hosts: ["127.0.0.1"], isClient: false }, tomorrow);
+  // A member compares only the serial numbers of a list.
+  const lists = await Authority.create();
   const save = (name: string, content: string | Buffer): string => {
     writeFileSync(join(root, name), content);
     return join(root, name);
@@ -68,11 +72,15 @@ test("a new CRL closes the connections of the certificates that it revokes, and 
     certFile: save("cert", server.cert),
     keyFile: save("key", server.key),
     trustedCaFile: save("ca", authority.cert),
-    crlFile: save("crl", await authority.revocationList([])),
+    crlFile: save("crl", await lists.revocationList([])),
   });
-  const [alice, bob] = await Promise.all(
-    ["alice", "bob"].map((commonName) => authority.issue({ commonName })),
+  const [first, bob] = await Promise.all(
+    ["alice", "bob"].map((commonName) =>
+      issue(authority, { commonName, hosts: [], isClient: true }, tomorrow),
+    ),
   );
+  // A renewal that was made without the CRL is revoked with its first version.
+  const alice = { ...first, cert: await renew(authority, first.cert, tomorrow) };
   const sockets = [alice, bob].flatMap((identity) =>
     ["h2", "http/1.1"].map((protocol) => {
       const options = { ...identity, ca: authority.cert, ALPNProtocols: [protocol] };
@@ -86,7 +94,7 @@ test("a new CRL closes the connections of the certificates that it revokes, and 
     }),
   );
   await Promise.all(sockets.map((socket) => once(socket, "data")));
-  save("crl", await authority.revocationList([alice]));
+  save("crl", await lists.revocationList([first]));
   await until(() => sockets[0].closed && sockets[1].closed);
   await turns();
   expect(sockets.map(({ closed }) => closed)).toEqual([true, true, false, false]);

@@ -45,4 +45,5 @@ export { authoritiesIn, serverNameFault, trustOptions } from "./tls/trust.js";
 export { commonNameIn, commonNameOf, isValidFor, namesOf } from "./x509/certificate-names.js";
 export { Usage } from "./x509/certificate-path.js";
 export { CLIENT_MARK } from "./x509/client-mark.js";
-export { plainSerial, revokedSerials } from "./x509/revocation-list.js";
+export { revokedSerials } from "./x509/revocation-list.js";
+export { firstSerial, newSerial, renewedSerial } from "./x509/serials.js";

@@ -25,7 +25,8 @@ import {
 } from "../x509/certificate-names.js";
 import { certificatesOf, isGoodDespite, Usage } from "../x509/certificate-path.js";
 import { hasClientMark } from "../x509/client-mark.js";
-import { plainSerial, revokedSerials } from "../x509/revocation-list.js";
+import { revokedSerials } from "../x509/revocation-list.js";
+import { firstSerial } from "../x509/serials.js";
 import type { DialOptions } from "./dial-tls.js";
 import { explainTlsError, NO_CERTIFICATE, NOT_VERIFIED } from "./tls-errors.js";
 import { suiteOptions } from "./tls-suites.js";
@@ -117,7 +118,7 @@ export class TlsRules implements ServerTls {
       const lists = `cn=${JSON.stringify(allowedCn)}, hostname=${JSON.stringify(allowedHostnames)}`;
       throw new Error(`AllowedCN and AllowedHostname are mutually exclusive (${lists})`);
     }
-    this.revoked = new Set(using("crl", settings.crl, revokedSerials));
+    this.revoked = new Set([...(using("crl", settings.crl, revokedSerials) ?? [])].map(firstSerial));
     this.authorities = using("ca", ca, authoritiesIn) ?? [];
     const { cipherSuites = [], minVersion = "", maxVersion = "" } = settings;
     const suites = suiteOptions(cipherSuites, minVersion, maxVersion);
@@ -168,7 +169,7 @@ export class TlsRules implements ServerTls {
   }
 
   revocationOf(socket: TLSSocket): string | undefined {
-    const serial = SERIALS.get(socket)?.find((one) => this.revoked.has(plainSerial(one)));
+    const serial = SERIALS.get(socket)?.find((one) => this.revoked.has(firstSerial(one)));
     return serial && `transport: certificate serial ${serial.toLowerCase()} revoked`;
   }
 
