@@ -1,4 +1,5 @@
 // Tests which deletions belong to a mistake. "-a@5" deletes the key a at second 5, and "+a" writes it at an unknown time.
+// A change that ends with a comma is in the revision of the previous one.
 
 import { expect, test } from "vitest";
 import { latin1Text } from "#base";
@@ -20,10 +21,14 @@ test.each([
   ["a wrong write", "+a@0 -b@1", undefined, "b", false],
   ["unknown times", "-a -b -c", undefined, "", true],
   ["a decision after a restart", "-a -b -c@0", undefined, "c", true],
+  ["one revision that deletes several keys, and a prompt decision", "-a@0 -b, -c@5", undefined, "c", true],
+  ["the same without times", "-a -b, -c", undefined, "c", true],
+  ["a loop that goes on to delete several keys at once", "-a@0 -b@1 -c,", undefined, "", true],
   ["a given end", "-a@0 -b@900 -c@901", 3, "c", false],
 ])("%s", async (_, history, given, conflicts, mayContinue) => {
-  const changes = history.split(" ").map((word, i) => ({
-    revision: i + 2,
+  let revision = 1;
+  const changes = history.split(" ").map((word) => ({
+    revision: word.endsWith(",") ? revision : ++revision,
     timeMs: word.includes("@") ? Number(word.slice(3)) * 1000 : undefined,
     user: undefined,
     key: kvOf(word[1]).key,

@@ -1,6 +1,7 @@
 // Decides from the history where a mistake ends. Unless the operator names its end, it is the first revision that
 // changed the selected keys. A deletion often takes many revisions, so if that revision began one, it continues
-// until the deletions pause. Only their times tell a later decision from a loop or a controller.
+// until the deletions pause. Only their times tell a later decision from a loop or a controller. A revision that
+// deletes several keys is the work of neither, so it is the whole mistake.
 
 import { latin1Text } from "#base";
 import type { Change, Gap } from "./cluster-history.js";
@@ -29,6 +30,7 @@ export async function mistakeOf(
   const firstKeys = new Set<string>();
   /** Whether one of `firstKeys` was deleted. Kubernetes, for example, first marks an object as terminating. */
   let isDeletion = false;
+  let firstDeletions = 0;
   const pause = new FirstPause();
   let until = given;
   /** The keys that the mistake has changed, and that are not back yet. */
@@ -58,6 +60,7 @@ export async function mistakeOf(
     }
     deletedAt.set(name, change.revision);
     pause.onDeletion(change);
+    if (given === undefined && change.revision === until && ++firstDeletions > 1) pause.endAt(until);
     if (change.revision <= pause.afterRevision) damaged.add(name);
     isDeletion ||= firstKeys.has(name);
   }
@@ -84,10 +87,14 @@ class FirstPause {
     this.lastMs = timeMs;
   }
 
+  endAt(revision: number): void {
+    this.afterRevision = Math.min(this.afterRevision, revision);
+  }
+
   /** Times begin anew after a restart or a gap, which count as pauses. The Go etcd has none, and so shows no pause. */
   onDeletion({ revision, timeMs }: Change): void {
     if (timeMs !== undefined && (this.lastMs === undefined || timeMs - this.lastMs > PAUSE_MS))
-      this.afterRevision = Math.min(this.afterRevision, revision - 1);
+      this.endAt(revision - 1);
     this.countFrom(timeMs);
   }
 }

@@ -2,7 +2,14 @@
 // Start reading at source.ts.
 
 export { newestArguments, type RestoredPoint } from "./database-at.js";
-export { type Inventory, inventoryOf, type Period, periodsOf, type RunningCluster } from "./inventory.js";
+export {
+  type Inventory,
+  inventoryOf,
+  lossesIn,
+  type Period,
+  periodsOf,
+  type RunningCluster,
+} from "./inventory.js";
 export { type BackupReader, openBackups } from "./reader.js";
 export { Replayer } from "./replayer.js";
 export { temporaryDirectory } from "./scratch.js";

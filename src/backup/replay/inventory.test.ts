@@ -11,6 +11,7 @@ import {
   filesOf,
   type Inventory,
   loadInventory,
+  lossesIn,
   missingAfter,
   missingFiles,
   periodsOf,
@@ -163,4 +164,14 @@ test("a gap that begins at a base ends at the next one", async () => {
   expect(missingFiles(await inventoryOfNames(...archive(A, [10, 20])))).toEqual([
     `the segments with the entries 11 to 20 are missing before ${nameAt(20)}`,
   ]);
+});
+
+// biome-ignore format: a table, one case a line
+test.each<[string, string[], number]>([
+  ["a directory begins after a gap", [...FIRST, ...archive(GAP, [30], "31-40")], 1],
+  ["the gap has entries, but no writes", [...FIRST, ...archive(GAP, [[21, 20, 21]])], 0],
+  ["another directory has the gap's entries", [...FIRST, ...archive(GAP, [], "13-15 16-18")], 0],
+  ["a restored history begins at a later revision", [...FIRST, ...archive(B, [30]), ...IDS], 0],
+])("the number of gaps that fail a verification if %s", async (_, names, count) => {
+  expect(lossesIn(periodsOf(await inventoryOfNames(...names)))).toHaveLength(count);
 });

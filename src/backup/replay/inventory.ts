@@ -184,3 +184,17 @@ export function missingBase({ converted, lostBases }: Inventory, { id }: History
 export function pointText({ revision, timeMs }: Pick<Point, "revision" | "timeMs">): string {
   return `revision ${revision} at ${formatTime(timeMs)}`;
 }
+
+/** Returns the gaps that have writes, unless another directory of the same history has those. */
+export function lossesIn(periods: readonly Period[]): Period[] {
+  const covers = (span: Period, gap: Period): boolean =>
+    span.clusterId === gap.clusterId &&
+    span.historyId === gap.historyId &&
+    span.from.index <= gap.from.index &&
+    gap.to.index <= span.to.index;
+  const spans = periods.filter(({ kind }) => kind === "span");
+  return periods.filter(
+    (one) =>
+      one.kind === "gap" && one.from.revision < one.to.revision && !spans.some((span) => covers(span, one)),
+  );
+}

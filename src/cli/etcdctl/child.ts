@@ -4,6 +4,7 @@
 import { type ChildProcess, type StdioOptions, spawn } from "node:child_process";
 import { errorCode, errorText, isRaw, quoteText, rawBytes, systemReason } from "#base";
 import type { Host } from "./host.js";
+import { stopProcessTree } from "./process-tree.js";
 
 /** How a child process ended. `reason` is Go's message, or "" after exit code 0. */
 export interface ChildEnd {
@@ -15,14 +16,16 @@ export interface ChildEnd {
 /**
  * Runs `command` until it exits. SIGTERM is forwarded to it. SIGINT is not, because a terminal sends that to
  * both processes.
+ * @param stop ends the command and the processes that it has started
  */
 export function runChild(
   { env, streams, inheritsOutput }: Host,
   command: readonly string[],
   variables: Readonly<Record<string, string>>,
   signal?: AbortSignal,
+  stop?: AbortSignal,
 ): Promise<ChildEnd> {
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
     const stdio: StdioOptions =
       inheritsOutput === true ? ["ignore", "inherit", "inherit"] : ["ignore", "pipe", "pipe"];
     let child: ChildProcess;
@@ -36,13 +39,19 @@ export function runChild(
     }
     child.stdout?.on("data", (data: Buffer) => streams.out(data));
     child.stderr?.on("data", (data: Buffer) => streams.err(data.toString()));
-    const stop = (): void => {
+    const forward = (): void => {
       if (signal?.reason === "SIGTERM") child.kill();
     };
-    signal?.addEventListener("abort", stop);
+    let stopped = Promise.resolve();
+    const onStop = (): void => {
+      if (child.pid !== undefined) stopped = stopProcessTree(child.pid).catch(reject);
+    };
+    signal?.addEventListener("abort", forward);
+    stop?.addEventListener("abort", onStop);
     const end = (code: number, reason: string): void => {
-      signal?.removeEventListener("abort", stop);
-      resolve({ code, reason });
+      signal?.removeEventListener("abort", forward);
+      stop?.removeEventListener("abort", onStop);
+      void stopped.then(() => resolve({ code, reason }));
     };
     child.on("error", (error) => end(1, reasonOf(command[0], error)));
     child.on("close", (code, killedBy) => {

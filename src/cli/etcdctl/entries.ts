@@ -1,6 +1,6 @@
 // The file format of `etcdctl export` and `etcdctl import`: one JSON object per line and key. A key or value
-// that is not valid UTF-8 is written in base64, in a field with the suffix `_base64`. Leases are exported for
-// information only, because they belong to the cluster that granted them.
+// that is not valid UTF-8 is written in base64, in a field with the suffix `_base64`. A key's lease is exported
+// by its ID alone, which is valid only in the cluster that granted it.
 
 import { ValueError } from "#base";
 import type { KeyValue } from "#client";
@@ -8,6 +8,8 @@ import type { KeyValue } from "#client";
 export interface Entry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
+  /** 0 if the key had none. */
+  readonly lease: bigint;
 }
 
 /** Returns the JSON field for these bytes: `name` for valid UTF-8, and `name_base64` otherwise. */
@@ -35,7 +37,14 @@ export function entryOf(line: string): Entry {
   } catch {
     throw new ValueError("this is not valid JSON");
   }
-  return { key: bytesIn(fields, "key"), value: bytesIn(fields, "value") };
+  return { key: bytesIn(fields, "key"), value: bytesIn(fields, "value"), lease: leaseIn(fields) };
+}
+
+function leaseIn(fields: Record<string, unknown>): bigint {
+  const lease = fields["lease"] ?? "0";
+  if (typeof lease === "string" && /^[0-9a-f]{1,16}$/i.test(lease))
+    return BigInt.asIntN(64, BigInt(`0x${lease}`));
+  throw new ValueError('its "lease" must be a string of hexadecimal digits');
 }
 
 function bytesIn(fields: Record<string, unknown>, name: "key" | "value"): Uint8Array {

@@ -6,7 +6,7 @@ import { randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { RestoredPoint, RestorePoint } from "#backup";
-import { badArgs, formatTime, splitAddresses } from "#base";
+import { badArgs, ExitCode, ExitError, formatTime, splitAddresses } from "#base";
 import { shellWord, size } from "#text";
 import type { CommandBody } from "../command/command.js";
 import { CLUSTER_ID, type Flag, flag, HISTORY, IDENTITY } from "../flags/index.js";
@@ -87,7 +87,7 @@ directory again. It prints the revision and the number of keys, users and member
 snapshot cannot be restored.
 
 Given a backup directory or s3://BUCKET/PREFIX, it does that with every full backup, reads every archive file,
-and replays every span. It prints the numbers of files, spans and gaps.
+and replays every span. It prints the numbers of files, spans and gaps. A gap with writes makes the exit code 1.
 
 The directory is created in $TMPDIR, or else in /tmp or /var/tmp. It needs free space for the whole database.
 ${IN_A_BUCKET}`,
@@ -136,7 +136,7 @@ async function verify(context: Context): Promise<undefined> {
 
 async function verifyAll(context: Context, location: string): Promise<undefined> {
   const { flags } = context;
-  const { loadIdentities, verifyLocation } = await import("#backup");
+  const { loadIdentities, lossesIn, verifyLocation } = await import("#backup");
   const { backups, segments, periods } = await verifyLocation(location, {
     identities: await loadIdentities(flags.list("identity")),
     history: flags.text("history"),
@@ -145,11 +145,16 @@ async function verifyAll(context: Context, location: string): Promise<undefined>
   });
   const spans = periods.filter(({ kind }) => kind === "span").length;
   context.streams.err(periodLines(periods));
-  return context.print(
+  await context.print(
     { value: backups, json: "backups", field: "Backups", header: "full backups" },
     { value: segments, json: "segments", field: "Segments", header: "segments" },
     { value: spans, json: "spans", field: "Spans", header: "spans" },
     { value: periods.length - spans, json: "gaps", field: "Gaps", header: "gaps" },
+  );
+  if (lossesIn(periods).length === 0) return;
+  throw new ExitError(
+    ExitCode.Error,
+    "the files are intact, but the archive has a gap, whose revisions cannot be restored. It expires with the backups before it. To verify only one directory, give --history",
   );
 }
 

@@ -1,10 +1,12 @@
 // Tests where our etcdctl deliberately differs from that of etcd 3.5.30.
 
 import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { CallFailure, type Connector, StatusCode } from "#client";
 import { Etcd } from "#embed";
+import { testDirectory } from "#testing";
 import { FakeCluster } from "../../../src/client/testkit.js";
 import { have, newMember, ownBin } from "../../support/index.js";
 import { type Outcome, runOurs } from "./in-process.js";
@@ -87,6 +89,40 @@ test.each([[["lock", "l"]], [["elect", "e", "me"]]])(
     expect({ stderr, code }).toEqual({ stderr: "Error: context canceled\n", code: 1 });
   },
 );
+
+test.each(["lease", "key", "connection"])("lock runs a command, and then loses its %s", async (loss) => {
+  await using cluster = await Etcd.cluster(1);
+  const [client, file] = [cluster.client(), join(testDirectory(), "go-on")];
+  const work = `echo started; until [ -e "$0" ]; do sleep 0.1; done; echo done`;
+  // A grandchild keeps the output open for as long as it runs.
+  const script = process.platform === "linux" ? `(${work}) & wait` : work;
+  const args = [
+    "--endpoints",
+    cluster.endpoints[0],
+    "lock",
+    "--ttl=600",
+    "l",
+    "--",
+    "sh",
+    "-c",
+    script,
+    file,
+  ];
+  let lock: Promise<Outcome> | undefined;
+  await new Promise<void>((onOutput) => {
+    lock = runOurs({ args, onOutput });
+  });
+  const [{ key, lease }] = (await client.kv.get("l/", { prefix: true })).kvs;
+  if (loss === "lease") await client.lease.revoke(lease);
+  else if (loss === "key") await client.kv.delete(key);
+  else await cluster.kill(0).then(() => cluster.restart(0));
+  if (loss === "connection") writeFileSync(file, "");
+  expect(await lock).toMatchObject(
+    loss === "connection"
+      ? { code: 0, stdout: "started\ndone\n" }
+      : { code: 1, stderr: "Error: the lock was lost, so the command was stopped\n" },
+  );
+});
 
 test("lock exits on a signal even if its cluster has lost quorum", async () => {
   await using cluster = await Etcd.cluster(2, { memory: true });

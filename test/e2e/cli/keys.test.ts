@@ -219,3 +219,19 @@ test("top shows the load of every member", async () => {
     { writes: 0 },
   ]);
 });
+
+test.each([
+  { into: "its cluster", target: 0, flags: [], code: 0, leases: [-7n] },
+  { into: "another cluster", target: 1, flags: [], code: 1, leases: [] },
+  { into: "another cluster with --permanent", target: 1, flags: ["--permanent"], code: 0, leases: [0n] },
+])("a key with a lease is imported into $into", async ({ target, flags, code, leases }) => {
+  await clients[0].lease.grant(600, { id: -7n });
+  await clients[0].kv.put("leased", "v", { lease: -7n });
+  const { stdout } = await run(0, ["export", "leased"]);
+  await clients[0].kv.delete("leased");
+  const outcome = await run(target, ["import", ...flags], stdout);
+  const { kvs } = await clients[target].kv.get("leased");
+  await clients[0].lease.revoke(-7n);
+  await clients[1].kv.delete("leased");
+  expect([outcome.code, kvs.map(({ lease }) => lease)]).toEqual([code, leases]);
+});

@@ -454,6 +454,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     await run(
       FIRST,
       "etcdctl put /z/neighbor x",
+      String.raw`printf '\n%s\n\n\n' 'put "\x00neighbor" x' | etcdctl txn`,
       "etcdctl user add neighbor:pw",
       "etcdctl user add root:pw",
       "etcdctl auth enable",

@@ -14,7 +14,8 @@ export const IMPORT: CtlCommand = {
   args: "[options] [file]",
   long: `Reads the output of 'export' from a file or standard input, and writes its keys. Keys that already have the same
 value are skipped. A key that has a different value is left unchanged, and the exit code is 1, unless --overwrite
-is given. An overwritten key keeps its lease.
+is given. An overwritten key keeps its lease. A key that was exported with a lease is created only if this cluster
+has that lease. Otherwise it is left out, and the exit code is 1, unless --permanent is given.
 
 $ etcdctl import --dry-run app.ndjson
 $ etcdctl import --overwrite <app.ndjson
@@ -22,6 +23,7 @@ $ etcdctl import --overwrite <app.ndjson
   flags: [
     flag("dry-run", false, "report what would be written, without writing anything"),
     flag("overwrite", false, "overwrite keys that have a different value"),
+    flag("permanent", false, "create keys without the leases that they had, so that they never expire"),
   ],
   run: importKeys,
 };
@@ -36,12 +38,18 @@ async function importKeys(context: Context): Promise<undefined> {
   const isDry = flags.bool("dry-run");
   const importer = new Importer(await context.client(), isDry, flags.bool("overwrite"), streams.err);
   const lines = args.length === 0 ? host.stdin : new LineReader(createReadStream(args[0]));
-  for await (const batch of batchesOf(lines)) await importer.write(batch);
-  const { created, changed, same, kept } = importer;
+  for await (const batch of batchesOf(lines))
+    await importer.write(flags.bool("permanent") ? batch.map((entry) => ({ ...entry, lease: 0n })) : batch);
+  const { created, changed, same, kept, leaseGone } = importer;
   const would = isDry ? "would be " : "";
   streams.out(
     `${created} ${would}created, ${changed} ${would}changed, ${same} the same, ${kept} kept another value\n`,
   );
+  if (leaseGone > 0)
+    throw new ExitError(
+      ExitCode.Error,
+      `${leaseGone} ${would}left out, because this cluster lacks their leases. With --permanent, they are created and never expire`,
+    );
   if (kept > 0) throw new ExitError(ExitCode.Error);
 }
 
@@ -92,6 +100,7 @@ class Importer {
   changed = 0;
   same = 0;
   kept = 0;
+  leaseGone = 0;
 
   constructor(
     private readonly client: Client,
@@ -101,7 +110,7 @@ class Importer {
   ) {}
 
   async write(batch: readonly Entry[]): Promise<void> {
-    const writes = await this.compared(batch);
+    const writes = await this.withLiveLeases(await this.compared(batch));
     if (writes.length === 0) return;
     if (this.isDry || (await this.put(writes))) {
       for (const { modRevision } of writes) this.countWrite(modRevision);
@@ -133,6 +142,18 @@ class Importer {
     });
   }
 
+  /** Leaves out the new keys whose lease does not exist. They would stay forever, and a lock among them too. */
+  private async withLiveLeases(writes: readonly Write[]): Promise<Write[]> {
+    const needs = ({ lease, modRevision }: Write): boolean => lease !== 0n && modRevision === 0;
+    const leases = new Set(writes.filter(needs).map(({ lease }) => lease));
+    const found = await Promise.all([...leases].map((lease) => this.client.lease.timeToLive(lease)));
+    const gone = new Set(found.filter(({ ttl }) => ttl < 0).map(({ id }) => id));
+    const leftOut = writes.filter((write) => needs(write) && gone.has(write.lease));
+    for (const { key } of leftOut) this.say(`${quoteBytes(key)} had a lease that this cluster lacks\n`);
+    this.leaseGone += leftOut.length;
+    return writes.filter((write) => !leftOut.includes(write));
+  }
+
   private keep({ key }: Entry, reason: string): void {
     this.kept++;
     this.say(`${quoteBytes(key)} ${reason}\n`);
@@ -142,8 +163,8 @@ class Importer {
   private async put(writes: readonly Write[]): Promise<boolean> {
     const { succeeded } = await this.client.kv.txn({
       compare: writes.map(({ key, modRevision }) => compare.modRevision(key, "=", modRevision)),
-      success: writes.map(({ key, value, modRevision }) =>
-        op.put(key, value, { ignoreLease: modRevision > 0 }),
+      success: writes.map(({ key, value, lease, modRevision }) =>
+        op.put(key, value, modRevision > 0 ? { ignoreLease: true } : { lease }),
       ),
     });
     return succeeded;
