@@ -1,6 +1,7 @@
 // Searches the backup location of a member without data, and words how to restore what it finds there.
 
-import { hasBackupsOf, type Inventory, inventoryOf, newestArguments, withStore } from "#backup";
+import { setTimeout as delay } from "node:timers/promises";
+import { hasBackupsOf, type Inventory, inventoryOf, isTransient, newestArguments, withStore } from "#backup";
 import { errorText } from "#base";
 import { dataDirOf, type EtcdConfig, withDefaults } from "#config";
 import { shellWord } from "#text";
@@ -9,12 +10,28 @@ const WITH_SETTINGS =
   "With a settings file, it is enough to restore one member: replace all arguments by --config-file /etc/default/etcd";
 const START_EMPTY = "To start an empty cluster instead, use a backup location without backups";
 
+/** An S3 server may be starting together with the member. */
+const PATIENCE_MS = 30_000;
+const RETRY_MS = 500;
+
 /** Like `restoreInstructions`, but the backups of unrelated clusters do not count. */
-export async function instructionsFor(config: EtcdConfig, clusterId: bigint): Promise<string | undefined> {
+export async function instructionsFor(
+  config: EtcdConfig,
+  clusterId: bigint,
+  signal: AbortSignal | undefined,
+): Promise<string | undefined> {
   const location = config.backupDir || config.backupUrl;
-  if (!location || !(await withStore(location, (store) => hasBackupsOf(store, clusterId.toString(16)))))
-    return undefined;
-  return restoreInstructions(config);
+  if (!location) return undefined;
+  const deadline = performance.now() + PATIENCE_MS;
+  for (;;) {
+    try {
+      const hasBackups = await withStore(location, (store) => hasBackupsOf(store, clusterId.toString(16)));
+      return hasBackups ? await restoreInstructions(config) : undefined;
+    } catch (error) {
+      if (!isTransient(error) || performance.now() > deadline) throw error;
+      await delay(RETRY_MS, undefined, { signal });
+    }
+  }
 }
 
 /** Returns how to restore the newest state at the backup location, or undefined if it has no backups. */

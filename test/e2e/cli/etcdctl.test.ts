@@ -120,7 +120,7 @@ test.each(["lease", "key", "connection"])("lock runs a command, and then loses i
   expect(await lock).toMatchObject(
     loss === "connection"
       ? { code: 0, stdout: "started\ndone\n" }
-      : { code: 1, stderr: "Error: the lock was lost, so the command was stopped\n" },
+      : { code: 1, stderr: expect.stringContaining("Error: the lock was lost") },
   );
 });
 

@@ -104,7 +104,7 @@ async function checkS3() {
   const authorizations = [];
   server.on("request", ({ headers }, response) => {
     authorizations.push(headers.authorization);
-    response.writeHead(403).end();
+    response.end("<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>");
   });
   fs.writeFileSync(
     path("credentials"),
