@@ -34,6 +34,8 @@ export const CompactionProgress = {
 export type CompactionProgress = (typeof CompactionProgress)[keyof typeof CompactionProgress];
 
 const HASHES_KEPT = 10;
+/** A key of the index, or a record that stays, uses this part of a step's budget, because it causes no write. */
+const VISIT_COST = 1 / 4;
 
 class Job {
   readonly hasher = new RevisionHasher();
@@ -90,20 +92,20 @@ export class Compactor {
 
   /**
    * Does a limited amount of the pending work.
-   * @param budget the number of index keys, or of log records, to process
+   * @param budget the number of records to delete, or the equivalent in keys and records that are only visited
    */
   step(budget: number): CompactionProgress {
     const job = this.jobs[0];
     if (job === undefined) return CompactionProgress.Idle;
     if (this.state.isPinnedBelow(job.revision)) return CompactionProgress.Waiting;
     if (!job.indexDone) {
-      job.indexDone = job.keys.step(budget);
+      job.indexDone = job.keys.step(budget / VISIT_COST);
       return CompactionProgress.More;
     }
     this.left = budget;
     this.state.backend.scanRevisions(job.nextMain, job.nextSub, this.visit);
     this.deleteCollected();
-    if (this.left === 0) return CompactionProgress.More;
+    if (this.left <= 0) return CompactionProgress.More;
     this.finish(job);
     return CompactionProgress.Finished;
   }
@@ -132,14 +134,15 @@ export class Compactor {
   private readonly visit = (main: number, sub: number, tombstone: boolean, value: Uint8Array): boolean => {
     const job = this.jobs[0];
     if (main > job.revision) return false;
-    if (this.left === 0) return false;
-    this.left--;
+    if (this.left <= 0) return false;
     job.nextMain = main;
     job.nextSub = sub + 1;
     const readable = this.state.isReadable(job.revision, main, sub, value);
     if (counts(job, main, tombstone, readable)) job.hasher.add(main, sub, tombstone, value);
     const neededByWatch = tombstone && main === job.revision;
-    if (!readable && !neededByWatch) {
+    const isDeleted = !readable && !neededByWatch;
+    this.left -= isDeleted ? 1 : VISIT_COST;
+    if (isDeleted) {
       this.state.logSpace -= this.state.backend.spaceOf(value.length);
       if (!tombstone && this.state.prefixUsage !== undefined) {
         const key = keyOfRecord(value);

@@ -390,7 +390,7 @@ export class Store implements History {
     return this.compactor.compact(revision);
   }
 
-  /** Does part of the pending compaction work, processing about `budget` keys or records. */
+  /** Does part of the pending compaction work, as much as deleting `budget` records. */
   compactionStep(budget: number): CompactionProgress {
     return this.compactor.step(budget);
   }

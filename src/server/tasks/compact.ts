@@ -1,7 +1,8 @@
 // Deletes the old revisions after a compaction entry has been applied. Only the decision to compact is
 // replicated; each member deletes at its own pace.
 //
-// The pace is one batch per sleep interval, as configured, unless that would delay requests. The work is
+// The pace is one batch per sleep interval, as configured, unless that would delay requests. What is only
+// visited counts as a fraction of a deletion (mvcc/compaction.ts). The work is
 // split into slices as small as a timer allows, rather than whole batches, because a request passes through
 // several event-loop iterations and would wait in each of them. The size of a slice adapts to the duration of
 // recent ones, since a record costs ten times as much while the code is cold or its page is not cached.
