@@ -47,6 +47,8 @@ const USAGE = `usage: npm run bench -- [options]
                         (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
   --round-trips LIST    between the members of the everyday section, in ms (default 2,30)
   --members N           of each everyday cluster (default 3); with 1, it also reports CPU time as cores
+  --grown-keys N        run the everyday workloads of a large database on this many keys, a multiple of 2000
+  --grown-bytes N       the size of their values (default 1000)
   --rbac                enable authentication in those clusters
   --steady LIST         instead of the everyday workloads, measure latencies at these calls per second, as in 50,500
   --workloads REGEXP    the everyday and long-requests workloads whose names match (default: all)
@@ -149,6 +151,8 @@ function options() {
       "round-trips": { type: "string", default: "2,30" },
       workloads: { type: "string", default: "" },
       members: string,
+      "grown-keys": { type: "string" },
+      "grown-bytes": { type: "string" },
       rbac: { type: "boolean", default: false },
       steady: string,
       "span-ms": string,
@@ -190,6 +194,8 @@ function options() {
       rounds: count(values.rounds, values.quick ? 2 : 5),
       roundTripsMs: values["round-trips"].split(",").map((ms) => (ms === "0" ? 0 : count(ms))),
       members: count(values.members, 3),
+      grownKeys: count(values["grown-keys"], 0),
+      grownBytes: count(values["grown-bytes"], 1000),
       rbac: values.rbac,
       steadyRates: values.steady?.split(",").map((rate) => count(rate)) ?? [],
       warmUpMs: values.quick ? 1000 : 120_000,

@@ -31,6 +31,9 @@ var (
 	bare      = flag.String("bare", "", "the plan of a bare HTTPS server, with which the first cluster's new connections are compared")
 	warmUp    = flag.Duration("warm-up", time.Minute, "how long each steady rate runs before it is measured")
 
+	grownKeys  = flag.Int("grown-keys", 0, "instead, run the workloads of grown.go on this many keys, a multiple of 2000")
+	grownBytes = flag.Int("grown-bytes", 1000, "the size of their values")
+
 	background          = context.Background()
 	successes, failures atomic.Int64
 )
@@ -46,7 +49,14 @@ type sample struct {
 func main() {
 	flag.Parse()
 	log.SetFlags(0)
-	chosen := matching(must(regexp.Compile(*only)))
+	if *grownKeys%(resources*namespaces) != 0 {
+		log.Fatalf("the number of grown keys must be a multiple of %d", resources*namespaces)
+	}
+	all, prepare := workloads, fill
+	if *grownKeys > 0 {
+		all, prepare = grownWorkloads, grow
+	}
+	chosen := matching(all, must(regexp.Compile(*only)))
 	issueCertificates()
 	if *restarts > 0 {
 		compareRestarts()
@@ -55,7 +65,7 @@ func main() {
 	clusters := make([]*cluster, flag.NArg())
 	inParallel(len(clusters), func(number int) { clusters[number] = startCluster(number, planIn(flag.Arg(number))) })
 	if *rates == "" {
-		compareWorkloads(chosen, clusters)
+		compareWorkloads(chosen, clusters, prepare)
 	} else {
 		compareSteadily(clusters)
 	}
@@ -69,8 +79,8 @@ func planIn(text string) (p plan) {
 	return p
 }
 
-func compareWorkloads(chosen []workload, clusters []*cluster) {
-	inParallel(len(clusters), func(number int) { fill(clusters[number]) })
+func compareWorkloads(chosen []workload, clusters []*cluster, prepare func(*cluster)) {
+	inParallel(len(clusters), func(number int) { prepare(clusters[number]) })
 	for _, w := range chosen {
 		takeSample := func(c *cluster) any { return measure(w, c) }
 		printRounds(w.name, clusters, takeSample)
@@ -90,13 +100,13 @@ func printRounds(name string, clusters []*cluster, takeSample func(*cluster) any
 	must(0, json.NewEncoder(os.Stdout).Encode(map[string]any{"name": name, "rounds": samples}))
 }
 
-func matching(pattern *regexp.Regexp) []workload {
-	chosen := slices.DeleteFunc(slices.Clone(workloads), func(w workload) bool {
+func matching(all []workload, pattern *regexp.Regexp) []workload {
+	chosen := slices.DeleteFunc(slices.Clone(all), func(w workload) bool {
 		isDenied := *rbac && (strings.HasPrefix(w.name, "snapshot") || strings.HasPrefix(w.name, "JSON"))
 		return isDenied || !pattern.MatchString(w.name)
 	})
 	if len(chosen) == 0 {
-		for _, w := range workloads {
+		for _, w := range all {
 			log.Print(w.name)
 		}
 		log.Fatalf("none of these workloads matches %q", pattern)

@@ -117,10 +117,12 @@ func batches(operation func(int) v3.Op) func(*cluster) float64 {
 	}
 }
 
-func updates(c *cluster) float64 {
-	value := randomValue(1000)
+func updates(c *cluster) float64 { return guardedUpdates(c, 1000, storedKey) }
+
+func guardedUpdates(c *cluster, size int, keyOf func(int) string) float64 {
+	value := randomValue(size)
 	return repeat(16, func(within context.Context, _, n int) error {
-		key := storedKey(n)
+		key := keyOf(n)
 		old, err := c.Get(within, key)
 		if err != nil {
 			return err
