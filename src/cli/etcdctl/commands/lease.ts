@@ -2,8 +2,8 @@
 // attached to it are deleted when it expires or is revoked. Each subcommand reproduces etcd's output formats
 // and exit codes.
 
-import { create, type DescMessage } from "@bufbuild/protobuf";
-import { badArgs, ExitCode, quoteBytes, utf8 } from "#base";
+import { create, type DescMessage, fromBinary } from "@bufbuild/protobuf";
+import { badArgs, EMPTY_BYTES, ExitCode, quoteBytes, utf8, WireReader } from "#base";
 import type { KeepAliveResponse } from "#client";
 import { headerMessage, rpcpb } from "#proto";
 import { flag, parsed, parseInt64 } from "../../flags/index.js";
@@ -14,6 +14,9 @@ import { exitOnFailure } from "../failure.js";
 import { parseLeaseId } from "./ids.js";
 
 const METHOD = rpcpb.Lease.method;
+const TAG_HEADER = 0x0a;
+const TAG_LEASES = 0x12;
+const TAG_ID = 0x08;
 
 export const LEASE: CtlCommand = {
   args: "<subcommand>",
@@ -95,17 +98,40 @@ function timeToLiveText(r: rpcpb.LeaseTimeToLiveResponse, withKeys: boolean): Ui
 }
 
 async function list(context: Context): Promise<Output> {
-  const call = (await context.client()).call(METHOD.leaseLeases, {});
-  const message = await exitOnFailure(ExitCode.BadConnection, call);
-  const ids = message.leases.map(({ ID }) => ID);
+  const call = (await context.client()).forward("/etcdserverpb.Lease/LeaseLeases", EMPTY_BYTES);
+  const message = await exitOnFailure(ExitCode.BadConnection, call.then(decodeLeases));
+  const { header, leases } = message;
   return {
     kind: "custom",
     schema: METHOD.leaseLeases.output,
     message,
-    text: [`found ${ids.length} leases`, ...ids.map(leaseHex), ""].join("\n"),
-    fields: ids.map((id) => leaseField("ID", id, context.flags.bool("hex"))),
-    json: () => flatJson(message.header, { leases: ids.map((id) => ({ id })) }),
+    get text() {
+      return [`found ${leases.length} leases`, ...leases.map(({ ID }) => leaseHex(ID)), ""].join("\n");
+    },
+    get fields() {
+      const isHex = context.flags.bool("hex");
+      return leases.map(({ ID }) => leaseField("ID", ID, isHex));
+    },
+    json: () => flatJson(header, { leases: leases.map(({ ID }) => ({ id: ID })) }),
   };
+}
+
+/** The generated decoder would take most of the command's time when there are many leases. */
+function decodeLeases(bytes: Uint8Array): rpcpb.LeaseLeasesResponse {
+  const response = create(rpcpb.LeaseLeasesResponseSchema);
+  const [outer, inner] = [new WireReader(bytes), new WireReader()];
+  while (!outer.done) {
+    const tag = outer.tag();
+    if (tag === TAG_HEADER) response.header = fromBinary(rpcpb.ResponseHeaderSchema, outer.bytes());
+    else if (tag === TAG_LEASES) {
+      const end = outer.delimited();
+      inner.reset(bytes, outer.pos, end);
+      outer.pos = end;
+      const ID = inner.tag() === TAG_ID ? inner.bigInt64() : 0n;
+      response.leases.push({ $typeName: "etcdserverpb.LeaseStatus", ID });
+    } else outer.skip(tag);
+  }
+  return response;
 }
 
 async function keepAlive(context: Context): Promise<Output | undefined> {
