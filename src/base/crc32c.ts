@@ -6,7 +6,7 @@
 const POLYNOMIAL = 0x82f63b78;
 const [T0, T1, T2, T3, T4, T5, T6, T7] = buildTables();
 /** Below this length, a call into native code costs more than it saves. */
-const LONG_MIN = 2048;
+const LONG_MIN = 384;
 
 /** Continues a checksum over all of `bytes`, like `crc32c`. Returns undefined if it is unavailable. */
 export type LongSum = (bytes: Uint8Array, crc: number) => number | undefined;

@@ -32,7 +32,6 @@ import type { KeyIndex } from "./keys/key-index.js";
 import { LARGE_RECORD_BYTES, RECORD_COST, STEP_BYTES_PER_KEY } from "./limits.js";
 import { RangeSort } from "./range-sort.js";
 import { valueOfRecord } from "./record.js";
-import { RecordLengths } from "./record-lengths.js";
 import type { Pin, StoreState } from "./state.js";
 
 const TAG_KVS = 0x12;
@@ -333,16 +332,9 @@ export class RangeReader implements Pin, RangeSource {
 
   private writeRecord(out: WireWriter, main: number, sub: number): void {
     const { state } = this;
-    if (!this.isMeasuring) return out.bytesField(TAG_KVS, readStored(state, main, sub));
-    state.recordLengths ??= new RecordLengths();
-    const known = state.recordLengths.get(main, sub);
-    if (known > 0) {
-      this.omittedBytes += 1 + varintSize(known) + known;
-      return;
-    }
-    const record = readStored(state, main, sub);
-    state.recordLengths.set(main, sub, record.length);
-    out.bytesField(TAG_KVS, record);
+    const known = this.isMeasuring ? state.backend.knownLengthOf(main, sub) : 0;
+    if (known > 0) this.omittedBytes += 1 + varintSize(known) + known;
+    else out.bytesField(TAG_KVS, readStored(state, main, sub));
   }
 
   /** Returns an error if the read's revision is no longer available. */

@@ -57,7 +57,6 @@ export function restoreState(state: StoreState, compactor: Compactor, built: Bui
   state.index = built.index;
   state.logSpace = built.logSpace;
   state.prefixUsage = built.prefixUsage;
-  state.recordLengths = undefined;
   state.epoch++;
   const newest = Math.max(1, built.revision, finished, scheduled);
   state.currentRevision = newest;

@@ -7,7 +7,6 @@ import { KeyIndex } from "./keys/key-index.js";
 import { LARGE_RECORDS_MAX } from "./limits.js";
 import type { PrefixUsage } from "./prefix-usage.js";
 import { keyOfRecord } from "./record.js";
-import type { RecordLengths } from "./record-lengths.js";
 
 /**
  * A read that spans several event-loop iterations, and whose revision must not be compacted until it
@@ -42,8 +41,6 @@ export class StoreState {
    * replaced.
    */
   epoch = 0;
-  /** Created when the first range is measured. */
-  recordLengths: RecordLengths | undefined = undefined;
   /** The lengths of the large records that were read lately, by main revision. */
   readonly largeRecords = new Map<number, number>();
   readonly counters = new StoreCounters();

@@ -4,8 +4,8 @@
 // and never reach the file.
 
 import { panic, readUint64BE, utf8 } from "#base";
-import { type Backend, type BucketName, isTombstoneKey, type RevisionVisitor } from "#proto";
-import { type DatabaseFile, openDatabaseFile } from "#storage";
+import type { Backend, BucketName, RevisionVisitor, RevisionWalker } from "#proto";
+import { type DatabaseFile, exchangeMain, exchangeSub, openDatabaseFile, REVISION_KEY } from "#storage";
 
 const rejectWrite = (): never => panic("a database file that is only read cannot be written");
 
@@ -18,20 +18,14 @@ export class FileBackend implements Backend {
   constructor(private readonly file: DatabaseFile) {}
 
   scanRevisions(fromMain: number, fromSub: number, visit: RevisionVisitor): void {
-    for (const { bucket, key, value } of this.file.records()) {
-      if (bucket !== "key") continue;
-      const main = readUint64BE(key);
-      const sub = readUint64BE(key.subarray(9));
-      if (main < fromMain || (main === fromMain && sub < fromSub)) continue;
-      if (!visit(main, sub, isTombstoneKey(key), value)) return;
-    }
+    walkRevisions(this.file, (main, sub, tombstone, bytes, start, end) => {
+      if (main < fromMain || (main === fromMain && sub < fromSub)) return true;
+      return visit(main, sub, tombstone, bytes.subarray(start, end));
+    });
   }
 
-  walkRevisions(visit: Parameters<Backend["walkRevisions"]>[0]): void {
-    this.scanRevisions(0, 0, (main, sub, tombstone, value) => {
-      visit(main, sub, tombstone, value, 0, value.length, value.length);
-      return true;
-    });
+  walkRevisions(visit: RevisionWalker): void {
+    walkRevisions(this.file, visit);
   }
 
   get(bucket: BucketName, key: Uint8Array): Uint8Array | undefined {
@@ -46,6 +40,10 @@ export class FileBackend implements Backend {
     panic("a database file has no index of its revisions");
   }
 
+  knownLengthOf(): number {
+    return 0;
+  }
+
   put(bucket: BucketName, key: Uint8Array, value: Uint8Array): void {
     this.unwritten.set(mapKeyOf(bucket, key), value);
   }
@@ -53,6 +51,21 @@ export class FileBackend implements Backend {
   spaceOf(valueLength: number): number {
     return valueLength;
   }
+}
+
+function walkRevisions(file: DatabaseFile, visit: RevisionWalker): void {
+  file.walk("key", (bytes, key, value, end) => {
+    const isTombstone = value - key > REVISION_KEY;
+    return visit(
+      exchangeMain(bytes, key),
+      exchangeSub(bytes, key),
+      isTombstone,
+      bytes,
+      value,
+      end,
+      end - value,
+    );
+  });
 }
 
 function mapKeyOf(bucket: BucketName, key: Uint8Array): string {

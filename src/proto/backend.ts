@@ -49,6 +49,8 @@ export interface Backend {
   appendRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void;
   /** Returns the record's value as a view that is valid only until the next call on the backend. */
   readRevision(main: number, sub: number): Uint8Array | undefined;
+  /** Returns the length of the record's value if that is known without reading it, and otherwise 0. */
+  knownLengthOf(main: number, sub: number): number;
   /** Deletes the record of one revision. */
   deleteRevision(main: number, sub: number): void;
   /** Visits records in ascending order, from (fromMain, fromSub) inclusive. The visitor must not write. */

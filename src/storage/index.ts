@@ -5,7 +5,7 @@
 export * from "./backend/backend.js";
 export { BboltBackend } from "./backend/bbolt-backend.js";
 export type { DatabaseFile } from "./backend/database-file.js";
-export { revisionKey } from "./backend/exchange.js";
+export { exchangeMain, exchangeSub, revisionKey } from "./backend/exchange.js";
 export { openDatabaseFile } from "./backend/inspect.js";
 export { databasePaths, openMemberDatabase } from "./backend/member-database.js";
 export { readBundleFile } from "./backend/package-files.js";
@@ -13,6 +13,7 @@ export { type DatabaseChanges, rewriteDatabase } from "./backend/rewrite.js";
 export { lowerThreadPriority, serveRequests, WorkerHost } from "./backend/worker-host.js";
 export { entriesInHead } from "./bbolt/file-head.js";
 export { CorruptImageError, hasTrailer, TRAILER_BYTES } from "./bbolt/format.js";
+export { REVISION_KEY } from "./bbolt/keys.js";
 export { mismatchOf, readBack } from "./bbolt/read-back.js";
 export { ScratchMemory } from "./bbolt/scratch-memory.js";
 export { writeSnapshot } from "./bbolt/snapshot.js";

@@ -1,6 +1,6 @@
 // Tells from a few records whether a full backup without a history ID can be an earlier state of a member's data.
 
-import { compareBytes, readUint64BE } from "#base";
+import { compareBytes, copyBytes, readUint64BE } from "#base";
 import { readDatabase } from "#offline";
 import type { Backend } from "#proto";
 import { historyOfDatabase } from "#server";
@@ -36,7 +36,7 @@ export function sampleOf(path: string): Sample {
     let bytes = 0;
     for (const { bucket, key, value } of file.records()) {
       if (bucket !== "key") continue;
-      records.push(recordOf(key, value));
+      records.push(recordOf(key, copyBytes(value)));
       bytes += key.length + value.length;
       if (bytes >= SAMPLE_BYTES) break;
     }

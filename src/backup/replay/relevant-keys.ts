@@ -73,6 +73,7 @@ export class RelevantKeys {
         if (this.has(keyOfRecord(record))) backend.appendRevision(main, sub, tombstone, record);
       },
       readRevision: backend.readRevision.bind(backend),
+      knownLengthOf: backend.knownLengthOf.bind(backend),
       deleteRevision: backend.deleteRevision.bind(backend),
       scanRevisions: backend.scanRevisions.bind(backend),
       walkRevisions: backend.walkRevisions.bind(backend),

@@ -9,6 +9,8 @@ import { compareBytes, copyBytes, EMPTY_BYTES, type Steps } from "#base";
 import { KeyRevision } from "./history.js";
 import type { KeyIndex } from "./key-index.js";
 
+const LOADED_TOGETHER = 32;
+
 export class KeyCursor {
   /** The ref of the key that `next` found. */
   ref = 0;
@@ -22,6 +24,8 @@ export class KeyCursor {
   covered = 0;
   /** Counts the keys that `next` has passed over, and the leaves of deleted keys. The caller may reset it. */
   skipped = 0;
+  /** Keeps the compiler from removing the reads of `loadAhead`. */
+  loadedSum = 0;
   private start: Uint8Array = EMPTY_BYTES;
   private end: Uint8Array | undefined = undefined;
   private atRevision = 0;
@@ -67,6 +71,7 @@ export class KeyCursor {
     const index = this.index;
     while (this.low >= this.high) if (!this.nextLeaf()) return false;
     while (this.low < this.high) {
+      if (this.low % LOADED_TOGETHER === 0 && !this.descending) this.loadAhead();
       // Word 0 of a leaf is its key count, so slot i is at word i + 1.
       const ref = this.words[this.base + (this.descending ? this.high-- : ++this.low)];
       this.visited = ref;
@@ -140,6 +145,21 @@ export class KeyCursor {
     const { skipped } = this;
     this.skipped = 0;
     return skipped;
+  }
+
+  /**
+   * Loads the next keys into the CPU's cache. In this short loop the CPU waits for all of them at once, while a
+   * range with other work between two keys would wait for each in turn.
+   */
+  private loadAhead(): void {
+    const { words } = this;
+    const { entries } = this.index;
+    const first = this.base + this.low + 1;
+    const end = first + Math.min(LOADED_TOGETHER, this.high - this.low);
+    let sum = 0;
+    for (let at = first; at < end; at++) sum ^= entries.keyLength(words[at]);
+    for (let at = first; at < end; at++) sum ^= entries.sub(words[at]);
+    this.loadedSum = sum;
   }
 
   private nextLeaf(): boolean {

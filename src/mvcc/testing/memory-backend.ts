@@ -12,6 +12,7 @@ interface Row {
 }
 
 export class TestBackend implements Backend {
+  private readonly read = new WeakSet<Uint8Array>();
   rows: Row[] = [];
   private readonly buckets = new Map<string, { key: Uint8Array; value: Uint8Array }>();
 
@@ -24,6 +25,18 @@ export class TestBackend implements Backend {
   }
 
   readRevision(main: number, sub: number): Uint8Array | undefined {
+    const value = this.valueAt(main, sub);
+    if (value !== undefined) this.read.add(value);
+    return value;
+  }
+
+  /** Like a real backend, it knows the lengths of the records that it has read. */
+  knownLengthOf(main: number, sub: number): number {
+    const value = this.valueAt(main, sub);
+    return value !== undefined && this.read.has(value) ? value.length : 0;
+  }
+
+  private valueAt(main: number, sub: number): Uint8Array | undefined {
     const row = this.rows[this.seek(main, sub)];
     return row?.main === main && row.sub === sub ? row.value : undefined;
   }

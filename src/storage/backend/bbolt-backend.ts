@@ -26,6 +26,7 @@ import { exchangeMain, exchangeSub } from "./exchange.js";
 import { OpenTree, type TreeOptions } from "./open-tree.js";
 import { PendingWrites } from "./pending-writes.js";
 import { RecordCache } from "./record-cache.js";
+import { RecordPlaces } from "./record-places.js";
 import { revisionLogOf } from "./revision-log.js";
 import { openCommitter, startCommitter, type TreeCommitter } from "./tree-committer.js";
 import { readInThread } from "./worker-host.js";
@@ -51,7 +52,7 @@ export interface BboltBackendOptions extends TreeOptions {
    * By default, this thread commits while the database is small.
    */
   readonly inProcess?: boolean;
-  /** A power of two that lowers the size of the record cache. */
+  /** A power of two that lowers the size of the record cache, and of the table of places. */
   readonly cacheBytes?: number | undefined;
 }
 
@@ -69,8 +70,9 @@ export class BboltBackend implements StorageBackend {
   /** Serializes commits, the opening of views, and replacements of the file. */
   private readonly transactions = new WorkQueue();
   private readonly pending = new PendingWrites();
-  /** Created by the first read. */
+  /** Both are created by the first read from the file. */
   private cache: RecordCache | undefined;
+  private places: RecordPlaces | undefined;
   private readonly scratch = new Uint8Array(REVISION_KEY);
   /** Calls do not share a defragmentation, because one that has begun misses later deletions. */
   private readonly defragmentations = new WorkQueue();
@@ -131,19 +133,32 @@ export class BboltBackend implements StorageBackend {
   readRevision(main: number, sub: number): Uint8Array | undefined {
     const cached = this.cache?.get(main, sub);
     if (cached !== undefined) return cached;
+    const placed = this.places?.read(main, sub);
+    if (placed !== undefined) {
+      this.cache?.add(main, sub, placed);
+      return placed;
+    }
     const { scratch } = this;
     writeRevisionKey(scratch, main, sub, false);
     const pending = this.pending.readRevision(scratch);
     if (pending !== undefined) return pending ?? undefined;
-    const found = this.tree.reader.get(REVISION_BUCKET, scratch);
+    const { reader } = this.tree;
+    const found = reader.get(REVISION_BUCKET, scratch);
     if (found === undefined) return undefined;
     this.cache ??= new RecordCache(this.options.cacheBytes);
+    this.places ??= new RecordPlaces(reader, this.options.cacheBytes);
     this.cache.add(main, sub, found);
+    this.places.add(main, sub, found);
     return found;
+  }
+
+  knownLengthOf(main: number, sub: number): number {
+    return this.places?.lengthOf(main, sub) ?? 0;
   }
 
   deleteRevision(main: number, sub: number): void {
     this.cache?.delete(main, sub);
+    this.places?.delete(main, sub);
     this.pending.active.deleteRevision(main, sub);
   }
 
@@ -290,6 +305,7 @@ export class BboltBackend implements StorageBackend {
       this.tree = tree;
       this.pending.dropAll();
       this.cache = undefined;
+      this.places = undefined;
       this.findRightEdge();
       onReplaced();
       await old.close();

@@ -1,6 +1,7 @@
 // A database file as the offline tools read it (inspect.ts), whatever its format.
 
 import type { BucketName, EntryVisitor } from "#proto";
+import type { PlaceVisitor } from "../bbolt/tree-reader.js";
 import type { StoredRecord } from "./exchange.js";
 
 /** Both views are valid only during the call. */
@@ -18,6 +19,8 @@ export interface DatabaseFile {
    * @param keeps selects records of the revision log. It is called once for each, in order.
    */
   records(keeps?: RecordFilter): Iterable<StoredRecord>;
+  /** Visits a bucket's records in order, without creating views of them. The visitor must not use this file. */
+  walk(bucket: string, visit: PlaceVisitor): void;
   /** The main revision of the last record in the revision log, or 0 if there is none. */
   lastRevision(): number;
   /** Visits the entries of one small bucket. */

@@ -74,16 +74,13 @@ test("outside Linux, a file is read without a lock", () => {
   expect(() => openDatabaseFile(path).close()).not.toThrow();
 });
 
-test("records are read in batches of 256 KiB, and a filter is asked once about each revision", async () => {
+test("a filter is asked once about each revision", async () => {
   const value = new Uint8Array(2 ** 16 - 17);
   const log = leafOf(...range(1, 12).map((main) => [revisionKey(main), value] as const));
   const { reader } = await openImage(new MemoryDisk(), imageOf(leafOf(bucketOf("key", 3), META), log));
   const asked: number[] = [];
   const records = recordsOf(reader, (key) => asked.push(exchangeMain(key)) !== 2);
-  const lines = Array.from(records, ({ bucket, key }) =>
-    bucket === "key" ? [exchangeMain(key), asked.length] : bucket,
-  );
-  const batchOf = (...mains: number[]) => mains.map((main) => [main, mains.at(-1)]);
-  expect(lines).toEqual([...batchOf(1, 3, 4, 5), ...batchOf(6, 7, 8, 9), ...batchOf(10, 11), "meta", "meta"]);
+  const lines = Array.from(records, ({ bucket, key }) => (bucket === "key" ? exchangeMain(key) : bucket));
+  expect(lines).toEqual([1, ...range(3, 12), "meta", "meta"]);
   expect(asked).toEqual(range(1, 12));
 });

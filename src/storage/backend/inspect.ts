@@ -3,10 +3,10 @@
 // and report corruption.
 
 import { closeSync, fstatSync, openSync } from "node:fs";
-import { copyBytes, type DiskFile, errorCode } from "#base";
+import { type DiskFile, errorCode } from "#base";
 import { readTable } from "../bbolt/database.js";
 import { type CorruptImageError, hasTrailer } from "../bbolt/format.js";
-import { TreeReader } from "../bbolt/tree-reader.js";
+import { TreeReader, visitLeaf } from "../bbolt/tree-reader.js";
 import { DataDirError } from "../datadir.js";
 import { flock } from "../disk/flock.js";
 import { useNativeCrc32c } from "../disk/native-crc.js";
@@ -15,9 +15,6 @@ import { openLmdb } from "../legacy/inspect-lmdb.js";
 import { REVISION_BUCKET } from "./backend.js";
 import type { DatabaseFile, RecordFilter } from "./database-file.js";
 import { exchangeMain, type StoredRecord } from "./exchange.js";
-
-/** How many bytes of records are copied at a time. */
-const BATCH_BYTES = 1 << 18;
 
 /**
  * Opens the file. This and the methods throw CorruptBackendError or CorruptImageError if the file is corrupt
@@ -66,12 +63,14 @@ function openBbolt(
   const { meta, table } = readTable(file, bytes, onLostSums);
   const { pageSize, pages, transaction } = meta;
   const { free } = table;
-  const reader = new TreeReader(file, { entries: table.copy(), state: { ...meta, free } });
+  const pin = { entries: table.copy(), state: { ...meta, free } };
+  const reader = new TreeReader(file, pin);
   return {
     facts: { bytes, pageSize, pages, free, transaction, hasHash: hasTrailer(bytes) },
     buckets: reader.buckets(),
     pageBytes: pages * pageSize,
-    records: (keeps) => recordsOf(reader, keeps),
+    records: (keeps) => recordsOf(new TreeReader(file, pin), keeps),
+    walk: (bucket, visit) => reader.walk(bucket, undefined, visit),
     lastRevision: () => {
       const key = reader.lastKey(REVISION_BUCKET);
       return key === undefined ? 0 : exchangeMain(key);
@@ -81,25 +80,19 @@ function openBbolt(
   };
 }
 
+/** The records are views of the reader's buffer, so nothing else may use that reader meanwhile. */
 export function* recordsOf(reader: TreeReader, keeps?: RecordFilter): Generator<StoredRecord> {
   for (const bucket of reader.buckets()) {
     const filter = bucket === REVISION_BUCKET ? keeps : undefined;
-    let last: Uint8Array | undefined;
-    for (let bytes = BATCH_BYTES; bytes >= BATCH_BYTES; ) {
-      const batch: StoredRecord[] = [];
-      // The scan starts at the last record of the previous batch.
-      let isRepeated = last !== undefined;
-      bytes = 0;
-      reader.scan(bucket, last, (key, value) => {
-        if (!isRepeated && (filter?.(key, value) ?? true)) {
-          batch.push({ bucket, key: copyBytes(key), value: copyBytes(value) });
-          bytes += key.length + value.length;
-        }
-        isRepeated = false;
-        return bytes < BATCH_BYTES;
+    for (const leaf of reader.leavesOf(bucket)) {
+      const { buffer, byteOffset } = leaf.bytes;
+      const records: StoredRecord[] = [];
+      visitLeaf(leaf, undefined, 0, (_, keyStart, valueStart, end) => {
+        const key = new Uint8Array(buffer, byteOffset + keyStart, valueStart - keyStart);
+        const value = new Uint8Array(buffer, byteOffset + valueStart, end - valueStart);
+        if (filter?.(key, value) ?? true) records.push({ bucket, key, value });
       });
-      last = batch.at(-1)?.key;
-      yield* batch;
+      yield* records;
     }
   }
 }

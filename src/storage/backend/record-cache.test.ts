@@ -155,8 +155,24 @@ test("a record is gone as soon as the ring overwrites its first byte", () => {
   const cache = new RecordCache(SMALLEST);
   for (let main = 1; main <= 32; main++) cache.add(main, 0, new Uint8Array(4096).fill(main));
   expect(cache.get(1, 0)?.[0]).toBe(1);
-  cache.add(33, 0, Uint8Array.of(33));
+  while (cache.get(33, 0) === undefined) cache.add(33, 0, Uint8Array.of(33));
   expect([1, 2, 33].map((main) => cache.get(main, 0)?.[0])).toEqual([undefined, 2, 33]);
+});
+
+test("a repeated list that is longer than the ring finds a good part of its records", () => {
+  const cache = new RecordCache(SMALLEST);
+  const bytes = new Uint8Array(1000);
+  const mains = Array.from({ length: 200 }, (_, i) => i + 1);
+  let misses: number[] = [];
+  for (let list = 0; list < 20; list++) {
+    misses = [];
+    for (const main of mains) {
+      if (cache.get(main, 0) !== undefined) continue;
+      misses.push(main);
+      cache.add(main, 0, bytes);
+    }
+  }
+  expect(misses.length).toBeLessThan(100);
 });
 
 test("records stay whole where the ring's segments meet", () => {

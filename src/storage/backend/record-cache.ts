@@ -22,6 +22,11 @@ const RECORD_BYTES_MAX = 128 * 1024;
  */
 const KEPT_AT_ONCE_BYTES_MAX = 4096;
 /**
+ * Once the ring is full, only one of this many records is added. A list that is longer than the ring would
+ * otherwise copy every record, and overwrite it before the next list.
+ */
+const OFFERS_PER_ADDITION = 8;
+/**
  * The slots in which a record may be. With only one, records that collide would evict each other in every list,
  * and their new copies would push all the others out of the ring.
  */
@@ -47,6 +52,7 @@ export class RecordCache {
    * overwritten. The offset in the ring is this modulo its size.
    */
   private next: number;
+  private offers = 0;
   private readonly sets: number;
   private readonly table: Float64Array;
 
@@ -71,6 +77,7 @@ export class RecordCache {
   /** Caches a copy of a record that was read, if that is likely to pay off. */
   add(main: number, sub: number, record: Uint8Array): void {
     if (record.length > RECORD_BYTES_MAX) return;
+    if (this.next >= 3 * this.ringBytes && ++this.offers % OFFERS_PER_ADDITION !== 0) return;
     const { table } = this;
     const known = this.find(main, sub);
     const slot = known < 0 ? this.oldestSlotFor(main, sub) : known;

@@ -2,7 +2,7 @@
 // pages are cached in memory. Leaves are read from the OS page cache. When they are accessed sequentially, as
 // in a scan or a range of keys that were written together, the readahead doubles with each read.
 
-import { DiskError, type DiskFile, panic, type Steps } from "#base";
+import { DiskError, type DiskFile, Panic, type Steps } from "#base";
 import { type Bucket, bucketsOf } from "./buckets.js";
 import { ELEMENT, PAGE_HEADER, viewOf } from "./format.js";
 import { significantBytes } from "./keys.js";
@@ -153,6 +153,20 @@ export class TreeReader {
     return valueIn(page, key, significant);
   }
 
+  /** Returns the position in the file of the value that `get` has just returned, or 0 if its bucket is inline. */
+  positionOf(value: Uint8Array): number {
+    return this.recent === undefined ? 0 : this.first * this.pageSize + value.byteOffset;
+  }
+
+  /** Reads into the start of `target`, and returns the number of bytes. The caller must verify them. */
+  readUnverified(position: number, target: Uint8Array, length: number): number {
+    try {
+      return this.pages.file.readSync(position, target, 0, length);
+    } catch (error) {
+      throw fatal(error);
+    }
+  }
+
   /** Returns a copy of the bucket's last key, or undefined if the bucket is empty. */
   lastKey(bucket: string): Uint8Array | undefined {
     const root = this.known().get(bucket)?.root;
@@ -186,6 +200,18 @@ export class TreeReader {
     const root = this.known().get(bucket)?.root;
     if (root === undefined) return;
     this.visit(this.load(root), from, significantBytes(bucket), visit);
+  }
+
+  /** Yields a bucket's leaves in order. Each is valid until the next call on this reader. */
+  *leavesOf(bucket: string): Generator<TreePage> {
+    const root = this.known().get(bucket)?.root;
+    if (root !== undefined) yield* this.leavesBelow(this.load(root));
+  }
+
+  private *leavesBelow(page: TreePage): Generator<TreePage> {
+    if (isLeaf(page)) return yield page;
+    const count = page.view.getUint16(10, true);
+    for (let at = 0; at < count; at++) yield* this.leavesBelow(this.load(childAt(page, at)));
   }
 
   /**
@@ -294,15 +320,11 @@ export class TreeReader {
     this.ahead = ahead;
   }
 
-  /**
-   * An I/O error is fatal. A member that cannot read its data must stop, just like one whose data is corrupt.
-   */
   private read(page: number, count: number, target: Uint8Array): void {
     try {
       this.pages.read(page, count, target);
     } catch (error) {
-      if (error instanceof DiskError) panic(`cannot read the database: ${error.message}`, {}, error);
-      throw error;
+      throw fatal(error);
     }
   }
 
@@ -312,6 +334,13 @@ export class TreeReader {
     this.leaves.clear();
     this.recent = undefined;
   }
+}
+
+/** A member that cannot read its data must stop, just like one whose data is corrupt. */
+function fatal(error: unknown): unknown {
+  return error instanceof DiskError
+    ? new Panic(`cannot read the database: ${error.message}`, {}, error)
+    : error;
 }
 
 /** Returns true if the key is between the leaf's first and last keys, inclusive. */

@@ -1,13 +1,13 @@
-// Computes checksums of long inputs with the CPU's CRC instructions, through the package @node-rs/crc32.
-// That is faster than our CRC-32C in JavaScript and than Node's CRC-32; see docs/development/mechanisms.md.
+// Computes checksums with the CPU's CRC instructions, through the package @node-rs/crc32. That is faster than
+// our CRC-32C in JavaScript and than Node's CRC-32; see docs/development/mechanisms.md.
 
 import { crc32 as zlibCrc32 } from "node:zlib";
 import { type LongSum, requireOf, sumLongInputBy } from "#base";
 
-/** For shorter inputs, the native call costs as much as it saves. */
-const LONG_BYTES = 8 * 1024;
 /** Loading the package takes 6 ms, which pays off only after this many bytes. */
 const WORTH_LOADING_BYTES = 40 << 20;
+/** A CRC-32C of this length loads it at once, because writes of large values would wait for the slow code. */
+const LONG_BYTES = 2048;
 
 interface Package {
   readonly crc32c?: LongSum;
@@ -15,11 +15,12 @@ interface Package {
 }
 
 let loaded: Package | undefined;
-let longBytesSummed = 0;
+let bytesSummed = 0;
 
-/** Enables the native CRC-32C in this thread. The package is loaded at the first long input. */
+/** Enables the native CRC-32C in this thread. The package is loaded when that pays off. */
 export function useNativeCrc32c(): void {
   sumLongInputBy((bytes, crc) => {
+    if (bytes.length < LONG_BYTES && !isWorthLoading(bytes)) return undefined;
     const sum = load().crc32c;
     sumLongInputBy(sum);
     return sum?.(bytes, crc);
@@ -27,10 +28,15 @@ export function useNativeCrc32c(): void {
 }
 
 export function crc32(bytes: Uint8Array): number {
-  if (bytes.length < LONG_BYTES) return zlibCrc32(bytes);
-  longBytesSummed += bytes.length;
-  const sum = longBytesSummed > WORTH_LOADING_BYTES ? load().crc32 : undefined;
+  const sum = isWorthLoading(bytes) ? load().crc32 : undefined;
   return (sum ?? zlibCrc32)(bytes);
+}
+
+/** Counts the input. */
+function isWorthLoading(bytes: Uint8Array): boolean {
+  if (loaded !== undefined) return true;
+  bytesSummed += bytes.length;
+  return bytesSummed > WORTH_LOADING_BYTES;
 }
 
 /** The native binary is an optional package. Without it, the slower implementations are used. */

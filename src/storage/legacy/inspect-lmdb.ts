@@ -1,6 +1,6 @@
 // Lets the offline tools read the `db.lmdb` of an earlier release without converting it.
 
-import type { DiskFile } from "#base";
+import { concatBytes, type DiskFile } from "#base";
 import { REVISION_BUCKET } from "../backend/backend.js";
 import type { DatabaseFile } from "../backend/database-file.js";
 import { EXCHANGE_BUCKETS, exchangeMain, type StoredRecord } from "../backend/exchange.js";
@@ -19,6 +19,12 @@ export function openLmdb(file: DiskFile, bytes: number): Omit<DatabaseFile, "clo
     *records(keeps): Generator<StoredRecord> {
       for (const record of database.records())
         if (record.bucket !== REVISION_BUCKET || (keeps?.(record.key, record.value) ?? true)) yield record;
+    },
+    walk: (wanted, visit) => {
+      for (const { bucket, key, value } of database.records()) {
+        if (bucket !== wanted) continue;
+        if (visit(concatBytes([key, value]), 0, key.length, key.length + value.length) === false) return;
+      }
     },
     lastRevision: () => {
       let last = 0;
