@@ -9,6 +9,7 @@ export { registerBackups } from "./backup-metrics.js";
 export { Backups } from "./backups.js";
 export { hasBackupsOf } from "./earlier-backups.js";
 export { fetchBackup, withSnapshotFile } from "./fetch-backup.js";
+export { besideHashCheck } from "./hash-check.js";
 export { type Labels, lineageOfBackup } from "./labels.js";
 export { type RunningMember, runningMembers, statesOf, withPeerClient } from "./recover/ask-peers.js";
 export { listForRecovery } from "./recover/backups.js";

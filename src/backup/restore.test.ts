@@ -1,7 +1,16 @@
 // Tests what a restore reports, and which state it takes from a location. offline/offline.slow.test.ts covers the files
 // that it writes, and its failures.
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -11,6 +20,7 @@ import { loadDatabase, membershipIn, readDatabase } from "#offline";
 import { messageBytes, Operation, rpcpb, withStandbyMark } from "#proto";
 import { historyOfDatabase } from "#server";
 import { type DatabaseChanges, NodeDisk, openDatabaseFile, rewriteDatabase } from "#storage";
+import { besideHashCheck } from "./hash-check.js";
 import { Recording } from "./replay/testkit.js";
 import { type RestoreOptions, restoreBackup } from "./restore.js";
 import { useSmallWal } from "./testkit.js";
@@ -192,4 +202,21 @@ test("a verification reports a missing segment, and a corrupt one that no route 
     expect.stringContaining(recording.segments[1]),
     expect.stringContaining(`are missing before ${recording.segments[1]}`),
   ]);
+});
+
+test("a snapshot whose SHA-256 is checked in a thread is restored only if that matches", async () => {
+  const value = new Uint8Array(65 << 20);
+  const { snapshotPath } = await snapshotWith({ bucket: "meta", key: utf8("padding"), value });
+  const database = readFileSync(snapshotPath);
+  appendFileSync(snapshotPath, new Uint8Array(32));
+  await expect(restore({ snapshotPath })).rejects.toThrow("expected sha256");
+  expect(existsSync(join(root, "data/member"))).toBe(false);
+  const fail = () => expect.unreachable("the work has failed");
+  await expect(besideHashCheck(snapshotPath, fail)).rejects.toThrow("expected sha256");
+
+  writeFileSync(snapshotPath, database);
+  appendFileSync(snapshotPath, createHash("sha256").update(database).digest());
+  await expect(besideHashCheck(snapshotPath, fail)).rejects.toThrow("the work has failed");
+  await restore({ snapshotPath });
+  expect(loadDatabase(databasePath())).toMatchObject({ revision: 3, keys: 2 });
 });

@@ -11,7 +11,7 @@
 // The data directory is not locked. While a restore runs, a Go etcd may start there, a volume may be mounted, or
 // another restore may finish. So a restore that fails deletes only what it has written itself.
 
-import { existsSync, readdirSync, renameSync } from "node:fs";
+import { existsSync, readdirSync, renameSync, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
 import { errorCode, type Logger, uint64Bytes, utf8, utf8Text } from "#base";
@@ -27,7 +27,7 @@ import {
   parseMember,
 } from "#cluster";
 import { ConfigError, checkOwnUrls, ownUrls, parseInitialCluster, parsePeerUrls } from "#config";
-import { checkSnapshotHash, OfflineError, revisionOf } from "#offline";
+import { OfflineError, revisionOf } from "#offline";
 import {
   ConfChange,
   ConfChangeType,
@@ -48,6 +48,7 @@ import {
   type DatabaseChanges,
   type DatabaseFile,
   databasePaths,
+  hasTrailer,
   NodeDisk,
   openDatabaseFile,
   revisionKey,
@@ -59,6 +60,7 @@ import {
   WalSnapshot,
 } from "#storage";
 import { withSnapshotFile } from "./fetch-backup.js";
+import { besideHashCheck } from "./hash-check.js";
 import { checkBump } from "./replay/check-bump.js";
 import { type RestoredPoint, withDatabaseAt } from "./replay/database-at.js";
 import { isLocation, type RestorePoint, type SourceOptions } from "./replay/index.js";
@@ -150,29 +152,40 @@ async function restoreMarked(
   const warn = (message: string): void => logger.warn(message);
   const scratchParent = isInside ? mark : dirname(copy);
   const bumping = { ...request, file: snapshotPath, isPinned: true, scratchParent, warn };
-  const restore = async (database: string): Promise<void> => {
-    if (!options.skipHashCheck && !checkSnapshotHash(database))
-      throw new OfflineError("snapshot missing hash but --skip-hash-check=false");
+  const restore = async (database: string, verified?: Promise<unknown>): Promise<void> => {
     let { bumpRevision } = options;
     if (bumpRevision > 0 || options.autoBump) {
+      await verified;
       const revision = await withDatabase(database, options, logger, revisionOf);
       bumpRevision = await checkBump({ ...bumping, revision });
     }
-    return restoreFile({ path: database, history: undefined }, { ...options, bumpRevision }, logger);
+    return restoreFile(
+      { path: database, history: undefined, verified },
+      { ...options, bumpRevision },
+      logger,
+    );
   };
-  await withSnapshotFile(snapshotPath, copy, restore, options.identities);
+  const verifyAndRestore = (database: string): Promise<void> => {
+    if (options.skipHashCheck) return restore(database);
+    if (!hasTrailer(statSync(database).size))
+      throw new OfflineError("snapshot missing hash but --skip-hash-check=false");
+    return besideHashCheck(database, (verified) => restore(database, verified));
+  };
+  await withSnapshotFile(snapshotPath, copy, verifyAndRestore, options.identities);
   return undefined;
 }
 
 interface Database {
-  /** A local file, whose SHA-256 the caller has checked. */
+  /** A local file, whose SHA-256 the caller checks. */
   readonly path: string;
+  /** That check, if it may still be running. */
+  readonly verified?: Promise<unknown> | undefined;
   /** Replaces the history in the file, which becomes the parent of the new cluster's. */
   readonly history: History | undefined;
 }
 
 async function restoreFile(database: Database, options: RestoreOptions, logger: Logger): Promise<void> {
-  const cluster = await chosenCluster(database.path, options, logger);
+  const cluster = await chosenCluster(database, options, logger);
   const { snapshotPath, dataDir } = options;
   const final = `${dataDir}/member`;
   const building = temporaryName(final);
@@ -192,6 +205,7 @@ async function restoreFile(database: Database, options: RestoreOptions, logger: 
   await allOrNothing([building, buildingWal], async () => {
     await disk.makeDirectory(`${building}/snap`);
     await writeDatabase(database, options, cluster.members, `${building}/snap`, logger);
+    await database.verified;
     logMembers(cluster, logger);
     if (existsSync(buildingWal)) {
       const found = JSON.stringify(readdirSync(buildingWal));
@@ -249,9 +263,14 @@ function newCluster(options: RestoreOptions): NewCluster {
   return { id: clusterIdOf(ids, sha1), members: members.value, local };
 }
 
-async function chosenCluster(path: string, options: RestoreOptions, logger: Logger): Promise<NewCluster> {
+async function chosenCluster(
+  { path, verified }: Database,
+  options: RestoreOptions,
+  logger: Logger,
+): Promise<NewCluster> {
   const given = newCluster(options);
   if (options.chooseMembers === undefined) return given;
+  await verified;
   const inBackup = await withDatabase(path, options, logger, membersOf);
   const initialCluster = await options.chooseMembers(inBackup, given.id);
   return newCluster({ ...options, initialCluster });

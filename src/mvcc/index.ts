@@ -6,6 +6,7 @@ export { CompactionProgress } from "./compaction.js";
 export { LEASE_GRANT_COST, putCost, txnCost } from "./cost.js";
 export { type Estimate, isFlat } from "./estimate.js";
 export type { RevisionHash } from "./hash.js";
+export { KeyCounter } from "./key-counter.js";
 export { PUT_COST, RECORD_COST, txnPartsMax, writeLimits } from "./limits.js";
 export type { Leases } from "./ports.js";
 export type { PrefixCounter } from "./prefix-table.js";

@@ -10,5 +10,5 @@ export { membershipIn, membersOf } from "./members-of.js";
 export { type MigrateOptions, migrateDataDir } from "./migrate.js";
 export { HashMismatchError, OfflineError } from "./offline-error.js";
 export { checkSnapshotHash } from "./snapshot-hash.js";
-export { type SnapshotStatus, snapshotStatus } from "./snapshot-status.js";
+export { type SnapshotStatus, snapshotStatus, statusOfRecords } from "./snapshot-status.js";
 export { v2KeysObstacle } from "./v2-keys-obstacle.js";

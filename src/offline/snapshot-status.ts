@@ -1,10 +1,9 @@
 // Implements `etcdutl snapshot status`. It reads a database file and computes its hash, revision, key count
 // and size in the same way as etcd.
 
-import { crc32c, readUint64BE, utf8, utf8Text } from "#base";
-import { keyOfRecord } from "#mvcc";
-import { isTombstoneKey } from "#proto";
-import { CorruptBackendError, CorruptImageError, type DatabaseFile } from "#storage";
+import { crc32c, EMPTY_BYTES, utf8, utf8Text } from "#base";
+import { KeyCounter } from "#mvcc";
+import { CorruptBackendError, CorruptImageError, type DatabaseFile, REVISION_KEY } from "#storage";
 import { readDatabase } from "./file-backend.js";
 import { OfflineError } from "./offline-error.js";
 import { checkSnapshotHash } from "./snapshot-hash.js";
@@ -28,8 +27,13 @@ export interface SnapshotStatus {
  * @throws OfflineError if the file is corrupt, or the system's error if it cannot be read
  */
 export function snapshotStatus(path: string): SnapshotStatus {
+  checkSnapshotHash(path);
+  return statusOfRecords(path);
+}
+
+/** Like `snapshotStatus`, for a caller that checks the SHA-256 itself. */
+export function statusOfRecords(path: string): SnapshotStatus {
   try {
-    checkSnapshotHash(path);
     return readDatabase(path, statusOf);
   } catch (error) {
     if (!(error instanceof CorruptImageError || error instanceof CorruptBackendError)) throw error;
@@ -39,31 +43,14 @@ export function snapshotStatus(path: string): SnapshotStatus {
 
 function statusOf(file: DatabaseFile): SnapshotStatus {
   let hash = 0;
-  let revision = 0;
-  let version = "";
-  const keys = new Set<string>();
-  const names = [...file.buckets];
-  let current = "";
-  /**
-   * Hashes the bucket names up to and including this one. Empty buckets have no records, but their names
-   * count.
-   */
-  const enter = (bucket: string): void => {
-    while (current !== bucket) {
-      current = names.shift() ?? bucket;
-      hash = crc32c(hash, utf8(current));
-    }
-  };
-  for (const { bucket, key, value } of file.records()) {
-    enter(bucket);
-    hash = crc32c(crc32c(hash, key), value);
-    if (bucket === "meta" && utf8Text(key) === "storageVersion") version = utf8Text(value);
-    if (bucket !== "key") continue;
-    revision = readUint64BE(key);
-    const name = Buffer.from(keyOfRecord(value)).toString("latin1");
-    if (isTombstoneKey(key)) keys.delete(name);
-    else keys.add(name);
+  const keys = new KeyCounter();
+  for (const bucket of file.buckets) {
+    hash = crc32c(hash, utf8(bucket));
+    file.walk(bucket, (bytes, key, value, end) => {
+      hash = crc32c(hash, bytes, key, end);
+      if (bucket === "key") keys.add(bytes, value, end, value - key > REVISION_KEY);
+    });
   }
-  for (const name of names) hash = crc32c(hash, utf8(name));
-  return { hash, revision, totalKey: keys.size, totalSize: file.pageBytes, version };
+  const version = utf8Text(file.get("meta", utf8("storageVersion")) ?? EMPTY_BYTES);
+  return { hash, revision: file.lastRevision(), totalKey: keys.count, totalSize: file.pageBytes, version };
 }

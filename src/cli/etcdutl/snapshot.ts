@@ -101,11 +101,12 @@ async function status(context: Context): Promise<undefined> {
   if (context.args.length !== 1) throw badArgs("snapshot status requires exactly one argument");
   const [path] = context.args;
   await context.check(path);
-  const { snapshotStatus } = await import("#offline");
-  const { loadIdentities, withSnapshotFile } = await import("#backup");
+  const { statusOfRecords } = await import("#offline");
+  const { besideHashCheck, loadIdentities, withSnapshotFile } = await import("#backup");
   const copy = join(tmpdir(), `etcd-status-${randomUUID()}.db`);
   const identities = await loadIdentities(context.flags.list("identity"));
-  const found = await withSnapshotFile(path, copy, snapshotStatus, identities);
+  const read = (file: string) => besideHashCheck(file, () => statusOfRecords(file));
+  const found = await withSnapshotFile(path, copy, read, identities);
   const { hash, revision, totalKey, totalSize, version } = found;
   return context.print(
     { value: hash, text: hash.toString(16), json: "hash", field: "Hash", header: "hash" },

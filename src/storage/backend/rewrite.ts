@@ -2,17 +2,21 @@
 // database works this way: defragmenting is a copy without changes, restoring a snapshot replaces the
 // members, and a downgrade sets another storage version.
 
-import { type Disk, EMPTY_BYTES } from "#base";
+import { copyInto, type Disk, type DiskFile, EMPTY_BYTES } from "#base";
 import type { BucketName } from "#proto";
 import { Changes } from "../bbolt/changes.js";
-import { openReader, openWriter } from "../bbolt/database.js";
+import { openReader, writerOf } from "../bbolt/database.js";
+import { ScratchMemory } from "../bbolt/scratch-memory.js";
 import { parentOf } from "../disk/directories.js";
-import { withFile } from "../disk/whole-file.js";
 import { REVISION_BUCKET } from "./backend.js";
 import { EXCHANGE_BUCKETS, revisionKey, type StoredRecord } from "./exchange.js";
 
 /** Bytes of records in one transaction. */
 const TRANSACTION_BYTES = 8 << 20;
+/** The disk writes the pages of this many transactions while the next ones are built. */
+const TRANSACTIONS_PER_FLUSH = 4;
+/** The file is renamed only after its last fsync, so its transactions need none. */
+const UNSYNCED = { unsafeNoFsync: true };
 
 /** How the copy differs from its source. */
 export interface DatabaseChanges {
@@ -37,7 +41,8 @@ export async function rewriteDatabase(
   const building = `${path}.tmp`;
   await disk.remove(building);
   try {
-    await write(disk, records, building, changes);
+    const { reader, file } = await openReader(disk, building, UNSYNCED);
+    await write(file, transactionsOf(records, changes)).finally(() => reader.close());
   } catch (error) {
     await disk.remove(building);
     throw error;
@@ -46,25 +51,30 @@ export async function rewriteDatabase(
   await disk.syncDirectory(parentOf(path));
 }
 
-async function write(
-  disk: Disk,
-  records: Iterable<StoredRecord>,
-  path: string,
-  changes: DatabaseChanges,
-): Promise<void> {
-  // One fsync at the end is enough.
-  const options = { unsafeNoFsync: true };
-  const { reader } = await openReader(disk, path, options);
-  await reader.close();
-  const writer = await openWriter(disk, path, options);
+async function write(file: DiskFile, transactions: Iterable<Changes>): Promise<void> {
+  const writer = await writerOf(file, UNSYNCED);
+  // It is settled, because it may fail long before it is awaited.
+  let flush: Promise<PromiseSettledResult<void>[]> = Promise.resolve([]);
+  const awaitFlush = async (): Promise<void> => {
+    for (const result of await flush) if (result.status === "rejected") throw result.reason;
+  };
+  let count = 0;
   try {
-    for (const transaction of transactionsOf(records, changes)) await writer.commit(transaction);
+    for (const transaction of transactions) {
+      await writer.commit(transaction);
+      if (++count % TRANSACTIONS_PER_FLUSH !== 0) continue;
+      await awaitFlush();
+      flush = Promise.allSettled([file.datasync()]);
+    }
   } finally {
-    await writer.close();
+    // The file must stay open until then.
+    await flush;
   }
-  await withFile(disk, path, "r+", (file) => file.sync());
+  await awaitFlush();
+  await file.sync();
 }
 
+/** Each transaction is valid until the next one is requested. */
 function* transactionsOf(
   records: Iterable<StoredRecord>,
   { cleared = [], entries = [], emptyRevision }: DatabaseChanges,
@@ -72,14 +82,19 @@ function* transactionsOf(
   let changes = new Changes();
   // etcd expects every bucket, with or without records.
   for (const bucket of EXCHANGE_BUCKETS) changes.of(bucket);
+  const memory = new ScratchMemory();
   let bytes = 0;
   for (const { bucket, key, value } of records) {
     if ((cleared as readonly string[]).includes(bucket)) continue;
-    changes.put(bucket, key, value);
+    const start = memory.allocate(key.length + value.length);
+    copyInto(memory.chunk, start, key, 0, key.length);
+    copyInto(memory.chunk, start + key.length, value, 0, value.length);
+    changes.of(bucket).add(memory.chunk, start, key.length, value.length);
     bytes += key.length + value.length;
     if (bytes < TRANSACTION_BYTES) continue;
     yield changes;
     changes = new Changes();
+    memory.reset();
     bytes = 0;
   }
   for (const { bucket, key, value } of entries) {

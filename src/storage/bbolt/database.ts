@@ -70,12 +70,7 @@ async function saveMetas(file: DiskFile, pageSize: number): Promise<void> {
   await file.datasync();
 }
 
-/** Opens a file for writing. `openReader` must have opened it first. */
-export async function openWriter(disk: Disk, path: string, options: WriterOptions = {}): Promise<TreeWriter> {
-  return writerOf(await disk.open(path, "r+"), options);
-}
-
-/** Like `openWriter`, for a file that is open already. Closing the writer would close that file. */
+/** Returns the writer of a file that `openReader` has opened before. Closing the writer closes the file. */
 export async function writerOf(file: DiskFile, options: WriterOptions = {}): Promise<TreeWriter> {
   const { meta, table, filePages } = readTable(file, await file.size());
   return new TreeWriter(file, meta, table, filePages, options);

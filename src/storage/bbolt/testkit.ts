@@ -5,7 +5,7 @@ import type { FaultyDisk } from "../../sim/disk/faulty-disk.js";
 import { recordsOf } from "../backend/inspect.js";
 import { MemoryDisk } from "../disk/index.js";
 import { Changes } from "./changes.js";
-import { openReader, openWriter, readTable } from "./database.js";
+import { openReader, readTable, writerOf } from "./database.js";
 import { metaPage } from "./meta.js";
 import { tableOfTree } from "./tree-check.js";
 import { TreeReader } from "./tree-reader.js";
@@ -23,7 +23,7 @@ export class Database {
    */
   static async open(disk: Disk, path: string, options: WriterOptions = {}): Promise<Database> {
     const { reader } = await openReader(disk, path, options);
-    return new Database(reader, await openWriter(disk, path, options));
+    return new Database(reader, await writerOf(await disk.open(path, "r+"), options));
   }
 
   /** Commits the changes atomically and makes them visible to the reader. Calls must not overlap. */
