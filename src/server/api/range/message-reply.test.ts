@@ -45,6 +45,7 @@ test("a page that fits into memory is read once, and a longer list hardly more t
     }));
     await life.propose(Operation.Txn, messageBytes(rpcpb.TxnRequestSchema, { success }));
   }
+  await life.backend.commit();
   const reads = vi.spyOn(BboltBackend.prototype, "readRevision");
   onTestFinished(() => reads.mockRestore());
   const readsOf = async (limit: number): Promise<number> => {
@@ -53,6 +54,7 @@ test("a page that fits into memory is read once, and a longer list hardly more t
     return reads.mock.calls.length;
   };
   expect(await readsOf(2000)).toBe(2000);
-  expect(await readsOf(0)).toBe(2 * KEYS);
+  // Only the records that the page has not read are read twice.
+  expect(await readsOf(0)).toBeLessThan(1.25 * KEYS + (KEYS - 2000));
   expect(await readsOf(0)).toBeLessThan(1.25 * KEYS);
 });

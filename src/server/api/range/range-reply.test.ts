@@ -187,6 +187,7 @@ test("a change of permissions does not cut a response that has begun", async () 
 
 test("a long range is measured from known lengths, which never stand for a newer value", async () => {
   await fill(60, 3000);
+  await life.backend.commit();
   const reads = vi.spyOn(BboltBackend.prototype, "readRevision");
   onTestFinished(() => reads.mockRestore());
   const list = async () => {
