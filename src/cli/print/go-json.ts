@@ -16,9 +16,15 @@ export type JsonValue =
   | boolean
   | null
   | Uint8Array
+  | EncodedJson
   | readonly JsonValue[]
   | JsonObject;
 type JsonObject = { readonly [name: string]: JsonValue | undefined };
+
+/** JSON that is serialized already. A long list is much faster to write this way than as objects. */
+export class EncodedJson {
+  constructor(readonly text: string) {}
+}
 
 /** Serializes a value as encoding/json does. Undefined properties are omitted. */
 export function toJson(value: JsonValue): string {
@@ -26,6 +32,7 @@ export function toJson(value: JsonValue): string {
   if (typeof value === "string") return jsonString(value);
   if (typeof value !== "object") return String(value);
   if (value instanceof Uint8Array) return `"${Buffer.from(value).toString("base64")}"`;
+  if (value instanceof EncodedJson) return value.text;
   if (isList(value)) return `[${value.map(toJson).join(",")}]`;
   const members: string[] = [];
   for (const name in value) {

@@ -7,7 +7,7 @@ import { badArgs, EMPTY_BYTES, ExitCode, quoteBytes, utf8, WireReader } from "#b
 import type { KeepAliveResponse } from "#client";
 import { headerMessage, rpcpb } from "#proto";
 import { flag, parsed, parseInt64 } from "../../flags/index.js";
-import { flatJson } from "../../print/go-json.js";
+import { EncodedJson, flatJson } from "../../print/go-json.js";
 import { field, leaseField, leaseHex, type Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { exitOnFailure } from "../failure.js";
@@ -112,7 +112,8 @@ async function list(context: Context): Promise<Output> {
       const isHex = context.flags.bool("hex");
       return leases.map(({ ID }) => leaseField("ID", ID, isHex));
     },
-    json: () => flatJson(header, { leases: leases.map(({ ID }) => ({ id: ID })) }),
+    json: () =>
+      flatJson(header, { leases: new EncodedJson(`[${leases.map(({ ID }) => `{"id":${ID}}`).join()}]`) }),
   };
 }
 
