@@ -299,7 +299,8 @@ for (const path of sources) {
           if (pattern.test(line)) problems.push(`${name}:${i + 1}: a pure module ${what}`);
       });
   }
-  if (ENTRY_POINT.test(name) && /^export (?:type )?\* from/m.test(code))
+  // generated.ts is such a list itself. Its namespaces would lose their doc comments in a second one.
+  if (ENTRY_POINT.test(name) && /^export (?:type )?\* from (?!"\.\/generated\.js")/m.test(code))
     problems.push(`${name}: an entry point of the package lists its exports by name`);
   if (PUBLIC.has(module))
     for (const option of undocumented(text)) problems.push(`${name}: ${option} has no doc comment`);

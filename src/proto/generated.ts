@@ -1,5 +1,6 @@
 // Re-exports the types that are generated from the protobuf schemas. Each schema gets its own namespace,
 // because the names would collide with the hand-written classes in kv.ts and raft.ts.
+// This list is public.
 
 /** The generated protobuf types of users, roles and permissions. */
 export * as authpb from "./gen/authpb/auth_pb.js";
