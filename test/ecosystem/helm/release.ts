@@ -275,16 +275,14 @@ export class Release {
     await this.writer.untilProgress();
     const seconds = ((performance.now() - startMs) / 1000).toFixed(0).padStart(3);
     const count = await this.checkWrites(names);
-    const faults = this.events
-      .splice(0)
-      .filter(
-        ({ pod, reason, exitCode }) =>
-          reason !== "Started" &&
-          // An upgrade right after the install may delete this Job before it has completed.
-          !(reason === "Stopped" && pod.includes("-formed-")) &&
-          !mayFail.some((name) => pod.startsWith(name)) &&
-          (reason === "Crashed" || exitCode !== 0),
-      );
+    const faults = this.events.splice(0).filter(
+      ({ pod, reason, exitCode }) =>
+        reason !== "Started" &&
+        // An upgrade right after the install may delete this Job before it has completed.
+        !(reason === "Stopped" && pod.includes("-formed-")) &&
+        !mayFail.some((name) => pod.startsWith(name)) &&
+        (reason === "Crashed" || exitCode !== 0),
+    );
     assert.deepEqual(faults, [], "a container has crashed, failed a probe, or had to be killed");
     console.log(
       `ok ${seconds} s  ${this.namespace}, ${what}: ${count} writes kept, ${this.writer.takeSummary()}`,
