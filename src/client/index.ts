@@ -5,4 +5,4 @@ export * from "./maintenance.js";
 export * from "./parts.js";
 export * from "./public.js";
 export { Hold } from "./recipes/hold.js";
-export { enableWithRole, readPassword, setRootPassword } from "./root-password.js";
+export { decodePassword, enableWithRole, setRootPassword } from "./root-password.js";

@@ -1,7 +1,6 @@
 // Enables authentication with a password for root, for `etcdctl auth enable` and for a member with
 // --auth-root-password-file. Each step can be repeated, so a failed attempt can start again from the beginning.
 
-import { readFile } from "node:fs/promises";
 import { ErrRoleAlreadyExist, ErrRootRoleNotExist, ErrUserAlreadyExist } from "#proto";
 import type { AuthClient } from "./auth.js";
 import type { CallOptions } from "./config.js";
@@ -10,9 +9,9 @@ import { EtcdError } from "./errors.js";
 const ROOT = "root";
 
 /** Ignores a byte order mark and surrounding whitespace, such as a final newline. */
-export async function readPassword(file: string): Promise<string> {
-  const password = new TextDecoder("utf-8", { fatal: true }).decode(await readFile(file)).trim();
-  if (!/^[^\r\n]+$/.test(password)) throw new Error(`${file} must contain one line with the password`);
+export function decodePassword(content: Uint8Array): string {
+  const password = new TextDecoder("utf-8", { fatal: true }).decode(content).trim();
+  if (!/^[^\r\n]+$/.test(password)) throw new Error("the file must contain one line with the password");
   return password;
 }
 

@@ -2,9 +2,10 @@
 // the first client, so a new or restored cluster is never open.
 
 import { randomInt } from "node:crypto";
+import { readFile } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { errorText, type Logger } from "#base";
-import { type Client, EtcdError, enableWithRole, readPassword, setRootPassword } from "#client";
+import { type Client, decodePassword, EtcdError, enableWithRole, setRootPassword } from "#client";
 import { ConfigError } from "#config";
 
 const CALL = { timeoutMs: 10_000 };
@@ -24,9 +25,11 @@ export async function requireRootPassword(
   logger: Logger,
 ): Promise<void> {
   if (isEnabled()) return;
-  const password = await readPassword(file).catch((error: unknown) => {
-    throw new ConfigError(`cannot read --auth-root-password-file: ${errorText(error)}`);
-  });
+  const password = await readFile(file)
+    .then(decodePassword)
+    .catch((error: unknown) => {
+      throw new ConfigError(`cannot read --auth-root-password-file: ${errorText(error)}`);
+    });
   const deadlineMs = performance.now() + RETRY_FOR_MS;
   while (!isEnabled()) {
     try {

@@ -1,8 +1,9 @@
 // Tests `etcdutl snapshot restore --auto-join`, which every member runs with the same arguments before it starts.
 
 import { copyFileSync, existsSync, rmSync } from "node:fs";
-import { setTimeout as pause } from "node:timers/promises";
+import { createServer } from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { until } from "#testing";
 import { etcdutl, keysOf, path, running, setUp, start, stop, tearDown, urls } from "./testkit.js";
 
 const BOTH = [0, 1];
@@ -27,11 +28,23 @@ async function restoreAndStart(i: number): Promise<void> {
   await start(i, BOTH, { autoJoin: true, initialClusterState: "existing" });
 }
 
+/** Stands in for a member that gives no response. */
+async function untilAskedTwice(url: string): Promise<void> {
+  const { hostname, port } = new URL(url);
+  let asked = 0;
+  const server = createServer((socket) => {
+    asked++;
+    socket.destroy();
+  }).listen(Number(port), hostname);
+  await until(() => asked >= 2);
+  await new Promise((resolve) => server.close(resolve));
+}
+
 test("the first member waits for the others, and each restore starts above the one before", async () => {
   let seen = 2;
   for (let round = 0; round < 2; round++) {
     const first = restoreAndStart(0);
-    await pause(1000);
+    await untilAskedTwice(urls[1]!);
     expect(existsSync(path("d0"))).toBe(false);
     await Promise.all([first, restoreAndStart(1)]);
     expect(await keysOf(1)).toEqual(["kept"]);

@@ -1,8 +1,9 @@
 // `etcdctl auth enable`, `disable` and `status`, which turn the cluster's authentication on or off and report
 // its state. Users and roles are managed by user.ts and role.ts.
 
+import { readFile } from "node:fs/promises";
 import { ExitCode, ExitError, orExit } from "#base";
-import { type Client, EtcdError, enableWithRole, readPassword, setRootPassword } from "#client";
+import { type Client, decodePassword, EtcdError, enableWithRole, setRootPassword } from "#client";
 import { ErrAuthFailed, ErrAuthNotEnabled, rpcpb } from "#proto";
 import { flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
@@ -39,7 +40,7 @@ export const AUTH: CtlCommand = {
 async function enable(context: Context): Promise<undefined> {
   context.exactly(0, "auth enable command does not accept any arguments");
   const { flags } = context;
-  const read = (): Promise<string> => readPassword(flags.text(PASSWORD_FILE));
+  const read = (): Promise<string> => readFile(flags.text(PASSWORD_FILE)).then(decodePassword);
   const password = flags.has(PASSWORD_FILE)
     ? await orExit(ExitCode.BadArgs, read, `cannot read --${PASSWORD_FILE}: `)
     : undefined;
