@@ -170,7 +170,8 @@ export class TlsRules implements ServerTls {
 
   revocationOf(socket: TLSSocket): string | undefined {
     const serial = SERIALS.get(socket)?.find((one) => this.revoked.has(firstSerial(one)));
-    return serial && `transport: certificate serial ${serial.toLowerCase()} revoked`;
+    if (serial === undefined) return undefined;
+    return `transport: certificate serial ${serial.toLowerCase()} revoked`;
   }
 
   /**
