@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Fails the build when the manual has gone stale in a way that a script can see: a relative link in a
 // Markdown file or in an alert leads to no file or heading, a page names a test suite that does not exist, the
-// index lacks a page, or docs/troubleshooting.md lists an error text that the source does not contain.
+// index lacks a page, or a table of errors lists a text that the source does not contain.
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -12,7 +12,7 @@ const root = resolve(dirname(fileURLToPath(import.meta.url)), "..");
 const DIRECTORIES = ["docs", "src", "tools", "contrib", "examples"];
 const INDEX = join("docs", "README.md");
 const ALERTS = "contrib/prometheus/alerts.yml";
-const TROUBLESHOOTING = "docs/troubleshooting.md";
+const ERROR_PAGES = ["docs/troubleshooting.md", "docs/errors.md"];
 
 const read = (file) => readFileSync(join(root, file), "utf8");
 const proseOf = (page) => read(page).replace(/^ *```[\s\S]*?^ *```/gm, "");
@@ -47,10 +47,12 @@ function brokenLinks(from, links, directory = dirname(from)) {
 /** Checks the first column of the tables of error texts. In those, "..." stands for a variable part. */
 function unknownErrorTexts(sourceFiles) {
   const source = sourceFiles.map(read).join("\n");
-  return captures(read(TROUBLESHOOTING), /^\| (`[^|]*)\|/gm)
-    .flatMap((cell) => captures(cell, /`([^`]+)`/g))
-    .filter((text) => !text.split("...").every((part) => source.includes(part.trim())))
-    .map((text) => `${TROUBLESHOOTING}: no file in src/ contains the error text "${text}"`);
+  return ERROR_PAGES.flatMap((page) =>
+    captures(read(page), /^\| (`[^|]*)\|/gm)
+      .flatMap((cell) => captures(cell, /`([^`]+)`/g))
+      .filter((text) => !text.split("...").every((part) => source.includes(part.trim())))
+      .map((text) => `${page}: no file in src/ contains the error text "${text}"`),
+  );
 }
 
 function missingInIndex(pages) {

@@ -78,7 +78,7 @@ function notForeign({ goal, machine }: MemberTurn): Verdict {
   if (!isUsed || isOfCluster(machine, goal.token)) return undefined;
   if (machine.isFromSetup && owner !== undefined)
     return fail(
-      `this machine is ${owner} of another cluster, whose clients these CAs would lock out. If you have lost that cluster's directory, see "A lost directory" in production.md`,
+      `this machine is ${owner} of another cluster, whose clients these CAs would lock out. If you have lost that cluster's directory, see "A lost directory" in cluster-operations.md`,
     );
   return fail(
     'this machine has an etcd that "etcdutl setup" did not create, and such a cluster cannot be adopted. To keep its data, see migrating-from-etcd.md. If nothing uses it, run "systemctl disable --now etcd" there, and move its data directory away',

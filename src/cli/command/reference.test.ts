@@ -10,8 +10,8 @@ const INTRODUCTION = `# Command reference
 
 <!-- Generated from the command trees: npx vitest run src/cli/command/reference.test.ts -u -->
 
-This is an index of the commands and their flags. \`COMMAND --help\` explains each flag and gives its default, and
-\`etcdctl options\` does that for the global ones. The flags of a command also apply to its subcommands.
+This is an index of the commands. \`COMMAND --help\` explains each flag and gives its default, and
+\`etcdctl options\` does that for the global ones.
 [Configuration](configuration.md) lists the flags of a member.
 `;
 
@@ -27,15 +27,12 @@ async function entries<C>(unloaded: Command<C>, parents: readonly string[] = [])
 }
 
 function entry<C>(command: Command<C>, [tool, ...names]: readonly string[]): string {
-  const own = (command.flags ?? []).filter((flag) => flag.hidden !== true && flag.name !== "help");
-  // The global flags of etcdctl are hidden only from the help of each command, so they are all listed.
-  const flags = [...own, ...(command.sharedFlags ?? [])].map(({ name }) => `\`--${name}\``).sort();
-  const text = `${command.short.replace(/\.$/, "")}${flags.length > 0 ? ` (${flags.join(", ")})` : ""}.`;
+  const text = `${command.short.replace(/\.$/, "")}.`;
   if (names.length === 0) return `\n## ${tool}\n\n${text}\n\n`;
   return `${"  ".repeat(names.length - 1)}- \`${names.join(" ")}\`: ${text}\n`;
 }
 
-test("docs/commands.md lists the current commands and flags", async () => {
+test("docs/commands.md lists the current commands", async () => {
   const tools = await Promise.all([entries(ETCDCTL), entries(ETCDUTL), entries(PROXIES)]);
   await expect(INTRODUCTION + tools.join("")).toMatchFileSnapshot("../../../docs/commands.md");
 });

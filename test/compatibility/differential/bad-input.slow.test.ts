@@ -236,7 +236,7 @@ class Side {
 }
 
 /**
- * Ours cuts history into responses by bytes too (docs/minor-differences.md):
+ * Ours cuts history into responses by bytes too (docs/development/minor-differences.md):
  * neighbours that differ in nothing but
  * their events become one.
  */

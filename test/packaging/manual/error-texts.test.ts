@@ -1,5 +1,5 @@
-// Keeps docs/troubleshooting.md complete: it must have every error text of our own that a client can see.
-// scripts/check-docs.mjs checks the other direction, that the texts in its tables still exist.
+// Keeps the pages of errors complete: they must have every error text of our own that a client can see.
+// scripts/check-docs.mjs checks the other direction, that the texts in their tables still exist.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -12,19 +12,19 @@ const MODULES = "auth cluster embed fairness lease mvcc observability proto prox
 
 const read = (file: string): string => readFileSync(join(ROOT, file), "utf8");
 
-/** The page's code spans, each of which must match a whole text. In a span, "..." stands for any part. */
-const DOCUMENTED = [...read("docs/troubleshooting.md").matchAll(/(?<!`)`([^`\n]*\w[^`\n]*)`/g)].map(
-  ([, span]) => {
-    const parts = span.split("...").map((part) => part.trim().replaceAll(/[^\w ]/g, "\\$&"));
-    return new RegExp(`^${parts.join(".*")}$`);
-  },
-);
+const PAGES = read("docs/troubleshooting.md") + read("docs/errors.md");
+
+/** The pages' code spans, each of which must match a whole text. In a span, "..." stands for any part. */
+const DOCUMENTED = [...PAGES.matchAll(/(?<!`)`([^`\n]*\w[^`\n]*)`/g)].map(([, span]) => {
+  const parts = span.split("...").map((part) => part.trim().replaceAll(/[^\w ]/g, "\\$&"));
+  return new RegExp(`^${parts.join(".*")}$`);
+});
 
 function undocumented(sources: ReadonlyMap<string, string>): string[] {
   return [...errorTexts(sources)].filter((text) => !DOCUMENTED.some((span) => span.test(text)));
 }
 
-test("troubleshooting has every error text that a client can see", () => {
+test("the manual has every error text that a client can see", () => {
   const files = MODULES.split(" ")
     .flatMap((name) =>
       readdirSync(join(ROOT, "src", name), { recursive: true }).map((file) => `src/${name}/${file}`),

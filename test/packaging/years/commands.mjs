@@ -1,4 +1,4 @@
-// What the administrator types for each change, as "Later changes" in docs/production.md and its links say.
+// What the administrator types for each change, as docs/cluster-operations.md and its links say.
 
 import { membersOf } from "./plan.mjs";
 

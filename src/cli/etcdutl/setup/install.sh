@@ -123,7 +123,7 @@ if [ -z "$owner" ]; then
     fail "etcd is running here without the settings of a member. If nothing uses it, run: systemctl disable --now etcd"
 elif [ "$(setting ETCD_INITIAL_CLUSTER_TOKEN $SETTINGS)" != "$(setting ETCD_INITIAL_CLUSTER_TOKEN etcd.env)" ]; then
   ! has_data $SETTINGS && ! systemctl --quiet is-active etcd ||
-    fail "this machine is $owner of another cluster, whose clients these CAs would lock out. If you have lost that cluster's directory, see \"A lost directory\" in production.md"
+    fail "this machine is $owner of another cluster, whose clients these CAs would lock out. If you have lost that cluster's directory, see \"A lost directory\" in cluster-operations.md"
 elif [ "$owner" != "$NAME" ]; then
   ! has_data $SETTINGS ||
     fail "this is another member's machine, with the data of $owner. Check the address of $NAME. If $owner has left the cluster, or if this machine is a copy, run \"systemctl disable --now etcd\" on it, and move $(data_dir $SETTINGS) away"
@@ -137,7 +137,7 @@ is_superseded() {
 }
 if [ "$owner" = "$NAME" ]; then
   ! is_superseded ca.pem && ! is_superseded ca.peer.pem ||
-    fail "this is an outdated copy of the directory, whose CAs could lock out the clients. Use the current one, or see \"A lost directory\" in production.md. If you mean to go back to these CAs, append an empty line to admin/ca.pem and admin/ca.peer.pem, and run etcdutl setup"
+    fail "this is an outdated copy of the directory, whose CAs could lock out the clients. Use the current one, or see \"A lost directory\" in cluster-operations.md. If you mean to go back to these CAs, append an empty line to admin/ca.pem and admin/ca.peer.pem, and run etcdutl setup"
   ! is_superseded "$NAME.pem" ||
     fail "this is an outdated copy of the directory, with a certificate that has been replaced. Use the current one, or else renew the certificates in this one"
 fi
