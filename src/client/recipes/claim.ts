@@ -10,13 +10,14 @@
 // member. The cleanup of a canceled call can take effect arbitrarily late, so it deletes the key only at version
 // 1, and a call that wins with a key that it has not created writes that key first.
 
-import { getOrCreate, hideProperties, latin1Text, recognizeCopies, sharedByCopies } from "#base";
+import { getOrCreate, hideProperties, latin1Text, recognizeCopies, sharedByCopies, WorkQueue } from "#base";
 import { type LeaseId, type ResponseHeader, StatusCode } from "#proto";
 import type { BaseClient } from "../base-client.js";
 import { type BytesLike, bytesOf } from "../check.js";
 import type { CallOptions } from "../config.js";
 import { EtcdError } from "../errors.js";
 import { op } from "../kv.js";
+import type { GetResponse } from "../kv-messages.js";
 import type { OptionNames } from "../options.js";
 import type { GetOptions } from "../range.js";
 import { compare, isSerializableRead, type TxnOp } from "../txn.js";
@@ -72,6 +73,7 @@ export class Claim {
   readonly lease: LeaseId;
   /** Called when a response shows that the key no longer exists. */
   onGone?: () => void;
+  private readonly writes = new WorkQueue();
   private readonly client: BaseClient;
   private readonly metadata: CallOptions["metadata"];
 
@@ -81,6 +83,8 @@ export class Claim {
 
     /** The create revision of the key. */
     readonly revision: number,
+    /** The key's last known modification revision. */
+    private modRevision = revision,
   ) {
     this.client = client;
     this.lease = lease;
@@ -103,9 +107,35 @@ export class Claim {
     return { isHeld: succeeded, header };
   }
 
-  /** Replaces the key's value. */
+  /** Replaces the key's value. Writes take effect in the order of the calls. */
   write(value: BytesLike, signal?: AbortSignal): ReturnType<Claim["whileHeld"]> {
-    return this.whileHeld([op.put(this.key, value, { lease: this.lease })], { repeatable: true, signal });
+    const put = op.put(this.key, value, { lease: this.lease });
+    return this.writes.run(() => this.putIfUnchanged(put, signal));
+  }
+
+  /** The comparison makes an attempt harmless that arrives after a later one. */
+  private async putIfUnchanged(put: TxnOp, signal: AbortSignal | undefined): ReturnType<Claim["whileHeld"]> {
+    const { client, key, metadata, revision } = this;
+    for (;;) {
+      const txn = {
+        compare: [
+          compare.createRevision(key, "=", revision),
+          compare.modRevision(key, "=", this.modRevision),
+        ],
+        success: [put],
+        failure: [op.get(key, { keysOnly: true })],
+      };
+      const { succeeded, header, responses } = await client.kv.txn(txn, {
+        metadata,
+        signal,
+        repeatable: true,
+      });
+      const found = succeeded ? undefined : (responses[0] as GetResponse).kvs[0];
+      this.modRevision = found?.modRevision ?? header.revision;
+      if (found?.createRevision === revision) continue;
+      if (!succeeded) this.onGone?.();
+      return { isHeld: succeeded, header };
+    }
   }
 
   /** Deletes the key, which lets the next session proceed. */

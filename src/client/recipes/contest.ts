@@ -181,7 +181,7 @@ async function createKey(
   const kvs = (responses[1] as GetResponse | undefined)?.kvs;
   const isFirst =
     kvs !== undefined && (kvs.length < holders || kvs.some((kv) => kv.createRevision === revision));
-  return { claim: new Claim(session, key, revision), header, isFirst, existing };
+  return { claim: new Claim(session, key, revision, existing?.modRevision), header, isFirst, existing };
 }
 
 /**

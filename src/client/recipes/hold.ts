@@ -3,7 +3,7 @@
 // a signal as soon as it is lost: the key was deleted, manually or with its lease, or the lease could not be
 // renewed in time.
 
-import { ErrLeaseNotFound, type KeyValue } from "#proto";
+import { ErrLeaseNotFound } from "#proto";
 import type { BaseClient } from "../base-client.js";
 import { type BytesLike, checkFunction, mustBe, secondsOf } from "../check.js";
 import { canceled, EtcdError, isOfOtherCluster } from "../errors.js";
@@ -136,14 +136,12 @@ export class Hold {
 
   /**
    * @param what names the thing held in the error, such as "the lock"
-   * @param onWrite called with each later state of the key
    * @throws the reason for the loss, if the session is already lost
    */
   constructor(
     private readonly session: BaseSession,
     claim: Pick<Claim, "key" | "revision" | "onGone">,
     private readonly what: string,
-    private readonly onWrite?: (kv: KeyValue) => void,
   ) {
     session.lost.throwIfAborted();
     this.stopListening = onAbort(session.lost, () => this.lose(session.lost.reason));
@@ -185,16 +183,11 @@ export class Hold {
     const { signal } = this.over;
     let startRevision = revision + 1;
     for (;;) {
-      const filters = this.onWrite === undefined ? (["put"] as const) : [];
-      const watcher = client.watch.create(key, { startRevision, filters, signal });
-      for await (const { type, kv } of eventsOf(watcher)) {
-        if (type === "delete") return;
-        this.onWrite?.(kv);
-      }
+      const watcher = client.watch.create(key, { startRevision, filters: ["put"], signal });
+      for await (const _ of eventsOf(watcher)) return;
       if (signal.aborted) throw canceled(signal);
       const { kvs, header } = await persist(signal, () => client.kv.get(key, { signal }));
       if (kvs[0]?.createRevision !== revision) return;
-      this.onWrite?.(kvs[0]);
       startRevision = header.revision + 1;
     }
   }

@@ -1,19 +1,30 @@
 // Copies keys from one cluster to another and keeps the copy up to date, as `etcdctl make-mirror` does. It
 // first copies all keys as of one revision, and then replays every later change from a watch. The changes of
-// one revision are written in one transaction, unless they exceed the operation limit.
+// one revision are written in one transaction, unless they exceed the operation limit. It waits through
+// outages of either cluster.
 
-import { type KeyValue, StatusCode } from "#proto";
+import {
+  ErrCompacted,
+  ErrFutureRev,
+  type KeyValue,
+  type ResponseHeader,
+  type RpcError,
+  StatusCode,
+} from "#proto";
 import { type BytesLike, bytesOf, wholeNumber } from "../check.js";
 import type { Client } from "../client.js";
-import { EtcdError } from "../errors.js";
-import { op } from "../kv.js";
+import { EtcdError, isTooLarge } from "../errors.js";
 import type { WatchEvent } from "../messages.js";
 import { checkOptions, type OptionNames } from "../options.js";
-import type { TxnOp } from "../txn.js";
+import type { GetOptions } from "../range.js";
+import type { WatchResponse } from "../watcher.js";
+import { MirrorWriter, type Write } from "./mirror-writer.js";
 import { pagesOf } from "./pages.js";
+import { isTransient, persist } from "./persist.js";
 
-/** The number of concurrent puts during the initial copy, where order does not matter. */
-const PUTS_AT_ONCE = 32;
+/** The limits of a transaction of the initial copy. A larger value gets a transaction of its own. */
+const COPY_KEYS = 128;
+const COPY_BYTES = 1024 * 1024;
 /** The default of the server's `--max-txn-ops`. */
 const TXN_OPS_MAX = 128;
 
@@ -33,6 +44,8 @@ export interface MirrorOptions {
   maxTxnOps?: number | undefined;
   /** Called after each batch with the number of keys or changes in it. */
   onCopied?: ((count: number) => void) | undefined;
+  /** Called with every error that is followed by a retry, for example when a cluster is unreachable. */
+  onRetry?: ((error: Error) => void) | undefined;
   /** Aborting this signal stops the mirror without an error. */
   signal?: AbortSignal | undefined;
 }
@@ -45,12 +58,13 @@ const MIRROR_OPTIONS: OptionNames<MirrorOptions> = {
   startRevision: true,
   maxTxnOps: true,
   onCopied: true,
+  onRetry: true,
   signal: true,
 };
 
 /**
- * Mirrors keys until `signal` is aborted or one of the clients is closed.
- * @throws EtcdError if a cluster rejects a call, or if the source is compacted before its changes are read
+ * Mirrors keys until `signal` is aborted or one of the clients is closed. It waits through outages.
+ * @throws EtcdError if a cluster rejects a call, or if the source has lost changes, as by a compaction or a restore
  */
 export async function mirror(options: MirrorOptions): Promise<void> {
   checkOptions(options, MIRROR_OPTIONS, "a mirror");
@@ -68,62 +82,137 @@ class Mirror {
   private readonly prefix: Uint8Array;
   private readonly destinationPrefix: Uint8Array;
   private readonly maxTxnOps: number;
+  private readonly writer: MirrorWriter;
+  /** The first revision of the source that has not been copied. */
+  private next = 0;
+  /** How many keys the source had before that revision. NaN if that is unknown. */
+  private count = 0;
+  private clusterId = 0n;
 
   constructor(private readonly options: MirrorOptions) {
     this.prefix = bytesOf(options.prefix ?? "", "prefix");
     this.destinationPrefix = bytesOf(options.destinationPrefix ?? this.prefix, "destinationPrefix");
     this.maxTxnOps = wholeNumber(options.maxTxnOps ?? TXN_OPS_MAX, "maxTxnOps");
+    this.writer = new MirrorWriter(options.destination, options.signal, options.onRetry);
   }
 
   async run(): Promise<void> {
-    const { source, startRevision, signal } = this.options;
-    const watcher = source.watch.create(this.prefix, {
-      prefix: true,
-      startRevision: startRevision ?? (await this.copyKeys()) + 1,
-      signal,
-    });
-    for await (const { events } of watcher) await this.replay(events);
+    const { startRevision } = this.options;
+    if (startRevision === undefined) await this.copyKeys();
+    else await this.retrying(() => this.startAt(startRevision));
+    for (;;) {
+      try {
+        for await (const { header, events } of await this.retrying(() => this.watch())) {
+          this.checkCluster(header);
+          await this.replay(events);
+        }
+        return;
+      } catch (error) {
+        if (!isRow(error, ErrCompacted) || !(await this.retrying(() => this.skipIdle()))) throw error;
+      }
+    }
   }
 
-  /** Copies all keys as of one revision, and returns that revision. */
-  private async copyKeys(): Promise<number> {
-    const { source, destination, signal } = this.options;
-    let copied = 0;
-    for await (const { kvs, revision } of pagesOf(source, this.prefix, { signal })) {
-      for (let i = 0; i < kvs.length; i += PUTS_AT_ONCE) {
-        const batch = kvs.slice(i, i + PUTS_AT_ONCE);
-        await Promise.all(
-          batch.map((kv) => destination.kv.put(this.copiedKey(kv), kv.value, { signal, repeatable: true })),
-        );
-        this.options.onCopied?.(batch.length);
-      }
-      copied = revision;
+  /** Copies all keys as of one revision. */
+  private async copyKeys(): Promise<void> {
+    const { source, signal, onRetry } = this.options;
+    for await (const { kvs, revision } of pagesOf(source, this.prefix, { signal, retries: { onRetry } })) {
+      await this.copy(kvs.map((kv) => ({ key: this.copiedKey(kv), value: kv.value })));
+      this.count += kvs.length;
+      this.next = revision + 1;
     }
-    return copied;
+  }
+
+  /** Order does not matter here, so the keys are halved until they fit into a transaction. */
+  private async copy(puts: readonly Write[]): Promise<void> {
+    if (puts.length <= 1) return this.commit(puts);
+    const bytes = puts.reduce((sum, { key, value }) => sum + key.length + value!.length, 0);
+    try {
+      if (puts.length <= Math.min(COPY_KEYS, this.maxTxnOps) && bytes <= COPY_BYTES)
+        return await this.commit(puts);
+    } catch (error) {
+      if (!isTooLarge(error)) throw error;
+    }
+    await this.copy(puts.slice(0, puts.length >> 1));
+    await this.copy(puts.slice(puts.length >> 1));
+  }
+
+  private async startAt(revision: number): Promise<void> {
+    try {
+      const { count, header } = await this.read({ countOnly: true, revision: Math.max(0, revision - 1) });
+      this.count = revision === 1 ? 0 : count;
+      this.next = revision || header.revision + 1;
+    } catch (error) {
+      if (!isRow(error, ErrCompacted) && !isRow(error, ErrFutureRev)) throw error;
+      this.count = Number.NaN;
+      this.next = revision;
+    }
+  }
+
+  /** Resolves once the watch is established. From then on, it waits through outages by itself. */
+  private async watch(): Promise<AsyncIterable<WatchResponse>> {
+    const { source, signal } = this.options;
+    const options = { prefix: true, startRevision: this.next, createdNotify: true, signal };
+    const responses = source.watch.create(this.prefix, options)[Symbol.asyncIterator]();
+    const { value: created } = await responses.next();
+    if (created !== undefined) this.clusterId ||= created.header.clusterId;
+    return responses;
+  }
+
+  /**
+   * Other keys move the revision on, so a compaction can overtake a mirror that has missed nothing. Returns
+   * whether that is the case, and then skips to the current revision.
+   */
+  private async skipIdle(): Promise<boolean> {
+    // The count ignores the filter.
+    const { count, kvs, header } = await this.read({ minModRevision: this.next, limit: 1, keysOnly: true });
+    this.checkCluster(header);
+    if (count !== this.count || kvs.length > 0) return false;
+    this.next = header.revision + 1;
+    return true;
+  }
+
+  /** The revisions of a restored cluster do not continue those that the mirror has copied. Proxies may omit the ID. */
+  private checkCluster({ clusterId }: ResponseHeader): void {
+    this.clusterId ||= clusterId;
+    if (clusterId === 0n || clusterId === this.clusterId) return;
+    const text = "etcdclient: the source of the mirror has a new cluster ID; empty the copy, and start again";
+    throw new EtcdError(StatusCode.FailedPrecondition, text);
   }
 
   private async replay(events: readonly WatchEvent[]): Promise<void> {
-    let operations: TxnOp[] = [];
-    let revision = 0;
+    const writes: Write[] = [];
     for (const { type, kv } of events) {
-      if (operations.length > 0 && (kv.modRevision > revision || operations.length === this.maxTxnOps)) {
-        await this.commit(operations);
-        operations = [];
-      }
-      revision = kv.modRevision;
-      const key = this.copiedKey(kv);
-      operations.push(type === "put" ? op.put(key, kv.value) : op.delete(key));
+      if (kv.modRevision >= this.next || writes.length === this.maxTxnOps)
+        await this.commit(writes.splice(0));
+      this.next = kv.modRevision + 1;
+      if (type === "delete") this.count--;
+      else if (kv.version === 1) this.count++;
+      writes.push({ key: this.copiedKey(kv), value: type === "put" ? kv.value : undefined });
     }
-    if (operations.length > 0) await this.commit(operations);
+    await this.commit(writes);
   }
 
-  private async commit(operations: readonly TxnOp[]): Promise<void> {
-    const { destination, signal, onCopied } = this.options;
-    await destination.kv.txn({ success: operations }, { signal, repeatable: true });
-    onCopied?.(operations.length);
+  private async commit(writes: readonly Write[]): Promise<void> {
+    if (writes.length === 0) return;
+    await this.writer.write(writes);
+    this.options.onCopied?.(writes.length);
+  }
+
+  private read(options: GetOptions): ReturnType<Client["kv"]["get"]> {
+    const { source, signal } = this.options;
+    return source.kv.get(this.prefix, { ...options, prefix: true, signal });
+  }
+
+  private retrying<T>(work: () => Promise<T>): Promise<T> {
+    return persist(this.options.signal, work, isTransient, this.options.onRetry);
   }
 
   private copiedKey({ key }: KeyValue): Uint8Array {
     return Buffer.concat([this.destinationPrefix, key.subarray(this.prefix.length)]);
   }
+}
+
+function isRow(error: unknown, row: RpcError): boolean {
+  return error instanceof EtcdError && error.row === row;
 }

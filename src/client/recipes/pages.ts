@@ -2,11 +2,13 @@
 // the revision of the first one, so together they are a consistent snapshot of the prefix.
 
 import { successorOf } from "#base";
-import { ErrCompacted, type KeyValue } from "#proto";
+import { ErrCompacted, type KeyValue, type ResponseHeader, StatusCode } from "#proto";
 import type { BaseClient } from "../base-client.js";
 import type { CallOptions } from "../config.js";
-import { EtcdError } from "../errors.js";
+import { EtcdError, UnreachableError } from "../errors.js";
+import type { GetResponse } from "../kv-messages.js";
 import { OPEN_END, prefixEnd } from "../range.js";
+import { isTransient, persist } from "./persist.js";
 
 /** The number of keys per page. */
 const PAGE_KEYS = 1000;
@@ -15,19 +17,27 @@ export interface Page {
   readonly kvs: readonly KeyValue[];
   /** The revision at which all pages are read. */
   readonly revision: number;
+  /** The header of the response. */
+  readonly header: ResponseHeader;
+}
+
+interface PageOptions extends Pick<CallOptions, "signal"> {
+  /** The revision at which all pages are read. Default: the current one when the first page is read. */
+  readonly revision?: number | undefined;
+  /** Waits through outages, and gives a page that has timed out more time, because it may just be large. */
+  readonly retries?: {
+    /** Called with every error that is followed by a retry. */
+    readonly onRetry: ((error: Error) => void) | undefined;
+  };
 }
 
 /** Reads and concatenates all pages. It starts over if the revision is compacted in the meantime. */
-export async function wholeOf(
-  client: BaseClient,
-  prefix: Uint8Array,
-  options: Pick<CallOptions, "signal">,
-): Promise<Page> {
+export async function wholeOf(client: BaseClient, prefix: Uint8Array, options: PageOptions): Promise<Page> {
   for (;;) {
     const pages: Page[] = [];
     try {
       for await (const page of pagesOf(client, prefix, options)) pages.push(page);
-      return { kvs: pages.flatMap(({ kvs }) => kvs), revision: pages[0].revision };
+      return { ...pages[0], kvs: pages.flatMap(({ kvs }) => kvs) };
     } catch (error) {
       if (!(error instanceof EtcdError) || error.row !== ErrCompacted) throw error;
     }
@@ -40,22 +50,32 @@ export async function wholeOf(
 export async function* pagesOf(
   client: BaseClient,
   prefix: Uint8Array,
-  {
-    revision: wanted,
-    ...options
-  }: Pick<CallOptions, "signal"> & {
-    /** The revision at which all pages are read. Default: the current one when the first page is read. */
-    readonly revision?: number | undefined;
-  } = {},
+  { revision: wanted, retries, ...options }: PageOptions = {},
 ): AsyncGenerator<Page, void> {
   const rangeEnd = prefix.length === 0 ? OPEN_END : prefixEnd(prefix);
   let key = prefix.length === 0 ? OPEN_END : prefix;
   let revision = wanted;
+  let timeoutMs: number | undefined;
+  const read = async (): Promise<GetResponse> => {
+    const began = performance.now();
+    try {
+      return await client.kv.get(key, { rangeEnd, limit: PAGE_KEYS, revision, timeoutMs, ...options });
+    } catch (error) {
+      if (isTooSlow(error)) timeoutMs = 2 * (performance.now() - began);
+      throw error;
+    }
+  };
   for (;;) {
-    const page = await client.kv.get(key, { rangeEnd, limit: PAGE_KEYS, revision, ...options });
+    const page = await (retries ? persist(options.signal, read, isTransient, retries.onRetry) : read());
     revision ??= page.header.revision;
-    yield { kvs: page.kvs, revision };
+    yield { kvs: page.kvs, revision, header: page.header };
     if (!page.more) return;
     key = successorOf(page.kvs[page.kvs.length - 1].key);
   }
+}
+
+/** Whether a call has timed out although it had a connection. */
+function isTooSlow(error: unknown): boolean {
+  if (!(error instanceof EtcdError) || error.code !== StatusCode.DeadlineExceeded) return false;
+  return !(error.cause instanceof UnreachableError);
 }

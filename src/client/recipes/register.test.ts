@@ -6,83 +6,37 @@ import { turns, until } from "#testing";
 import { FakeCluster } from "../testkit.js";
 import { CallFailure } from "../transport.js";
 
-test("restoring a lost key does not undo an update that overtook it", async () => {
-  const cluster = new FakeCluster();
-  let value = "";
-  let writes = 0;
-  let apply = (): void => {};
-  const written = (): Uint8Array => {
-    const range = { kvs: [{ key: Buffer.from("k"), createRevision: 5n }] };
+test.each([2, 200])(
+  "the last of %d concurrent updates wins, although the first arrives last",
+  async (count) => {
+    const cluster = new FakeCluster();
+    const granted = create(rpcpb.LeaseGrantResponseSchema, { ID: 7n, TTL: 60n });
     const responses = [
-      { response: { case: "responsePut" as const, value: {} } },
-      { response: { case: "responseRange" as const, value: range } },
+      create(rpcpb.ResponseOpSchema, { response: { case: "responsePut", value: {} } }),
+      create(rpcpb.ResponseOpSchema, {
+        response: { case: "responseRange", value: { kvs: [{ createRevision: 5n }] } },
+      }),
     ];
-    return toBinary(rpcpb.TxnResponseSchema, create(rpcpb.TxnResponseSchema, { succeeded: true, responses }));
-  };
-  cluster.handler = (_port, path, _settings, request) => {
-    if (path.endsWith("LeaseGrant"))
-      return toBinary(
-        rpcpb.LeaseGrantResponseSchema,
-        create(rpcpb.LeaseGrantResponseSchema, { ID: 7n, TTL: 60n }),
-      );
-    if (path.endsWith("Put")) value = utf8Text(fromBinary(rpcpb.PutRequestSchema, request).value);
-    if (!path.endsWith("Txn")) return new Uint8Array(0);
-    const [put] = decodeTxnRequest(request)?.success ?? [];
-    const write = (): Uint8Array => {
-      if (put instanceof PutRequest) value = utf8Text(put.value);
-      return written();
+    let [value, revision] = ["", 0n];
+    cluster.handler = async (_port, path, _settings, request) => {
+      if (path.endsWith("LeaseGrant")) return toBinary(rpcpb.LeaseGrantResponseSchema, granted);
+      if (!path.endsWith("Txn")) return new Uint8Array(0);
+      const { compare, success } = fromBinary(rpcpb.TxnRequestSchema, request);
+      const wanted = utf8Text((success[0].request.value as rpcpb.PutRequest).value);
+      if (wanted === "1") await turns();
+      const succeeded = revision < (compare[0].targetUnion.value as bigint);
+      if (succeeded) [value, revision] = [wanted, revision + 1n];
+      const response = create(rpcpb.TxnResponseSchema, { succeeded, responses, header: { revision } });
+      return toBinary(rpcpb.TxnResponseSchema, response);
     };
-    // The second request takes long on its way.
-    if (++writes !== 2) return write();
-    return new Promise((resolve) => {
-      apply = () => resolve(write());
-    });
-  };
-  const client = cluster.client();
-  const registration = await client.register("k", "old", { ttl: 60 });
-  // The other stream renews the lease, in requests of two bytes.
-  const streamOfWatch = () => cluster.streams.find(({ messages }) => messages[0]?.length > 2);
-  await until(() => streamOfWatch() !== undefined);
-  const watch = streamOfWatch()!;
-  watch.respond({ created: true, watchId: 0n, header: { revision: 5n } });
-  watch.respond({
-    watchId: 0n,
-    header: { revision: 6n },
-    events: [{ type: 1, kv: { key: Buffer.from("k"), modRevision: 6n } }],
-  });
-  await until(() => writes === 2);
-  await registration.update("new");
-  apply();
-  await until(() => writes === 3);
-  expect(value).toBe("new");
-  client.close();
-});
-
-test("the later of two concurrent updates wins", async () => {
-  const cluster = new FakeCluster();
-  const granted = create(rpcpb.LeaseGrantResponseSchema, { ID: 7n, TTL: 60n });
-  const range = { kvs: [{ key: Buffer.from("k"), createRevision: 5n }] };
-  const responses = [
-    { response: { case: "responsePut" as const, value: {} } },
-    { response: { case: "responseRange" as const, value: range } },
-  ];
-  const written = create(rpcpb.TxnResponseSchema, { succeeded: true, responses });
-  let value = "";
-  cluster.handler = async (_port, path, _settings, request) => {
-    if (path.endsWith("LeaseGrant")) return toBinary(rpcpb.LeaseGrantResponseSchema, granted);
-    if (path.endsWith("Txn")) return toBinary(rpcpb.TxnResponseSchema, written);
-    const wanted = utf8Text(fromBinary(rpcpb.PutRequestSchema, request).value);
-    // The first takes longer on its way.
-    if (wanted === "starting") await turns();
-    value = wanted;
-    return new Uint8Array(0);
-  };
-  const client = cluster.client();
-  const registration = await client.register("k", "", { ttl: 60 });
-  await Promise.all([registration.update("starting"), registration.update("ready")]);
-  expect(value).toBe("ready");
-  client.close();
-});
+    const client = cluster.client();
+    const registration = await client.register("k", "", { ttl: 60 });
+    await Promise.all(Array.from({ length: count }, (_, i) => registration.update(String(i + 1))));
+    expect(value).toBe(String(count));
+    expect(cluster.calls.length).toBeLessThan(4 * count + 5);
+    client.close();
+  },
+);
 
 test("a registration whose watch could not start during an outage still notices that its key is gone", async () => {
   const cluster = new FakeCluster();

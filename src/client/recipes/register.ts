@@ -5,23 +5,23 @@
 // A lease that the client considers lost may still exist, because a new leader extends all leases. The old
 // lease is therefore revoked only after the key is attached to a new one. Otherwise observers would see a
 // live process disappear briefly.
+//
+// Every write requires that the key has not changed since the last response, so a request that arrives after a
+// later one does nothing.
 
-import { equalBytes } from "#base";
-import { ErrLeaseNotFound, type KeyValue, type LeaseId } from "#proto";
+import { ErrLeaseNotFound, type LeaseId } from "#proto";
 import type { BaseClient } from "../base-client.js";
 import { type BytesLike, bytesOf } from "../check.js";
 import { EtcdError } from "../errors.js";
 import { op } from "../kv.js";
 import type { GetResponse } from "../kv-messages.js";
 import { Shutdown } from "../shutdown.js";
+import { compare } from "../txn.js";
 import { onAbort, whenAborted } from "../within.js";
 import { guarded } from "./callbacks.js";
 import { checkHoldOptions, endSession, Hold, type HoldOptions, inNewSession } from "./hold.js";
 import { isTransient, persist, tidied } from "./persist.js";
 import type { BaseSession } from "./session.js";
-
-/** How many earlier values a registration recognizes when a delayed request writes one of them again. */
-const REPLACED_MAX = 32;
 
 /** A key that `client.register` keeps alive. */
 export class Registration implements AsyncDisposable {
@@ -29,10 +29,10 @@ export class Registration implements AsyncDisposable {
   readonly key: Uint8Array;
   private readonly over = new AbortController();
   private value: Uint8Array;
-  /** The most recent values before `value`. */
-  private replaced: Uint8Array[] = [];
-  /** The revision of the latest update that the cluster has acknowledged. */
-  private updatedAt = 0;
+  /** The revision of the latest response. */
+  private seen = 0;
+  /** The key's create revision, once it has the latest value and lease. */
+  private written: number | undefined;
   private lease: LeaseId | undefined;
   /** Abandoned sessions whose lease the key may still be attached to. */
   private former: BaseSession[] = [];
@@ -76,42 +76,32 @@ export class Registration implements AsyncDisposable {
 
   /** Replaces the value. The new value is also used whenever the key has to be written again. */
   async update(value: BytesLike): Promise<void> {
-    const previous = this.value;
     this.value = bytesOf(value, "the value");
-    this.replaced = [previous, ...this.replaced].slice(0, REPLACED_MAX);
-    await this.writeValue();
-  }
-
-  private async writeValue(): Promise<void> {
+    this.written = undefined;
     const { signal } = this.over;
-    const write = async (): Promise<void> => {
-      const written = this.value;
-      const { header } = await this.client.kv.put(this.key, written, {
-        lease: this.lease,
-        repeatable: true,
-        signal,
-      });
-      this.updatedAt = header.revision;
-      // A newer concurrent update may have been applied before this write, so write the latest value again.
-      if (written !== this.value) await write();
-    };
     // If the lease is gone, the key is about to be written again under a new one.
     const isLost = (error: unknown): boolean => error instanceof EtcdError && error.row === ErrLeaseNotFound;
-    await persist(signal, write, (error) => isTransient(error) || isLost(error));
+    await persist(
+      signal,
+      () => this.write(signal),
+      (error) => isTransient(error) || isLost(error),
+    );
   }
 
-  /**
-   * A write that failed for the client can still take effect later, on top of a newer value. This undoes it.
-   */
-  private onWrite({ value, lease, modRevision }: KeyValue): void {
-    if (modRevision <= this.updatedAt || lease !== this.lease || equalBytes(value, this.value)) return;
-    if (!this.replaced.some((replaced) => equalBytes(replaced, value))) return;
-    const { signal } = this.over;
-    const onRetry = guarded("onRetry", this.options.onRetry);
-    const mayRetry = (error: unknown): boolean => error instanceof EtcdError && !this.client.isClosed;
-    persist(signal, () => this.writeValue(), mayRetry, onRetry).catch((error: unknown) => {
-      if (!signal.aborted && !this.client.isClosed) throw error;
-    });
+  /** Writes the latest value under the latest lease. Returns the key's create revision. */
+  private async write(signal: AbortSignal | undefined): Promise<number> {
+    while (this.written === undefined) {
+      const { client, key, value, lease } = this;
+      const txn = {
+        compare: [compare.modRevision(key, "<", this.seen + 1)],
+        success: [op.put(key, value, { lease }), op.get(key, { keysOnly: true })],
+      };
+      const { succeeded, header, responses } = await client.kv.txn(txn, { repeatable: true, signal });
+      this.seen = header.revision;
+      if (succeeded && value === this.value && lease === this.lease)
+        this.written = (responses[1] as GetResponse).kvs[0].createRevision;
+    }
+    return this.written;
   }
 
   /** Stops the registration and deletes the key. */
@@ -163,17 +153,8 @@ export class Registration implements AsyncDisposable {
     const { client, key, options } = this;
     const write = async (session: BaseSession): Promise<Hold> => {
       this.lease = session.lease;
-      for (;;) {
-        const { value } = this;
-        const success = [op.put(key, value, { lease: session.lease }), op.get(key, { keysOnly: true })];
-        const { responses } = await client.kv.txn({ success }, { repeatable: true, signal });
-        // A concurrent update may have been applied before this write, so write the latest value again.
-        if (value !== this.value) continue;
-        const { createRevision } = (responses[1] as GetResponse).kvs[0];
-        return new Hold(session, { key, revision: createRevision }, "the registration", (kv) =>
-          this.onWrite(kv),
-        );
-      }
+      this.written = undefined;
+      return new Hold(session, { key, revision: await this.write(signal) }, "the registration");
     };
     return inNewSession(client, { ttl: options.ttl, signal, onRetry }, write, (session) =>
       this.giveUp(session),

@@ -147,13 +147,14 @@ describe.skipIf(!hasReference)("etcdctl make-mirror", () => {
     const seen: string[] = [];
     for await (const { events } of changes) {
       for (const { type, kv } of events) seen.push(`${type} ${Buffer.from(kv.key)} ${Buffer.from(kv.value)}`);
-      if (seen.length === 1) {
+      // The first key of an empty destination is created under a lease, and then made permanent.
+      if (seen.length === 2) {
         await client.kv.put("m/2", "two");
         await client.kv.delete("m/1");
       }
-      if (seen.length === 3) break;
+      if (seen.length === 4) break;
     }
-    expect(seen).toEqual(["put copy/1 one", "put copy/2 two", "delete copy/1 "]);
+    expect(seen).toEqual(["put copy/1 one", "put copy/1 one", "put copy/2 two", "delete copy/1 "]);
     tool.kill();
     destination.close();
     await copy.destroy();

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { CallFailure, type Connector, StatusCode } from "#client";
 import { Etcd } from "#embed";
+import { messageBytes, rpcpb } from "#proto";
 import { testDirectory } from "#testing";
 import { FakeCluster } from "../../../src/client/testkit.js";
 import { have, newMember, ownBin } from "../../support/index.js";
@@ -157,18 +158,22 @@ test("a rejected certificate is reported once and immediately, and the command c
 
 test("make-mirror survives a lost connection, and fails when the source cancels its watch", async () => {
   const clusters = new FakeCluster();
-  clusters.handler = () =>
-    clusters.calls.length === 1
-      ? new CallFailure(StatusCode.Unavailable, "the connection was lost")
-      : new Uint8Array(0);
+  const kv = { key: Buffer.from("k"), modRevision: 2n };
+  const responses = [{ response: { case: "responseRange" as const, value: { kvs: [kv] } } }];
+  const written = messageBytes(rpcpb.TxnResponseSchema, { succeeded: true, responses });
+  // The mirror counts the source's keys and looks for the copy. Then its write fails.
+  clusters.handler = (port) => {
+    if (clusters.calls.length === 3)
+      return new CallFailure(StatusCode.Unavailable, "the connection was lost");
+    return port === 2 ? written : new Uint8Array(0);
+  };
   const args = ["--endpoints=127.0.0.1:1", "make-mirror", "--rev=2", "127.0.0.1:2"];
   const mirror = runOurs({ args }, clusters);
   await expect.poll(() => clusters.streams.length).toBe(1);
   const [stream] = clusters.streams;
   stream.respond({ created: true, header: { revision: 1n } });
-  const kv = { key: Buffer.from("k"), modRevision: 2n };
   stream.respond({ header: { revision: 2n }, events: [{ kv }] });
-  await expect.poll(() => clusters.calls).toEqual(["2 Txn", "2 Txn"]);
+  await expect.poll(() => clusters.calls).toEqual(["1 Range", ...Array(4).fill("2 Txn")]);
   stream.observer.onEnd(new CallFailure(StatusCode.Canceled, "the watch was canceled"));
   expect((await mirror).code).toBe(1);
 });

@@ -4,7 +4,7 @@
 import { badArgs, rawBytes } from "#base";
 import { mirror } from "#client";
 import { flag } from "../../flags/index.js";
-import { credentialsOf, tlsOf } from "../connection.js";
+import { credentialsOf, logLine, tlsOf } from "../connection.js";
 import type { Context, CtlCommand } from "../context.js";
 import { openClient } from "../open-client.js";
 
@@ -65,6 +65,8 @@ async function makeMirror(context: Context): Promise<undefined> {
       destinationPrefix,
       startRevision: startRevision > 1 ? startRevision : undefined,
       maxTxnOps: flags.number("max-txn-ops"),
+      onRetry: ({ message }) =>
+        streams.err(logLine("warn", "mirror is waiting for a cluster", { error: message })),
       onCopied: (count) => {
         copied += count;
       },
