@@ -195,6 +195,7 @@ export class Balancer implements LinkOwner {
       link.probe(true);
     }
     if (endpoint?.link !== link || this.isClosed) return;
+    if (link.isRotated) return this.rotate(endpoint);
     endpoint.failure = cause;
     this.status.set(endpoint.name, state === "ready" ? "connected" : "disconnected", cause?.reason);
     if (link.isAvoided) this.startHealthTimer();
@@ -217,7 +218,12 @@ export class Balancer implements LinkOwner {
     if (endpoint === undefined) return;
     if (endpoint.spare === link) this.replace(endpoint, link);
     else endpoint.dropSpare();
-    for (const { link: other } of this.endpoints) if (other?.isStuck === true) other.failOver();
+    for (const { link: other } of this.endpoints) {
+      if (other?.isStuck !== true) continue;
+      // What moves must not land on a member that is trusted only because nobody has asked it.
+      if (other.hasSomethingToMove) this.doubtAll(link, false);
+      other.failOver();
+    }
     for (const other of this.draining) if (other.isReplaced) other.failOver();
     for (const each of this.links) each.restartOverdue();
     this.wake(endpoint);
@@ -257,14 +263,14 @@ export class Balancer implements LinkOwner {
     const { links } = this;
     for (const link of links) link.tick();
     const verdicts = links.map((link) => ({ link, ...link.verdict(this.alternativesTo(link)) }));
-    for (const { link, probes, leaves, redials, pings, closes } of verdicts) {
+    for (const { link, probes, leaves, redials, pings, abandons } of verdicts) {
       const endpoint = this.endpoints.find((each) => each.link === link);
       if (probes) link.probe();
       const isLeft = link.isReplaced || (leaves && endpoint !== undefined);
       if (isLeft && link.hasSomethingToMove) this.doubtAll(link, false);
       if (redials && endpoint !== undefined) this.dialSpare(endpoint);
       else endpoint?.dropSpare();
-      if (closes) link.abandon();
+      if (abandons) link.abandon();
       else if (pings) link.ping();
     }
     if (links.some((link) => link.isBusy || link.isAvoided || link.isDoubted)) this.startHealthTimer();
@@ -373,6 +379,14 @@ export class Balancer implements LinkOwner {
     this.status.forget(endpoint.name);
     endpoint.dropSpare();
     link?.retire(new CallFailure(StatusCode.Unavailable, `${endpoint.name} is no longer an endpoint`));
+  }
+
+  /** Replaces a connection that the server has ended gracefully. That is no failure, so there is no backoff. */
+  private rotate(endpoint: Endpoint): void {
+    endpoint.link = undefined;
+    endpoint.redials = 0;
+    endpoint.dropSpare();
+    if (!this.forget(endpoint)) this.dial(endpoint);
   }
 
   private lost(endpoint: Endpoint, { connectedAt }: Link): void {

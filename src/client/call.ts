@@ -8,6 +8,7 @@ import type { CallOptions } from "./config.js";
 import type { CallMetadata } from "./credentials.js";
 import { withoutCredentials } from "./endpoint.js";
 import type { EtcdError } from "./errors.js";
+import type { Hedge } from "./hedge.js";
 import type { CallFailure, CallSettings } from "./transport.js";
 import { shareSignal, timerMs } from "./within.js";
 
@@ -52,15 +53,16 @@ const RENEWAL = "/etcdserverpb.Lease/LeaseKeepAlive";
 export interface Call extends PickCriteria {
   readonly path: string;
   readonly metadata: CallOptions["metadata"];
-  readonly signal: AbortSignal | undefined;
+  /** The caller's signal, or that of the hedge once there is one. */
+  signal: AbortSignal | undefined;
   /** The deadline for all attempts together, on the clock of `performance.now()`. */
   readonly deadline: number | undefined;
   /** Whether a member without a leader must reject the call. */
   readonly requireLeader: boolean;
   /** Whether the call is idempotent. */
   readonly isRepeatable: boolean;
-  /** Whether the call may be retried on another connection while it is still in flight on this one. */
-  readonly isMovable: boolean;
+  /** The attempts that seem lost but are still in flight. */
+  hedge: Hedge | undefined;
   /**
    * The number of failed attempts. Rejections by a member without a leader do not count, just as waiting for
    * a connection does not.
@@ -96,7 +98,7 @@ export function beginCall(
     needsTrust: needsLeader && path === RENEWAL,
     requireLeader: requireLeader === true || needsLeader,
     isRepeatable,
-    isMovable: endpoint === undefined && isRepeatable,
+    hedge: undefined,
     attempt: 0,
     tokenRejections: 0,
     leaderRejections: 0,

@@ -6,6 +6,8 @@
 // was lost before it was written, or the server rejected it unprocessed, as a learner does. Waiting for a
 // connection is not an attempt, so it is safe for both.
 //
+// A call that is safe to retry is hedged when its member seems silent (hedge.ts).
+//
 // A partitioned member accepts calls and lets them time out. To avoid that, a call that may go to any of
 // several members carries the metadata `hasleader`. A member without a leader rejects such a call before it
 // does anything, and the call moves on to the next member.
@@ -40,6 +42,7 @@ import {
   statusText,
 } from "./errors.js";
 import { isDeadline, isLeaderless } from "./failure-kinds.js";
+import { Hedge, Unanswered } from "./hedge.js";
 import { InFlight } from "./in-flight.js";
 import { decodeToken, encodeLogin } from "./kv-messages.js";
 import type { Link } from "./link.js";
@@ -157,23 +160,35 @@ export class Caller {
         const settings = settingsOf(observed?.extend(metadata) ?? metadata, call);
         try {
           const response = await (options.repeatable === true
-            ? tryWrite(link, path, request, settings, call.isMovable)
-            : link.unary(path, request, settings, call.isMovable));
+            ? tryWrite(link, call, request, settings)
+            : link.unary(call, request, settings));
           observed?.end(link.endpoint);
           return response;
         } catch (error) {
-          if (!(error instanceof CallFailure)) throw error;
-          this.throwUnlessRetryable(error, link.endpoint, call, metadata);
+          if (error instanceof Unanswered) {
+            call.hedge ??= new Hedge(call.signal);
+            call.hedge.add(error);
+            call.signal = call.hedge.signal;
+          } else if (!(error instanceof CallFailure)) throw error;
+          else if (!(error.notSent && link.isRotated && error.code === StatusCode.Unavailable))
+            this.throwUnlessRetryable(error, link.endpoint, call, metadata);
         }
       }
     } catch (error) {
       const endpoint = link?.endpoint ?? call.endpoint;
+      const response =
+        call.hedge && (await call.hedge.outcome(error instanceof EtcdError && error.retryable));
+      if (response !== undefined) {
+        observed?.end(endpoint);
+        return response;
+      }
       if (error instanceof EtcdError) nameCall(error, path, endpoint, request);
       recordOrigin(error, this.balancer.endpointNames);
       observed?.end(endpoint, error);
       throw error;
     } finally {
       this.calls.leave();
+      call.hedge?.end();
     }
   }
 
@@ -352,22 +367,22 @@ export abstract class ServiceClient {
 }
 
 /**
- * Makes one attempt of a `repeatable` write, and cancels the attempt when it fails. Otherwise a frozen member
- * could execute it later and overwrite newer writes.
+ * Makes one attempt of a `repeatable` write, and cancels it when it fails or another attempt has won. A frozen
+ * member then drops it if it finds the cancellation in time.
  */
 async function tryWrite(
   link: Link,
-  path: string,
+  call: Call,
   request: Uint8Array,
   settings: CallSettings,
-  movable: boolean,
 ): Promise<Uint8Array> {
   const over = new AbortController();
   const stopListening = onAbort(settings.signal, () => over.abort());
   try {
-    return await link.unary(path, request, { ...settings, signal: over.signal }, movable);
+    return await link.unary(call, request, { ...settings, signal: over.signal });
   } catch (error) {
-    over.abort();
+    if (error instanceof Unanswered) error.cancel = () => over.abort();
+    else over.abort();
     throw error;
   } finally {
     stopListening();

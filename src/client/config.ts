@@ -67,10 +67,10 @@ export interface ClientConfig {
   keepaliveTimeoutMs?: number | undefined;
   /**
    * Fails over from a member that has not responded for this long, to another endpoint or to a new connection
-   * to the same address, whichever passes a probe. Watches and lease keep-alives move there, and reads are
-   * retried there. Writes keep waiting, because they may already have been applied. If the member does not even
-   * acknowledge a ping, they fail after five times this long, but not before 10 s. Right after several megabytes
-   * of writes, the keepalive decides instead. Default: 2 s; 0 disables this.
+   * to the same address, whichever passes a probe. New calls, watches and lease keep-alives go there, and reads
+   * are also sent there. Writes keep waiting, because they may already have been applied. If the member does not
+   * even acknowledge a ping, small writes without a timeout fail after five times this long, but not before 10 s.
+   * Default: 2 s; 0 disables this.
    */
   silentAfterMs?: number | undefined;
   /** Refreshes the endpoints from the member list at this interval, as `sync` does once. Default: never. */
@@ -137,7 +137,7 @@ export interface CallOptions {
   endpoint?: string | undefined;
   /**
    * Marks a write as idempotent, so that the client retries it even if a lost connection leaves its outcome
-   * unknown. Reads are always retried.
+   * unknown. An earlier attempt may then take effect last, even after a later write. Reads are always retried.
    */
   repeatable?: boolean | undefined;
   /**

@@ -12,8 +12,8 @@ const DEFAULT_TICK_MS = 250;
 /** etcd disconnects a client whose pings are less than 5 s apart, so this leaves a margin. */
 export const PING_AFTER_MS = 6000;
 export const DEAD_AFTER_MS = 10_000;
-/** Marks grow further apart in a long upload, so a gap may be this many times as long as an earlier one. */
-const GAP_GROWTH = 3;
+/** A larger request may be crossing a slow link although nothing comes back. At 64 kbit/s, this takes 8 s. */
+export const SMALL_REQUEST_BYTES = 64 * 1024;
 
 /** The client options that the rule depends on. */
 export interface HealthOptions {
@@ -29,17 +29,11 @@ export interface Signs {
   readonly quietTicks: number;
   /** The ticks for which the client has waited without receiving a single byte. */
   readonly silentTicks: number;
-  /** The longest silence, in ticks, after which the current upload went on. */
-  readonly uploadGapTicks: number;
-  /** An upload may be advancing unseen, so silence is no evidence. */
-  readonly isUploadUnseen: boolean;
   /** The member has failed a call or a probe, or the client has already moved away from it. */
   readonly isAvoided: boolean;
-  /** The member itself has reported that it cannot serve. */
-  readonly isRejecting: boolean;
   /** Something else has failed, and this member has not passed a probe since. */
   readonly isDoubted: boolean;
-  /** A lease renewal has waited for a third of its TTL. */
+  /** A lease renewal has waited for a third of its TTL, or the stream of a view does not respond. */
   readonly isOverdue: boolean;
   /** Whether the transport can send pings, and report the bytes that it receives. */
   readonly canPing: boolean;
@@ -55,12 +49,10 @@ export interface Verdict {
   readonly leaves: boolean;
   /** Open a second connection to the same address, and send new calls to it if it passes a probe. */
   readonly redials: boolean;
-  /** Once the client has left, restart the reads, repeatable writes and streams that are in flight. */
-  readonly moves: boolean;
   /** Send an HTTP/2 ping, unless one is unacknowledged. */
   readonly pings: boolean;
-  /** Close the connection. Its writes fail with an unknown outcome. */
-  readonly closes: boolean;
+  /** Stop using the connection, and fail its small writes that have no timeout. */
+  readonly abandons: boolean;
 }
 
 export function tickMsOf({ silentAfterMs }: HealthOptions): number {
@@ -68,20 +60,28 @@ export function tickMsOf({ silentAfterMs }: HealthOptions): number {
 }
 
 export function judge(signs: Signs, alternatives: Alternatives, options: HealthOptions): Verdict {
-  const { quietTicks, silentTicks, isAvoided, isRejecting, isDoubted, isOverdue, canPing } = signs;
+  const { quietTicks, silentTicks, isAvoided, isDoubted, isOverdue, canPing } = signs;
   const { silentAfterMs, closesSilent } = options;
   const detects = silentAfterMs > 0;
   const leaves = isAvoided || (detects && quietTicks >= TICKS_PER_TIMEOUT);
   // Several endpoints that respond but cannot serve are a cluster without a quorum. Redialing would only add load.
   const mayHelp = alternatives === "none" || (alternatives === "failing" && silentTicks >= TICKS_PER_TIMEOUT);
   const silentMs = silentTicks * tickMsOf(options);
-  const mayClose = detects && closesSilent && canPing && !signs.isUploadUnseen;
+  const mayAbandon = detects && closesSilent && canPing;
   return {
     probes: isAvoided || isDoubted || (detects && quietTicks >= TICKS_PER_TIMEOUT / 2),
     leaves,
     redials: detects && (leaves || isOverdue) && mayHelp,
-    moves: isRejecting || (silentMs >= silentAfterMs / 2 && silentTicks >= GAP_GROWTH * signs.uploadGapTicks),
-    pings: mayClose && silentMs >= Math.max(PING_AFTER_MS, 3 * silentAfterMs),
-    closes: mayClose && silentMs >= Math.max(DEAD_AFTER_MS, 5 * silentAfterMs),
+    pings: mayAbandon && silentMs >= Math.max(PING_AFTER_MS, 3 * silentAfterMs),
+    abandons: mayAbandon && silentMs >= Math.max(DEAD_AFTER_MS, 5 * silentAfterMs),
   };
+}
+
+/**
+ * Returns the ticks of silence after which a call or stream is sent again, once the client has left its
+ * connection. They double each time, so that a transfer on a slow link is eventually left alone.
+ * @param pauseTicks how long the arriving response has paused before, as TLS records do on a slow link
+ */
+export function patienceOf(resends: number, pauseTicks: number, { silentAfterMs }: HealthOptions): number {
+  return silentAfterMs === 0 ? 0 : Math.max(TICKS_PER_TIMEOUT / 2, 4 * pauseTicks) * 2 ** resends;
 }

@@ -3,7 +3,11 @@
 // and the stream's owner reopens it on another member.
 
 import { StatusCode } from "#proto";
+import { TICKS_PER_TIMEOUT } from "./health.js";
 import type { CallFailure, ClientStream, StreamObserver } from "./transport.js";
+
+/** An idle stream that has lasted this long has made its progress. */
+const SETTLED_TICKS = 30 * TICKS_PER_TIMEOUT;
 
 /** The link that carries the stream. */
 interface Carrier {
@@ -18,22 +22,42 @@ interface Carrier {
 export class LinkStream implements ClientStream, StreamObserver {
   inner: ClientStream | undefined;
   isEnded = false;
-  /** Whether `distrust` was called after the last message. */
+  /** Whether `markOverdue` was called after the last message. */
   isOverdue = false;
+  /** How often the owner's stream has been moved without making progress. The owner carries it over. */
+  resends = 0;
+  /**
+   * Sends a request that the member always responds to. Behind an HTTP/2 proxy, the link's own probes may reach
+   * another member.
+   */
+  probe: (() => void) | undefined;
+  private quietTicks = 0;
+  private ticksSinceTransfer = 0;
 
   constructor(
     private readonly link: Carrier,
     private readonly observer: StreamObserver,
     readonly movable: boolean,
+    readonly hasTimeout: boolean,
   ) {}
 
   /** Whether the member does not respond or cannot serve, so that messages may be missing. */
   get isStuck(): boolean {
-    return this.link.isStuck;
+    return this.link.isStuck || this.quietTicks >= 2 * TICKS_PER_TIMEOUT;
+  }
+
+  /** @param isTransferring whether a part of a large message has arrived on the connection */
+  tick(isTransferring: boolean): void {
+    this.ticksSinceTransfer = isTransferring ? 0 : this.ticksSinceTransfer + 1;
+    if (this.ticksSinceTransfer === SETTLED_TICKS) this.resends = 0;
+    if (isTransferring || this.probe === undefined) return;
+    if (++this.quietTicks === TICKS_PER_TIMEOUT) this.probe();
+    if (this.quietTicks >= 2 * TICKS_PER_TIMEOUT * 2 ** this.resends) this.markOverdue();
   }
 
   onMessage(message: Uint8Array): void {
     this.isOverdue = false;
+    this.quietTicks = 0;
     this.link.onResponse();
     this.observer.onMessage(message);
   }
@@ -67,16 +91,16 @@ export class LinkStream implements ClientStream, StreamObserver {
   }
 
   fail(failure: CallFailure): void {
+    this.resends++;
     this.cancel();
     this.observer.onEnd(failure);
   }
 
   /**
    * Reports that a response is overdue, which only the stream's owner can know. Unless it arrives first, the
-   * stream fails as soon as a member has shown that it serves. The name is part of the released type
-   * declarations.
+   * stream fails as soon as a member has shown that it serves.
    */
-  distrust(): void {
+  markOverdue(): void {
     if (this.isOverdue) return;
     this.isOverdue = true;
     this.link.onOverdue();

@@ -15,10 +15,19 @@
 
 import { errorText } from "#base";
 import { StatusCode } from "#proto";
+import type { Call } from "./call.js";
 import type { ResolvedConfig } from "./config.js";
 import type { CallMetadata } from "./credentials.js";
 import { cannotServe, isLeaderNew, isTimeout, requiresUser } from "./failure-kinds.js";
-import { type Alternatives, judge, tickMsOf, type Verdict } from "./health.js";
+import {
+  type Alternatives,
+  judge,
+  patienceOf,
+  SMALL_REQUEST_BYTES,
+  tickMsOf,
+  type Verdict,
+} from "./health.js";
+import { type Attempt, Unanswered } from "./hedge.js";
 import { LinkStream } from "./link-stream.js";
 import {
   CallFailure,
@@ -67,19 +76,22 @@ export class Link {
   isDoubted = false;
   /** A spare has taken this link's place. What is still in flight here moves once the rule allows it. */
   isReplaced = false;
+  /** The server has ended a working connection gracefully, as proxies do after a number of requests. */
+  isRotated = false;
+  private hasServed = false;
   private connection: Connection | undefined;
   private readonly givenUp = new AbortController();
   private readonly calls = new Set<OpenCall>();
   private readonly streams = new Set<LinkStream>();
   private quietTicks = 0;
   private silentTicks = 0;
-  private uploadGapTicks = 0;
+  /** The longest silence after which the current response went on. */
+  private pauseTicks = 0;
   /** Whether a whole message has arrived since the last tick. */
   private hasMessage = false;
-  /** What the connection had received at the last tick. */
-  private received = receivedOn(undefined);
-  /** The number of marks that were sent before the latest probe. */
-  private marksBeforeProbe = 0;
+  /** The connection's `receivedAt` and `dataReceivedAt` at the last tick. */
+  private bytesAt: number | undefined;
+  private dataAt: number | undefined;
   private isPinged = false;
   /** Whether a probe is in flight. */
   private isProbing = false;
@@ -95,18 +107,17 @@ export class Link {
     const { tls, dialTimeoutMs: timeoutMs, keepaliveMs, keepaliveTimeoutMs } = config;
     const { maxSendBytes, maxReceiveBytes, connector } = config;
     const { signal } = this.givenUp;
-    const onLost = (): void => this.drain(unavailable("the connection was lost"));
     connector
       .connect(target, {
         timeoutMs,
         tls,
         keepaliveMs,
         keepaliveTimeoutMs,
-        marksUploads: config.silentAfterMs > 0,
+        suspendsKeepalive: () => this.isReplaced && config.closesSilent && this.hasTimeLeft,
         maxSendBytes,
         maxReceiveBytes,
         signal,
-        onLost,
+        onLost: (isGraceful) => this.onLost(isGraceful === true),
       })
       .then(
         (connection) => this.onConnected(connection),
@@ -139,32 +150,45 @@ export class Link {
 
   /** Whether failing over would change anything. */
   get hasSomethingToMove(): boolean {
-    if (this.state === "ready") return true;
-    return this.verdict("none").moves && [...this.calls, ...this.streams].some(({ movable }) => movable);
+    return this.state === "ready" || this.movables(false).length > 0;
+  }
+
+  private get hasTimeLeft(): boolean {
+    return [...this.calls, ...this.streams].some(({ hasTimeout }) => hasTimeout);
   }
 
   get hasOverdue(): boolean {
     return [...this.streams].some(({ isOverdue }) => isOverdue);
   }
 
-  /** @param movable whether the call may be retried on another connection while it is in flight */
-  unary(path: string, request: Uint8Array, settings: CallSettings, movable: boolean): Promise<Uint8Array> {
+  /** Makes one attempt of a call. Rejects with `Unanswered` if the call should be hedged. */
+  unary(call: Call, request: Uint8Array, settings: CallSettings): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const { connection } = this;
       if (connection === undefined) return reject(this.notSent());
-      const call: OpenCall = { movable, reject };
-      this.calls.add(call);
+      const isLarge = request.length > SMALL_REQUEST_BYTES;
+      const open: OpenCall = {
+        resolve,
+        reject,
+        onSilence: call.isRepeatable ? "hedge" : "fail",
+        movable: call.endpoint === undefined,
+        resends: isLarge ? Number.POSITIVE_INFINITY : (call.hedge?.earlier.length ?? 0),
+        isLarge,
+        hasTimeout: call.deadline !== undefined,
+      };
+      this.calls.add(open);
       this.owner.onBusy();
-      connection.unary(path, request, settings).then(
+      connection.unary(call.path, request, settings).then(
         (response) => {
-          this.end(call);
+          this.hasServed = true;
+          this.end(open);
           this.onResponse();
-          resolve(response);
+          open.resolve(response);
         },
         (failure: unknown) => {
-          this.end(call);
+          this.end(open);
           if (failure instanceof CallFailure) this.onFailure(failure);
-          reject(failure);
+          open.reject(failure);
         },
       );
     });
@@ -178,26 +202,26 @@ export class Link {
     movable: boolean,
   ): Promise<LinkStream> {
     if (this.connection === undefined) throw this.notSent();
-    const stream = new LinkStream(this, observer, movable);
+    const stream = new LinkStream(this, observer, movable, settings.timeoutMs !== undefined);
     stream.inner = await this.connection.stream(path, settings, stream);
     if (!stream.isEnded) this.streams.add(stream);
     this.owner.onBusy();
     return stream;
   }
 
-  /** Stops accepting calls, fails the movable calls and streams, and closes once the others have finished. */
+  /** Stops accepting calls, moves what can move, and closes once the rest has finished. */
   retire(failure: CallFailure): void {
     if (this.connection === undefined) return this.close(failure);
-    this.move(failure);
     this.drain(failure);
+    this.move(failure, true);
   }
 
   /** Like `retire`, but calls and streams stay for as long as the connection may be transferring them. */
   giveWay(failure: CallFailure): void {
     if (this.connection === undefined) return this.close(failure);
     this.isReplaced = true;
-    if (this.verdict("none").moves) this.move(failure);
     this.drain(failure);
+    this.move(failure);
   }
 
   /** Closes the connection or aborts the connection attempt. Calls in flight fail. */
@@ -241,47 +265,26 @@ export class Link {
 
   /** Counts one tick of the balancer's timer. */
   tick(): void {
-    const { hasMessage, isBusy, received: before } = this;
-    this.received = receivedOn(this.connection);
-    const hasBytes = this.received.bytesAt !== before.bytesAt;
-    const hasData = this.received.dataAt !== before.dataAt;
-    // Later marks do not count, because a member that cannot serve acknowledges them too.
-    const isProbeAdvancing =
-      this.isProbing && before.marks < Math.min(this.received.marks, this.marksBeforeProbe);
-    const isUploading = before.marks < (this.connection?.marks?.sent ?? 0);
-    if (isUploading && hasBytes) this.uploadGapTicks = Math.max(this.uploadGapTicks, this.silentTicks);
-    if (hasMessage && this.received.marks === this.connection?.marks?.sent) this.uploadGapTicks = 0;
+    const { hasMessage, isBusy, connection } = this;
+    const hasBytes = connection?.receivedAt !== this.bytesAt;
+    // Data without a message is part of a large one, and the response to a probe may be queued behind it.
+    const isTransferring = connection?.dataReceivedAt !== this.dataAt && !hasMessage;
+    this.bytesAt = connection?.receivedAt;
+    this.dataAt = connection?.dataReceivedAt;
     this.hasMessage = false;
+    if (isTransferring) this.pauseTicks = Math.max(this.pauseTicks, this.silentTicks);
+    else if (hasMessage) this.pauseTicks = 0;
     if (hasBytes) this.isPinged = false;
     this.silentTicks = !isBusy || hasBytes || hasMessage ? 0 : this.silentTicks + 1;
-    if (!isBusy || isProbeAdvancing || (this.state === "draining" && !this.isReplaced)) this.quietTicks = 0;
-    // Data without a message is part of a large one, and the response to a probe may be queued behind it.
-    else if (hasMessage || !hasData) this.quietTicks++;
+    if (!isBusy || (this.state === "draining" && !this.isReplaced)) this.quietTicks = 0;
+    else if (!isTransferring) this.quietTicks++;
+    for (const stream of this.streams) stream.tick(isTransferring);
   }
 
   verdict(alternatives: Alternatives): Verdict {
-    const {
-      quietTicks,
-      silentTicks,
-      uploadGapTicks,
-      isAvoided,
-      isDoubted,
-      hasOverdue: isOverdue,
-      cause,
-    } = this;
-    const isRejecting = cause !== undefined && cannotServe(cause);
+    const { quietTicks, silentTicks, isAvoided, isDoubted, hasOverdue: isOverdue } = this;
     const canPing = this.connection?.ping !== undefined;
-    const signs = {
-      quietTicks,
-      silentTicks,
-      uploadGapTicks,
-      isUploadUnseen: this.connection?.marks?.isSparse === true,
-      isAvoided,
-      isRejecting,
-      isDoubted,
-      isOverdue,
-      canPing,
-    };
+    const signs = { quietTicks, silentTicks, isAvoided, isDoubted, isOverdue, canPing };
     return judge(signs, alternatives, this.config);
   }
 
@@ -293,16 +296,26 @@ export class Link {
     // A server forgives earlier pings whenever it sends a response, so this call keeps the client within any
     // --grpc-keepalive-min-time. Only the arrival of bytes matters, not the result.
     const settings = { metadata: this.owner.metadata(false), timeoutMs: PROBE_TIMEOUT_MS };
-    connection.unary(LIVENESS_PROBE.path, LIVENESS_PROBE.request, settings).catch(() => {});
+    const onMessage = (): void => {
+      this.hasMessage = true;
+    };
+    connection.unary(LIVENESS_PROBE.path, LIVENESS_PROBE.request, settings).then(onMessage, () => {});
     connection.ping?.();
   }
 
-  /** Closes a connection on which nothing arrives. */
+  /** Stops using a connection on which nothing arrives. It stays open for the calls that may still succeed. */
   abandon(): void {
     const seconds = Math.round((this.silentTicks * tickMsOf(this.config)) / 1000);
     const cause = unavailable(`${this.endpoint} has not responded for ${seconds} s`);
-    this.connection?.destroy?.(cause.detail);
-    this.close(cause);
+    this.giveWay(cause);
+    for (const call of this.calls) {
+      // The later calls may be queued behind this one.
+      if (call.isLarge) break;
+      if (call.onSilence === "hedge" && !call.movable) this.hedge(call);
+      if (call.onSilence !== "fail" || call.hasTimeout) continue;
+      this.end(call);
+      call.reject(cause);
+    }
   }
 
   /** Makes calls prefer other links until the member has passed a probe. */
@@ -320,12 +333,12 @@ export class Link {
     const { connection, state } = this;
     if (connection === undefined || state === "draining" || this.isProbing) return;
     this.isProbing = true;
-    this.marksBeforeProbe = connection.marks?.sent ?? 0;
     const isReady = state === "ready";
     const isLivenessProbe = !this.mayListMembers || !(needsQuorum || this.calls.size > 0 || this.isStuck);
     const { path, request } = isLivenessProbe ? LIVENESS_PROBE : QUORUM_PROBE;
     const metadata = this.owner.metadata(isReady || isLivenessProbe);
     const onResult = (failure?: unknown): void => {
+      this.hasMessage ||= failure === undefined;
       // Ignore the result of a probe from an earlier state. The current state has its own probe.
       if (this.state !== state) return;
       this.isProbing = false;
@@ -343,13 +356,13 @@ export class Link {
       .then(() => onResult(), onResult);
   }
 
-  /** Avoids the member, and fails the calls and streams that should be retried elsewhere. */
+  /** Avoids the member, and sends its calls and streams elsewhere. */
   failOver(): void {
     this.avoid("silent", unavailable(`${this.endpoint} does not answer`));
-    if (this.verdict("none").moves) this.move(unavailable(`${this.endpoint} does not serve`));
+    this.move(unavailable(`${this.endpoint} does not serve`));
   }
 
-  /** Fails the streams with an overdue renewal, so that they are reopened. */
+  /** Fails the streams with an overdue response, so that they are reopened. */
   restartOverdue(): void {
     for (const stream of [...this.streams])
       if (stream.isOverdue) stream.fail(unavailable(`${this.endpoint} does not answer`));
@@ -367,9 +380,15 @@ export class Link {
   private onConnected(connection: Connection): void {
     if (this.state !== "dialing") return connection.close();
     this.connection = connection;
-    this.received = receivedOn(connection);
+    this.bytesAt = connection.receivedAt;
+    this.dataAt = connection.dataReceivedAt;
     this.connectedAt = performance.now();
     this.become("ready", undefined);
+  }
+
+  private onLost(isGraceful: boolean): void {
+    this.isRotated = isGraceful && this.hasServed;
+    this.drain(unavailable("the connection was lost"));
   }
 
   private onHealthy(): void {
@@ -398,14 +417,27 @@ export class Link {
     return new CallFailure(StatusCode.Unavailable, this.cause?.detail ?? "not connected", true);
   }
 
-  /** Fails the movable calls and streams. */
-  private move(failure: CallFailure): void {
-    for (const call of this.calls) {
-      if (!call.movable) continue;
-      this.end(call);
-      call.reject(failure);
+  /** Returns the calls and streams that have waited long enough to be sent elsewhere. */
+  private movables(isForced: boolean): (OpenCall | LinkStream)[] {
+    const isCertain = isForced || (this.cause !== undefined && cannotServe(this.cause));
+    const calls = [...this.calls].filter(({ onSilence }) => onSilence === "hedge");
+    return [...calls, ...this.streams].filter(
+      ({ movable, resends }) =>
+        movable && (isCertain || this.silentTicks >= patienceOf(resends, this.pauseTicks, this.config)),
+    );
+  }
+
+  /** Hedges calls, and fails streams so that their owners reopen them. */
+  private move(failure: CallFailure, isForced = false): void {
+    for (const each of this.movables(isForced)) {
+      if (each instanceof LinkStream) each.fail(failure);
+      else this.hedge(each);
     }
-    for (const stream of [...this.streams]) if (stream.movable) stream.fail(failure);
+  }
+
+  private hedge(call: OpenCall): void {
+    const { reject } = call;
+    reject(new Unanswered(call, () => this.end(call)));
   }
 
   private end(call: OpenCall): void {
@@ -419,14 +451,13 @@ export class Link {
   }
 }
 
-interface OpenCall {
+interface OpenCall extends Attempt {
+  /** False if the call is pinned to this endpoint. */
   readonly movable: boolean;
-  readonly reject: (failure: unknown) => void;
-}
-
-function receivedOn(connection: Connection | undefined): Record<"bytesAt" | "dataAt" | "marks", number> {
-  const { receivedAt = 0, dataReceivedAt = 0, marks } = connection ?? {};
-  return { bytesAt: receivedAt, dataAt: dataReceivedAt, marks: marks?.acknowledged ?? 0 };
+  /** The number of earlier hedges. It is infinite for a large request, which silence never sends again. */
+  readonly resends: number;
+  readonly isLarge: boolean;
+  readonly hasTimeout: boolean;
 }
 
 function unavailable(text: string): CallFailure {

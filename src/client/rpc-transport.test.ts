@@ -1,11 +1,11 @@
 // Tests the client over real connections of the rpc module.
 
-import { createServer, type Socket } from "node:net";
+import { once } from "node:events";
+import { createServer as createHttp2Server } from "node:http2";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { RpcListener, RpcServer, type ServerCall } from "#rpc";
 import { Client } from "./client.js";
-import { rpcConnector } from "./rpc-transport.js";
-import type { Connection, Connector } from "./transport.js";
 
 test("a call that waits for a free stream when the connection is lost uses the next connection, and opens none itself", async () => {
   const server = new RpcServer({ maxConcurrentStreams: 1 });
@@ -101,37 +101,30 @@ test("an application's fake timers do not make a connection look silent", async 
   await expect(write).resolves.toHaveProperty("header");
 });
 
-test.each([
-  { silentAfterMs: 60_000, bytes: 100_000, marks: 6 },
-  { silentAfterMs: 60_000, bytes: 10_000, marks: 0 },
-  { silentAfterMs: 0, bytes: 100_000, marks: 0 },
-])("the server acknowledges an upload before it responds: %j", async ({ silentAfterMs, bytes, marks }) => {
-  const server = new RpcServer();
-  const put = new Promise<ServerCall>((resolve) =>
-    server.register("etcdserverpb.KV", "Put", "unary", resolve),
-  );
-  server.register("etcdserverpb.KV", "Range", "unary", (call) => call.reply(new Uint8Array(0)));
-  const listener = new RpcListener({ rpc: server });
-  await listener.listen({ host: "127.0.0.1", port: 0 });
-  let connection!: Connection;
-  const connector: Connector = {
-    connect: async (...args) => (connection = await rpcConnector().connect(...args)),
-  };
-  const client = new Client({ endpoints: [`127.0.0.1:${listener.port}`], silentAfterMs, connector });
-  onTestFinished(async () => {
-    client.close();
-    server.close();
-    await listener.close();
+test("a proxy that ends each connection gracefully after a few requests causes no failure", async () => {
+  let connections = 0;
+  const proxy = createHttp2Server().on("session", (session) => {
+    let requests = 0;
+    connections++;
+    session.on("stream", (stream) => {
+      stream.on("error", () => stream.destroy());
+      stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
+      stream.resume().respond({ "content-type": "application/grpc" }, { waitForTrailers: true });
+      stream.end(Buffer.alloc(5));
+      if (++requests === 5) session.close();
+    });
   });
-  await client.kv.get("a");
-  const { dataReceivedAt } = connection;
-  const acknowledged = (): number => connection.marks?.acknowledged ?? 0;
-  const before = acknowledged();
-  const write = client.kv.put("a", new Uint8Array(bytes));
-  const call = await put;
-  await expect.poll(() => acknowledged() - before).toBe(marks);
-  expect(connection.dataReceivedAt).toBe(dataReceivedAt);
-  call.reply(new Uint8Array(0));
-  await write;
-  expect(connection.dataReceivedAt).toBeGreaterThan(dataReceivedAt!);
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  const endpoints = [`127.0.0.1:${(proxy.address() as AddressInfo).port}`];
+  // With a backoff between the connections, a call would wait for longer than this.
+  const client = new Client({ endpoints, maxUnaryRetries: 1, unreachableAfterMs: 2000 });
+  onTestFinished(() => {
+    client.close();
+    proxy.close();
+  });
+  const write = async (): Promise<void> => {
+    for (let i = 0; i < 50; i++) await client.kv.put("a", "b");
+  };
+  await Promise.all([write(), write(), write()]);
+  expect(connections).toBeGreaterThan(15);
 });

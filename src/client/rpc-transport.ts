@@ -48,18 +48,16 @@ async function connect(target: Target, settings: ConnectSettings, openSocket: ((
       clock: BACKGROUND_CLOCK,
     });
     connection.moveToBackground();
-    connection.onUnusable = () => settings.onLost();
-    return new RpcConnection(connection, settings.marksUploads ? connection.markUploads() : undefined);
+    connection.onUnusable = (_reason, isGraceful) => settings.onLost(isGraceful);
+    connection.suspendsKeepalive = settings.suspendsKeepalive;
+    return new RpcConnection(connection);
   } catch (error) {
     throw dialFailure(error, target, hasIdentity(settings.tls));
   }
 }
 
 class RpcConnection implements Connection {
-  constructor(
-    private readonly connection: ClientConnection,
-    readonly marks: Connection["marks"],
-  ) {}
+  constructor(private readonly connection: ClientConnection) {}
 
   unary(path: string, request: Uint8Array, settings: CallSettings): Promise<Uint8Array> {
     return this.connection.unary(path, request, optionsOf(settings)).catch(fail);
@@ -102,11 +100,6 @@ class RpcConnection implements Connection {
 
   ping(): void {
     this.connection.ping();
-  }
-
-  destroy(reason: string): void {
-    this.connection.onUnusable = undefined;
-    this.connection.destroy(reason);
   }
 }
 

@@ -14,13 +14,15 @@ import { CallFailure, type CallSettings, type Connection, type StreamObserver } 
  * - slow: acknowledges only pings.
  * - sending: is in the middle of a large response.
  * - chatty: holds all calls, but acknowledges their frames at once, as gRPC-Go does without a quorum.
+ * - stalling: passes probes until it gets a read, and is silent from then on.
  */
-type Behavior = "healthy" | "leaderless" | "electing" | "slow" | "sending" | "chatty" | "silent";
+type Behavior = "healthy" | "leaderless" | "electing" | "slow" | "sending" | "chatty" | "stalling" | "silent";
 
 class FakeConnection implements Connection {
   readonly streams: FakeStream[] = [];
   readonly pings: number[] = [];
-  readonly marks = { sent: 0, acknowledged: 0, isSparse: false };
+  reads = 0;
+  isClosed = false;
   private received = 0;
   private held: { resolve(response: Uint8Array): void; reject(failure: CallFailure): void }[] = [];
 
@@ -37,8 +39,8 @@ class FakeConnection implements Connection {
     return this.behavior === "sending" ? performance.now() : 0;
   }
 
-  acknowledgeMark(): void {
-    this.marks.acknowledged++;
+  /** The server acknowledges a part of an upload. */
+  acknowledge(): void {
     this.received++;
   }
 
@@ -46,18 +48,21 @@ class FakeConnection implements Connection {
     return this.held.length > 0;
   }
 
-  async unary(path: string, request: Uint8Array, { metadata }: CallSettings): Promise<Uint8Array> {
-    const { behavior } = this;
-    this.marks.sent += Math.floor(request.length / MARK_BYTES);
-    if (behavior === "chatty") {
-      this.marks.acknowledged = this.marks.sent;
-      this.received++;
-    }
+  async unary(path: string, _request: Uint8Array, { metadata, signal }: CallSettings): Promise<Uint8Array> {
+    if (this.behavior === "stalling" && path.endsWith("/Range")) this.behavior = "silent";
+    const behavior = this.behavior === "stalling" ? "healthy" : this.behavior;
+    if (path.endsWith("/Range")) this.reads++;
+    if (behavior === "chatty") this.received++;
     if (behavior === "leaderless" && metadata["hasleader"] === "true")
       throw new CallFailure(ErrNoLeader.code, ErrNoLeader.message);
     const checksHealth = path.endsWith("/Check") && (behavior === "electing" || behavior === "leaderless");
     if (behavior !== "healthy" && !checksHealth)
-      return new Promise((resolve, reject) => this.held.push({ resolve, reject }));
+      return new Promise((resolve, reject) => {
+        this.held.push({ resolve, reject });
+        signal?.addEventListener("abort", () =>
+          reject(new CallFailure(StatusCode.Canceled, "context canceled")),
+        );
+      });
     this.received++;
     return new Uint8Array(0);
   }
@@ -77,24 +82,22 @@ class FakeConnection implements Connection {
     for (const { resolve } of this.held.splice(0)) resolve(new Uint8Array(0));
   }
 
-  destroy(reason: string): void {
-    for (const { reject } of this.held.splice(0)) reject(new CallFailure(StatusCode.Unavailable, reason));
-  }
-
   close(): void {
-    this.destroy("closed");
+    this.isClosed = true;
+    for (const { reject } of this.held.splice(0)) reject(new CallFailure(StatusCode.Unavailable, "closed"));
   }
 }
 
 const SILENT_AFTER_MS = 2000;
-const MARK_BYTES = 16_384;
 let connections: FakeConnection[];
 let behaviorOfNew: Behavior;
+let isRefusing: boolean;
 let client: Client;
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"] });
   connections = [];
+  isRefusing = false;
   behaviorOfNew = "healthy";
 });
 
@@ -108,6 +111,7 @@ async function start(ports: number[], options: Partial<ClientConfig> = {}): Prom
     endpoints: ports.map((port) => `127.0.0.1:${port}`),
     connector: {
       async connect(target) {
+        if (isRefusing) throw new CallFailure(StatusCode.Unavailable, "refused", true);
         connections.push(new FakeConnection(target.kind === "tcp" ? target.port : 0, behaviorOfNew));
         return connections.at(-1)!;
       },
@@ -155,6 +159,16 @@ describe.each([[[1]], [[1, 2, 3]]])("a write with the endpoints %j", (ports) => 
     expect(write).toEqual(expected);
   });
 
+  test("with a timeout outlasts the connection's silence", async () => {
+    await start(ports, { callTimeoutMs: 60_000 });
+    setAll("silent");
+    const write = outcomeOf(client.kv.put("a", "b"));
+    await vi.advanceTimersByTimeAsync(50_000);
+    for (const connection of connections) connection.recover();
+    await vi.advanceTimersByTimeAsync(0);
+    expect(write).toEqual({ code: StatusCode.OK, ms: 50_000 });
+  });
+
   test("survives a blocked event loop of the client", async () => {
     await start(ports);
     setAll("silent");
@@ -183,6 +197,31 @@ describe("with one address", () => {
     expect({ code: read.code, connections: connections.length }).toEqual(
       moves ? { code: StatusCode.OK, connections: 2 } : { code: undefined, connections: 1 },
     );
+  });
+
+  test("a hedged read takes the response of its first attempt, and hedges ever more rarely", async () => {
+    const onAttemptFailed = vi.fn();
+    await start([1], { onAttemptFailed });
+    connections[0].behavior = "silent";
+    behaviorOfNew = "stalling";
+    const read = outcomeOf(client.kv.get("a"));
+    await vi.advanceTimersByTimeAsync(9000);
+    expect(connections.map(({ reads }) => reads)).toEqual([2, 1, 1, 1]);
+    connections[0].recover();
+    await vi.advanceTimersByTimeAsync(0);
+    expect(read).toEqual({ code: StatusCode.OK, ms: 9000 });
+    expect(connections.map(({ isClosed }) => isClosed)).toEqual([true, true, true, false]);
+    expect(onAttemptFailed).not.toHaveBeenCalled();
+  });
+
+  test("a read fails once its connection is dead and no other can be opened", async () => {
+    await start([1]);
+    setAll("silent");
+    isRefusing = true;
+    const read = outcomeOf(client.kv.get("a"));
+    await vi.advanceTimersByTimeAsync(DEAD_AFTER_MS + 5500);
+    expect(read.code).toBe(StatusCode.Unavailable);
+    expect(connections[0].isClosed).toBe(true);
   });
 
   test.each([1, 100_000])("a client that keeps writing %d bytes leaves a chatty member", async (bytes) => {
@@ -254,46 +293,22 @@ describe.each([[[1]], [[1, 2, 3]]])("an upload with the endpoints %j", (ports) =
   }
 
   test.each([
-    { repeatable: false, markMs: 1500, leaves: false },
-    { repeatable: true, markMs: 1500, leaves: false },
-    { repeatable: false, markMs: 9000, leaves: true },
-  ])("crosses a slow link: %j", async ({ repeatable, markMs, leaves }) => {
-    const [write, carrier] = await unanswered(() => client.kv.put("a", LARGE, { repeatable }));
-    const marks = carrier.marks.sent;
-    for (let i = 0; i < marks; i++) {
-      await vi.advanceTimersByTimeAsync(markMs);
-      carrier.acknowledgeMark();
+    { repeatable: false, gapMs: 1500 },
+    { repeatable: true, gapMs: 1500 },
+    { repeatable: false, gapMs: 20_000 },
+    { repeatable: true, gapMs: 20_000 },
+  ])("crosses a slow link: %j", async ({ repeatable, gapMs }) => {
+    const write = (value: Uint8Array | string) => client.kv.put("a", value, { repeatable });
+    const [writes, carrier] = await unanswered(() =>
+      Promise.all([write(LARGE), ...(ports.length === 1 ? [write("b")] : [])]),
+    );
+    for (let i = 0; i < 10; i++) {
+      await vi.advanceTimersByTimeAsync(gapMs);
+      carrier.acknowledge();
     }
     carrier.recover();
     await vi.advanceTimersByTimeAsync(0);
-    expect(write).toEqual({ code: StatusCode.OK, ms: marks * markMs });
-    expect(connections).toHaveLength(leaves && ports.length === 1 ? 2 : ports.length);
-  });
-
-  test("is not restarted when its marks come further apart", async () => {
-    const [write, carrier] = await unanswered(() => client.kv.put("a", LARGE, { repeatable: true }));
-    for (const ms of [1500, 1500, 3000, 3000, 4500]) {
-      await vi.advanceTimersByTimeAsync(ms);
-      carrier.acknowledgeMark();
-    }
-    expect(write).toEqual({});
-    await vi.advanceTimersByTimeAsync(DEAD_AFTER_MS + 1000);
-    expect(write).toMatchObject({ code: StatusCode.OK });
-  });
-
-  test.each([
-    { repeatable: false, marks: 0, code: StatusCode.Unavailable },
-    { repeatable: false, marks: 5, code: StatusCode.Unavailable },
-    { repeatable: true, marks: 0, code: StatusCode.OK },
-    { repeatable: true, marks: 5, code: StatusCode.OK },
-  ])("that stops advancing ends as soon as a small write: %j", async ({ repeatable, marks, code }) => {
-    const [write, carrier] = await unanswered(() => client.kv.put("a", LARGE, { repeatable }));
-    for (let i = 0; i < marks; i++) {
-      await vi.advanceTimersByTimeAsync(500);
-      carrier.acknowledgeMark();
-    }
-    await vi.advanceTimersByTimeAsync((repeatable ? SILENT_AFTER_MS : DEAD_AFTER_MS) + 300);
-    expect(write).toMatchObject({ code });
+    expect(writes).toEqual({ code: StatusCode.OK, ms: 10 * gapMs });
   });
 
   test("does not keep reads on a silent member", async () => {

@@ -48,8 +48,7 @@ export function connectionOptions(target: Target, options: TlsOptions = NO_OPTIO
  */
 function namesOf(target: Target): string[] {
   if (target.kind === "tcp") return [target.host];
-  // Applications written for earlier releases may pass a target without a path.
-  return ["localhost", (target.path ?? "").replace(/.*\//s, "").replace(/:.*/s, "")];
+  return ["localhost", target.path.replace(/.*\//s, "").replace(/:.*/s, "")];
 }
 
 /** @throws Error if a certificate or key cannot be parsed, or the two do not match */

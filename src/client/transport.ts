@@ -131,26 +131,13 @@ export interface Connection {
   close(): void;
   /**
    * When the last bytes arrived, on any clock. The client only checks whether the value changes. Without
-   * `receivedAt`, `ping` and `destroy`, it leaves a silent connection to the transport's own keepalive.
+   * `receivedAt` and `ping`, it leaves a silent connection to the transport's own keepalive.
    */
   readonly receivedAt?: number;
   /** Like `receivedAt`, but only for the bytes of responses, not for control frames. */
   readonly dataReceivedAt?: number;
-  /** Counts the marks that the transport has put into long requests, and those that have reached the server. */
-  readonly marks?:
-    | {
-        /** The number of marks sent. */
-        readonly sent: number;
-        /** How many of them are known to have arrived. */
-        readonly acknowledged: number;
-        /** Whether the marks of an unfinished upload are too far apart to show the progress of a slow link. */
-        readonly isSparse: boolean;
-      }
-    | undefined;
   /** Sends an HTTP/2 ping. */
   ping?(): void;
-  /** Closes the connection without waiting for the server. Calls in flight fail with Unavailable and `reason`. */
-  destroy?(reason: string): void;
 }
 
 /** The settings with which a `Connector` opens a connection. */
@@ -163,16 +150,19 @@ export interface ConnectSettings {
   readonly keepaliveMs?: number | undefined;
   /** How long to wait for the response to a keepalive ping before the connection counts as lost. */
   readonly keepaliveTimeoutMs?: number | undefined;
-  /** Whether the client reads the connection's `marks`. */
-  readonly marksUploads?: boolean | undefined;
+  /** While this returns true, the keepalive should not close the connection, because a call has time left. */
+  readonly suspendsKeepalive?: (() => boolean) | undefined;
   /** The size limit of a request, in bytes. */
   readonly maxSendBytes: number;
   /** The size limit of a response, in bytes. */
   readonly maxReceiveBytes: number;
   /** Aborting this signal cancels a connection attempt that is still in progress. */
   readonly signal?: AbortSignal | undefined;
-  /** Called once when an established connection is lost for any reason other than `close()`. */
-  onLost(): void;
+  /**
+   * Called once when an established connection accepts no more calls, for any reason other than `close()`.
+   * @param isGraceful whether the server has sent a GOAWAY without an error
+   */
+  onLost(isGraceful?: boolean): void;
 }
 
 /** Opens connections. */

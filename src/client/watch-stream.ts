@@ -13,6 +13,9 @@
 // revision. A watch would silently miss all events until the cluster reached its revision again, so it is
 // canceled instead, as after a compaction.
 //
+// Probes. Behind an HTTP/2 proxy, only a response on the stream itself shows that its member is alive. So a quiet
+// stream that carries a view asks for a watcher on an empty range, which the member rejects.
+//
 // Slow readers. A watch with too many unread responses pauses the stream if it is the only watch on it.
 // Otherwise pausing would block the other watches, and could deadlock a reader that is waiting for one of
 // them, for example for a lock. So the slow watch is canceled on the server, and recreated from its revision
@@ -47,6 +50,7 @@ class Entry {
   established = false;
   /** True while the watch is canceled on the server because its reader has fallen behind. */
   isSuspended = false;
+  isMonitored = false;
   fragments: WatchEvent[] = [];
 
   constructor(readonly watcher: Watcher) {
@@ -65,7 +69,7 @@ export class WatchStream implements StreamObserver {
   private readonly entries = new Map<Watcher, Entry>();
   private readonly byId = new Map<bigint, Entry>();
   /** The create requests that have no response yet, in the order in which they were sent. */
-  private readonly pending = new Ring<Entry>();
+  private readonly pending = new Ring<Entry | "probe">();
   /**
    * Watches that have resumed on a member whose revision is behind theirs, while `compareHistory` checks why.
    */
@@ -76,6 +80,8 @@ export class WatchStream implements StreamObserver {
   /** True while the stream is paused because its only watch has too many unread responses. */
   private paused = false;
   private reopenings = 0;
+  /** The `resends` of the previous stream. */
+  private resends = 0;
   private rejections = 0;
   private progressWanted = false;
   private closed = false;
@@ -106,6 +112,13 @@ export class WatchStream implements StreamObserver {
 
   isServed(watcher: Watcher): boolean {
     return (this.entries.get(watcher)?.id ?? NO_ID) !== NO_ID && this.stream?.isStuck !== true;
+  }
+
+  monitor(watcher: Watcher): void {
+    const entry = this.entries.get(watcher);
+    if (entry === undefined) return;
+    entry.isMonitored = true;
+    this.startProbing(entry);
   }
 
   requestProgress(): void {
@@ -176,8 +189,9 @@ export class WatchStream implements StreamObserver {
   private onCreated(response: rpcpb.WatchResponse): void {
     const entry = this.pending.shift();
     if (entry === undefined) return;
-    if (!this.entries.has(entry.watcher)) {
-      // The watch was closed before the server created it.
+    if (entry === "probe") this.onProgress();
+    if (entry === "probe" || !this.entries.has(entry.watcher)) {
+      // The watch was closed before the server created it, or the server has accepted a probe.
       if (!response.canceled) this.sendCancel(response.watchId);
       return;
     }
@@ -189,10 +203,10 @@ export class WatchStream implements StreamObserver {
     if (entry.nextRevision === 0n) entry.nextRevision = BigInt(header.revision) + 1n;
     if (header.revision < this.seen.revision) this.checkIfAhead(entry, header.revision);
     else this.seen.revision = header.revision;
-    const isFirst = !entry.established;
+    const notifies =
+      entry.isMonitored || (!entry.established && entry.watcher.options.createdNotify === true);
     entry.established = true;
-    if (isFirst && entry.watcher.options.createdNotify === true)
-      entry.watcher.deliver({ header, events: [], created: true, progress: false });
+    if (notifies) entry.watcher.deliver({ header, events: [], created: true, progress: false });
   }
 
   private onEvents(entry: Entry, response: rpcpb.WatchResponse): void {
@@ -203,6 +217,7 @@ export class WatchStream implements StreamObserver {
     }
     const whole = entry.fragments.length === 0 ? events : entry.fragments.concat(events);
     entry.fragments = [];
+    this.onProgress();
     const header = headerOf(response.header);
     this.seen.revision = Math.max(this.seen.revision, header.revision);
     const last = whole.length > 0 ? whole[whole.length - 1].kv.modRevision : header.revision;
@@ -212,6 +227,21 @@ export class WatchStream implements StreamObserver {
     if (this.entries.size > 1) return this.suspend(entry);
     this.paused = true;
     this.stream?.pause();
+  }
+
+  private onProgress(): void {
+    if (this.stream !== undefined) this.stream.resends = 0;
+  }
+
+  /** The probe names the watch's key, which the user may read. */
+  private startProbing({ isMonitored, watcher }: Entry): void {
+    if (!isMonitored || this.stream === undefined || this.caller.config.silentAfterMs === 0) return;
+    // A range end of "\0" would mean all keys.
+    const key = Buffer.concat([watcher.request.key, Uint8Array.of(0)]);
+    this.stream.probe = () => {
+      this.pending.push("probe");
+      this.send({ case: "createRequest", value: { key, rangeEnd: key } });
+    };
   }
 
   /** Cancels a watch on the server until its reader has caught up. */
@@ -285,6 +315,7 @@ export class WatchStream implements StreamObserver {
       // If the stream has already ended, `onEnd` has scheduled the next one.
       if (this.closed || stream.isEnded) return stream.cancel();
       this.stream = stream;
+      stream.resends = this.resends;
     } catch (error) {
       return this.onOpenFailed(error);
     } finally {
@@ -322,6 +353,7 @@ export class WatchStream implements StreamObserver {
 
   /** Resets the state of the lost stream, and keeps the watches. */
   private disconnect(): void {
+    this.resends = this.stream?.resends ?? this.resends;
     this.stream = undefined;
     this.paused = false;
     this.byId.clear();
@@ -349,6 +381,7 @@ export class WatchStream implements StreamObserver {
   }
 
   private sendCreate(entry: Entry): void {
+    this.startProbing(entry);
     this.pending.push(entry);
     const value = { ...entry.watcher.request, startRevision: entry.nextRevision };
     this.send({ case: "createRequest", value });

@@ -131,16 +131,6 @@ export const BUDGETS = {
   /** Raising INITIAL_WINDOW_SIZE visits every open stream, and costs one idle frame per this many streams. */
   streamsPerIdleFrame: 200,
   tinyDataBytes: 64,
-  /**
-   * The burst and rate of the marks that a client puts into its uploads (upload-marks.ts). Released servers
-   * allow a burst of 200 SETTINGS frames, and 20 a second.
-   */
-  markBurst: 96,
-  marksPerSecond: 4,
-  /** The distance between two marks is this, divided by the number of marks that are left. */
-  markSpreadBytes: MIB,
-  /** Marks that are further apart are sparse. At 64 kbit/s, this many bytes take 8 s. */
-  markGapBytes: MIB / 16,
   /** How many PINGs may violate the keepalive policy before GOAWAY is sent. Go's gRPC allows two. */
   pingStrikes: 2,
 
@@ -249,11 +239,6 @@ export const DEFAULTS = {
   connectTimeoutMs: 20_000,
 } as const;
 
-assert(
-  2 * BUDGETS.markBurst * BUDGETS.settingsCost < BUDGETS.idleFrameBurst &&
-    2 * BUDGETS.marksPerSecond * BUDGETS.settingsCost < BUDGETS.idleFramesPerSecond,
-  "a client's marks use less than half of what a server allows",
-);
 assert(BUDGETS.frameBytes >= FRAME_BYTES_MIN, "a frame limit below the protocol's minimum is not allowed");
 assert(
   BUDGETS.connectionWindowBytes <= WINDOW_BYTES_MAX &&

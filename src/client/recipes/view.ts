@@ -3,24 +3,31 @@
 //
 // If the history was compacted in the meantime, the view reads all keys again and reports the differences as
 // changes. If the cluster went back to older data, as after a restore, it reports all keys, because their
-// revisions can no longer be compared.
+// revisions can no longer be compared. Other clients may have moved a restored cluster past the view's revision,
+// so whenever its watch resumes, the view checks that the cluster has the history that it has seen.
 
-import { ErrFutureRev, type KeyValue } from "#proto";
+import { equalBytes } from "#base";
+import { ErrCompacted, ErrFutureRev, type KeyValue, type ResponseHeader } from "#proto";
 import type { BaseClient } from "../base-client.js";
 import type { AnyValue, Formats, ValueAt } from "../by-key.js";
 import type { Codec } from "../codec.js";
-import { canceled, EtcdError, WatchCanceledError } from "../errors.js";
+import { canceled, EtcdError, errorOfRow } from "../errors.js";
 import { Feed } from "../feed.js";
+import type { WatchEvent } from "../messages.js";
 import type { Watcher, WatchResponse } from "../watcher.js";
 import { onAbort } from "../within.js";
 import { guarded } from "./callbacks.js";
 import { type Change, decoded, putChange } from "./change.js";
 import { nameOf } from "./key-name.js";
 import { wholeOf } from "./pages.js";
-import { pause, persist } from "./persist.js";
+import { isTransient, pause, persist } from "./persist.js";
 
 /** The backoff before a failed watch is recreated. */
 const RESUME_MS = 200;
+/** The timeout of a read that checks the history. A proxy may have sent it to a frozen member. */
+const VERIFY_MS = 5000;
+/** That read does not fetch a larger value. */
+const VERIFY_BYTES = 4096;
 
 /** Which keys a view or transaction covers, how it names them, and how it decodes their values. */
 export interface Scope<T> {
@@ -61,6 +68,11 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
   private readonly feed = new Feed<Change<T>>(latestOfEachKey);
   private readonly over = new AbortController();
   private shown = 0;
+  /** The header of the latest linearizable read. */
+  private header!: ResponseHeader;
+  /** The most recent put or deletion that the view has seen. */
+  private lastChange: Pick<WatchEvent, "type" | "kv"> | undefined;
+  private isVerified = false;
   private watcher: Watcher | undefined;
   /** Resolves when the watch is first established, or the view is closed. */
   private readonly followed: Promise<void>;
@@ -89,7 +101,7 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
     const { signal, onRetry }: FollowOptions =
       options instanceof AbortSignal ? { signal: options } : { ...options };
     const view = new View(client, scope, guarded("onRetry", onRetry));
-    await persist(signal, () => view.read(signal), undefined, onRetry);
+    await view.read(signal, onRetry);
     const stopListening = onAbort(signal, () => view.close());
     void view.follow().finally(() => {
       stopListening();
@@ -108,11 +120,11 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
   }
 
   /**
-   * True while no member is serving the watch, that is, during an outage, once its member has been silent for
-   * `silentAfterMs`, and after `close`. The view then has the last known values.
+   * True while no member is serving the watch, that is, during an outage, a few seconds after its member has gone
+   * silent, and after `close`. The view then has the last known values.
    */
   get stale(): boolean {
-    return this.watcher?.isServed !== true;
+    return !this.isVerified || this.watcher?.isServed !== true;
   }
 
   /** The keys whose latest value cannot be decoded, each with its error. */
@@ -182,31 +194,86 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
   }
 
   /** Reads all keys, and reports the differences from the cached state. */
-  private async read(signal: AbortSignal | undefined): Promise<void> {
-    const { kvs, revision } = await wholeOf(this.client, this.scope.prefix, { signal });
+  private async read(signal: AbortSignal | undefined, onRetry: FollowOptions["onRetry"]): Promise<void> {
+    const options = { signal, retries: { onRetry } };
+    const { kvs, revision, header } = await wholeOf(this.client, this.scope.prefix, options);
+    if (this.known.size > 0 && this.isRestored(header)) this.forgetRevisions();
     const found = new Map(kvs.map((kv) => [this.nameOf(kv), kv]));
     for (const key of this.known.keys()) if (!found.has(key)) this.remove(key, revision);
     for (const [key, kv] of found) this.set(key, kv);
+    const kv = kvs.reduce((newest, each) => (each.modRevision > newest.modRevision ? each : newest), kvs[0]);
+    this.lastChange = kv && { type: "put", kv };
     this.shown = revision;
+    this.header = header;
   }
 
   private async follow(): Promise<void> {
     const { signal } = this.over;
     let isLost = false;
+    let isFresh = true;
     while (!signal.aborted && !this.client.isClosed) {
       try {
-        if (isLost) await this.read(signal);
+        if (isLost) await this.read(signal, this.onRetry);
+        isFresh ||= isLost;
         isLost = false;
-        for await (const response of this.watch(signal)) this.apply(response);
+        for await (const response of this.watch(signal)) {
+          if (response.created) await this.verify(response.header, isFresh);
+          isFresh = false;
+          this.apply(response);
+        }
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
+        if (signal.aborted) return;
         // Every error is retried, because a leader can be elected and a permission can be restored.
-        isLost ||= error instanceof WatchCanceledError && error.compactRevision > 0;
+        isLost ||= error.row === ErrCompacted || error.row === ErrFutureRev;
+        isFresh = false;
         this.onRetry?.(error);
-        if (error.row === ErrFutureRev) for (const latest of this.known.values()) latest.revision = 0;
+        if (error.row === ErrFutureRev) this.forgetRevisions();
         await pause(RESUME_MS, signal);
       }
     }
+  }
+
+  /**
+   * Checks that a watch continues the history that the view has seen.
+   * @param isFresh whether the keys have just been read, so that the cluster ID is evidence enough
+   * @throws EtcdError with row ErrFutureRev if it does not, or ErrCompacted if the evidence is gone
+   */
+  private async verify({ clusterId }: ResponseHeader, isFresh: boolean): Promise<void> {
+    this.isVerified = false;
+    const isSame =
+      (isFresh && clusterId === this.header.clusterId) ||
+      (await persist(this.over.signal, () => this.hasSameHistory(), isTransient, this.onRetry));
+    if (!isSame) throw errorOfRow(ErrFutureRev);
+    this.isVerified = true;
+  }
+
+  /** A restore starts the Raft terms again, and may change the cluster ID. */
+  private isRestored({ clusterId, raftTerm }: ResponseHeader): boolean {
+    return clusterId !== this.header.clusterId || raftTerm < this.header.raftTerm;
+  }
+
+  /** Whether the cluster, at the view's revision, has as many keys as the view, and its last change. */
+  private async hasSameHistory(): Promise<boolean> {
+    const { client, scope, lastChange, shown: revision } = this;
+    const options = { revision, signal: this.over.signal, timeoutMs: VERIFY_MS };
+    const { count, header } = await client.kv.get(scope.prefix, {
+      ...options,
+      prefix: true,
+      countOnly: true,
+    });
+    if (this.isRestored(header) || count !== this.known.size) return false;
+    this.header = header;
+    if (lastChange === undefined) return true;
+    const { type, kv } = lastChange;
+    const keysOnly = kv.value.length > VERIFY_BYTES;
+    const [found] = (await client.kv.get(kv.key, { ...options, keysOnly })).kvs;
+    if (type === "delete") return found === undefined;
+    return found?.modRevision === kv.modRevision && (keysOnly || equalBytes(found.value, kv.value));
+  }
+
+  private forgetRevisions(): void {
+    for (const latest of this.known.values()) latest.revision = 0;
   }
 
   private watch(signal: AbortSignal): Watcher {
@@ -218,6 +285,7 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
       progressNotify: true,
       createdNotify: true,
     });
+    this.watcher.monitor();
     return this.watcher;
   }
 
@@ -229,6 +297,7 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
       else this.set(key, kv);
       this.shown = kv.modRevision;
     }
+    this.lastChange = events.at(-1) ?? this.lastChange;
     if (progress) this.shown = Math.max(this.shown, header.revision);
   }
 

@@ -84,7 +84,8 @@ test("a held request gets no window, and an ordinary one again when the shortage
   expect(peer.settings[Setting.InitialWindowSize]).toBe(16 * KIB);
   memory.resize(-1, 100 * MIB);
   clock.advance(1000);
-  expect(await peer.send()).toEqual(["SETTINGS", "WINDOW_UPDATE 1 16384"]);
+  // The last frame acknowledges the bytes that have already arrived. It allows the request no more.
+  expect(await peer.send()).toEqual(["SETTINGS", "WINDOW_UPDATE 1 16384", "WINDOW_UPDATE 0 32768"]);
   expect(peer.settings[Setting.InitialWindowSize]).toBe(MIB);
 });
 

@@ -14,7 +14,6 @@ import { type HeaderPair, literalBlock } from "../http2/hpack-encoder.js";
 import { IncomingFrames } from "../http2/incoming-frames.js";
 import { Keepalive } from "../http2/keepalive.js";
 import { ErrorCode, errorName, PREFACE, Setting, STREAM_ID_MAX } from "../http2/protocol.js";
-import { UploadMarks } from "../http2/upload-marks.js";
 import { CallStatus, RpcStatusError } from "./call-status.js";
 import { ClientCall, type ClientObserver, UnaryObserver } from "./client-call.js";
 import { GRPC_CONTENT_TYPE } from "./grpc-status.js";
@@ -59,7 +58,9 @@ export class ClientConnection extends Http2Connection {
   /** Called once the server's SETTINGS have arrived. */
   onUsable: (() => void) | undefined = undefined;
   /** Called once when no more calls can be opened, because a GOAWAY has arrived or the connection is lost. */
-  onUnusable: ((reason: string) => void) | undefined = undefined;
+  onUnusable: ((reason: string, isGraceful: boolean) => void) | undefined = undefined;
+  /** While this returns true, the keepalive does not close the connection. */
+  suspendsKeepalive: (() => boolean) | undefined = undefined;
   private readonly keepalive: Keepalive;
   private nextStreamId = 1;
   private maxStreams = Number.POSITIVE_INFINITY;
@@ -121,12 +122,6 @@ export class ClientConnection extends Http2Connection {
   moveToBackground(): void {
     this.isBackground = true;
     if (this.streams.size === 0) this.socket.unref();
-  }
-
-  /** Puts marks into long requests from now on, and returns their live counts. Call it once. */
-  markUploads(): Pick<Readonly<UploadMarks>, "acknowledged" | "isSparse" | "sent"> {
-    this.sender.marks = new UploadMarks();
-    return this.sender.marks;
   }
 
   /** Sends a PING. Its acknowledgement shows in `receivedMs`. */
@@ -211,7 +206,6 @@ export class ClientConnection extends Http2Connection {
     this.streams.add(call);
     if (this.isBackground && this.streams.size === 1) this.socket.ref();
     this.group.counters.streamsOpened++;
-    this.sender.marks?.onRequest(id);
     writeHeaders(this.out, id, head, false);
     if (timeoutMs !== Number.POSITIVE_INFINITY) {
       this.group.deadlines.arm(call, this.group.clock.now() + timeoutMs);
@@ -254,7 +248,6 @@ export class ClientConnection extends Http2Connection {
     const stream = this.streams.get(streamId);
     if (stream === undefined) return this.onFrameForClosed(streamId, "HEADERS");
     if (stream.remoteClosed) return this.streamError(stream, ErrorCode.StreamClosed, "HEADERS after the end");
-    this.sender.marks?.onResponse(streamId);
     block.parsed ??= new ResponseHead(block);
     (stream as ClientCall).onHead(block.parsed as ResponseHead, endStream);
   }
@@ -286,7 +279,7 @@ export class ClientConnection extends Http2Connection {
 
   override onGoaway(lastStreamId: number, code: number, debug: string): void {
     const reason = `server sent GOAWAY: ${errorName(code)}${debug === "" ? "" : `: ${debug}`}`;
-    this.becomeUnusable(reason);
+    this.becomeUnusable(reason, code === ErrorCode.NoError);
     for (const stream of this.streams.all()) {
       if (stream.id > lastStreamId && !stream.closed) (stream as ClientCall).onUnprocessed(reason);
     }
@@ -320,14 +313,13 @@ export class ClientConnection extends Http2Connection {
 
   protected override onSweep(second: number, isSocketStuck: boolean): void {
     if (isSocketStuck) return this.cut("socket-stalled", "the peer does not read");
-    this.sender.marks?.sweep();
-    this.keepalive.sweep(this, second, this.receivedAt);
+    if (this.suspendsKeepalive?.() !== true) this.keepalive.sweep(this, second, this.receivedAt);
   }
 
-  private becomeUnusable(reason: string): void {
+  private becomeUnusable(reason: string, isGraceful = false): void {
     const { onUnusable } = this;
     this.onUnusable = undefined;
-    onUnusable?.(reason);
+    onUnusable?.(reason, isGraceful);
   }
 
   /** Wakes the call that has waited longest, if the server allows another stream. */

@@ -396,6 +396,11 @@ export class ServerConnection extends Http2Connection {
     this.stalls.onSweep(second);
     if (this.stopped) return;
     if (this.bandwidthProbe.acknowledge()) this.touch();
+    // Without a sign that its request is arriving, a client on a slow link would take the server for dead.
+    if (this.assemblyBytes > 0 || this.reader.isInsideData) {
+      this.replenishWindow(1);
+      this.touch();
+    }
     this.bridges?.onSweep();
     this.queue.onSweep();
     // Queued calls may be waiting for capacity that other connections have freed in the meantime.

@@ -43,6 +43,17 @@ test.each(["keepaliveIntervalMs", "keepaliveTimeoutMs"])("a %s of 0 disables kee
   expect(await timeline(await scriptedServer({ ...KEEPALIVE, [option]: 0 }), 6)).toEqual([]);
 });
 
+test("the server acknowledges an unfinished request in each second in which more of it has arrived", async () => {
+  const scene = await scriptedServer({});
+  const part = (bytes: Buffer): Buffer => h2.frame(h2.DATA, 0, 1, Buffer.concat([bytes, Buffer.alloc(1000)]));
+  const start = Buffer.concat([h2.headers(1, h2.requestFields("/t.S/Hold")), part(Buffer.of(0, 0, 1, 0, 0))]);
+  const seen = await timeline(scene, 5, { 1: start, 3: part(Buffer.alloc(0)) });
+  expect(seen).toEqual([
+    expect.stringMatching(/^2: WINDOW_UPDATE.*1005/),
+    expect.stringMatching(/^4: WINDOW_UPDATE.*1000/),
+  ]);
+});
+
 test("a client pings only while a call is open", async () => {
   const scene = await scriptedClient({ keepaliveTimeMs: 2000, keepaliveTimeoutMs: 1000 });
   expect(await timeline(scene, 4)).toEqual([]);

@@ -359,11 +359,14 @@ export abstract class Http2Connection {
     this.flush();
   }
 
-  /** Replenishes the connection's window, with one WINDOW_UPDATE for many DATA frames. */
-  private replenishWindow(): void {
+  /**
+   * Replenishes the connection's window, with one WINDOW_UPDATE for many DATA frames.
+   * @param leastBytes how much of the window must be used. Default: half of it
+   */
+  protected replenishWindow(leastBytes = this.receiveWindow): void {
     if (this.stopped) return;
     const more = BUDGETS.connectionWindowBytes - this.receiveWindow;
-    if (more < this.receiveWindow || !this.wantsData) return;
+    if (more < leastBytes || !this.wantsData) return;
     writeWindowUpdate(this.out, 0, more);
     this.receiveWindow += more;
   }

@@ -218,7 +218,6 @@ export class IncomingFrames {
     const size = end - start;
     if ((flags & Flag.Ack) !== 0) {
       if (size !== 0) return this.connectionError(ErrorCode.FrameSizeError, "SETTINGS ACK with a payload");
-      this.connection.sender.marks?.onAck();
       this.connection.chargeIdleFrame(1);
       return;
     }

@@ -25,7 +25,6 @@ import {
   writeFrameHeader,
 } from "./protocol.js";
 import { type Http2Stream, QueuedChunk, SendQueue, type StreamEnding } from "./stream.js";
-import type { UploadMarks } from "./upload-marks.js";
 
 const WAITING_MAX_MIN = 64;
 
@@ -43,8 +42,6 @@ export class Sender {
   framesSent = 0;
   /** The bytes of DATA written in this event-loop iteration. */
   turnBytes = 0;
-  /** Set on a client that measures its uploads. */
-  marks: UploadMarks | undefined = undefined;
   /** True during `pumpWaiting`, which also serves the streams that are added in the meantime. */
   private pumping = false;
   /** The streams that are blocked by the connection. Some of them may have been closed since. */
@@ -230,7 +227,6 @@ export class Sender {
     while (sent < total) {
       const bytes = Math.min(this.sendable(stream), total - sent);
       if (bytes <= 0) break;
-      this.marks?.beforeData(this.out, stream.id, bytes);
       const at = this.openData(stream, bytes);
       const fromLead = Math.max(0, Math.min(bytes, lead.length - sent));
       if (fromLead > 0) copyInto(this.out.buf, at, lead, sent, sent + fromLead);
@@ -245,7 +241,6 @@ export class Sender {
   /** Writes one DATA frame with exactly `bytes` of payload, from as many queued chunks as necessary. */
   private sendFrame(stream: Http2Stream, queue: SendQueue, bytes: number): void {
     const { out } = this;
-    this.marks?.beforeData(out, stream.id, bytes);
     const header = out.reserve(FRAME_HEADER_BYTES);
     writeFrameHeader(out.buf, header, bytes, FrameType.Data, 0, stream.id);
     this.countSent(stream, bytes);

@@ -7,7 +7,7 @@
 // sessions whose watchers catch up from history.
 
 import { ANONYMOUS, type Identity } from "#auth";
-import { type Clock, exponentialBounds, FIRST_KEY, Histogram, WireWriter } from "#base";
+import { type Clock, equalBytes, exponentialBounds, FIRST_KEY, Histogram, WireWriter } from "#base";
 import { type Account, Consumer, FairQueue, Lane, QUANTUM, type Task } from "#fairness";
 import { CATCH_UP_RECORDS, SCRATCH_BYTES_MAX, type WatchHub, type WatchSpec, WatchStream } from "#mvcc";
 import {
@@ -293,6 +293,9 @@ class WatchSession implements CallObserver, Task {
     // The stream rejects a negative revision, which etcd checks before the permissions.
     if (spec.startRevision < 0) return void this.stream.create(spec);
     const denial = this.denial(key, spec.rangeEnd);
+    // Clients probe their streams with an empty range, which reads nothing and needs no memory.
+    if (denial === undefined && key.length > 1 && equalBytes(key, spec.rangeEnd))
+      return void this.stream.create(spec);
     const rejection = denial ?? this.admission.ask(key.length + spec.rangeEnd.length);
     auditOf(this.call)?.onWatch(this.call, spec, rejection, spec.startRevision);
     if (denial !== undefined) this.stream.refuse(reasonOf(denial));

@@ -1,6 +1,7 @@
 // A client with its default options and one address, whose connection goes silent. The members enforce their
 // default limits on pings. src/client/silent.test.ts has the exact times, on a fake clock.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, type TestContext, test } from "vitest";
 import { Client, rpcConnector, StatusCode, utf8Text } from "#client";
 import { until } from "#testing";
@@ -60,6 +61,15 @@ describe.each(selectedTargets())("a client behind a load balancer of %s", (targe
     relay.forward("nothing", "everything");
     await until(() => !view.stale);
   });
+
+  test.concurrent("gives a write its whole timeout, even beyond the keepalive", async (context) => {
+    const { relay, client } = await start(context, "timeout");
+    relay.forward("nothing", "nothing");
+    const write = client.kv.put("timeout", "new", { timeoutMs: 100_000 });
+    await Promise.race([write, sleep(39_000)]);
+    relay.forward("everything", "everything");
+    await write;
+  }, 120_000);
 
   test.concurrent("waits for a member that acknowledges pings, and is not disconnected", async (context) => {
     let pings = 0;
