@@ -6,7 +6,9 @@ import { calls } from "./models/calls.js";
 import { election, lock, semaphore } from "./models/holders.js";
 import { queue } from "./models/queue.js";
 import { registry, view } from "./models/registry.js";
+import { mirror, proclaim } from "./models/repeats.js";
 import { stm, update } from "./models/transactions.js";
+import { transfers } from "./models/transfers.js";
 import { type Model, Run } from "./run.js";
 
 const MODELS: Readonly<Record<string, Model>> = {
@@ -19,6 +21,9 @@ const MODELS: Readonly<Record<string, Model>> = {
   update,
   stm,
   calls,
+  mirror,
+  proclaim,
+  transfers,
 };
 
 export interface Options {

@@ -95,11 +95,15 @@ class SimConnection extends Wire implements Connection {
       if (fate !== "served") this.toClient(20 + scheduler.duration(1500), () => lose("stream reset"));
       if (fate === "request lost") return;
       const delayMs = fate === "applied late" ? 4000 * scheduler.random.float() : run.latencyMs();
-      this.toMember(delayMs, () =>
+      this.send(delayMs, sent.length, () =>
         this.handle(method, sent, settings, (response) => {
           if (fate !== "served") return;
           const result = response instanceof Uint8Array ? response : failureOf(response);
-          this.toClient(run.latencyMs(), () => settle(result));
+          this.toClient(
+            run.latencyMs(),
+            () => settle(result),
+            result instanceof Uint8Array ? result.length : 0,
+          );
         }),
       );
     });
@@ -120,11 +124,15 @@ class SimConnection extends Wire implements Connection {
       if (!isOpen() || this.isBlocked || !member.serves) return;
       for (; arrived > 0; arrived--) remote.receive(requests.shift()!);
       for (const message of responses.splice(0))
-        this.toClient(latencyMs, () => {
-          if (!isOpen()) return;
-          if (method === "LeaseKeepAlive") this.network.renewals.delete(renewedBy(message));
-          observer.onMessage(message);
-        });
+        this.toClient(
+          latencyMs,
+          () => {
+            if (!isOpen()) return;
+            if (method === "LeaseKeepAlive") this.network.renewals.delete(renewedBy(message));
+            observer.onMessage(message);
+          },
+          message.length,
+        );
     };
     const remote = run.server.openStream(method, (message) => {
       responses.push(message);
@@ -166,7 +174,7 @@ class SimConnection extends Wire implements Connection {
       if (process.isOver) return;
       requests.push(copyBytes(message));
       if (method === "LeaseKeepAlive") this.checkRenewal(message);
-      this.toMember(latencyMs, () => {
+      this.send(latencyMs, message.length, () => {
         arrived++;
         flush();
       });

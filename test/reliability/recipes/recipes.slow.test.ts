@@ -14,7 +14,20 @@ test("the recipes keep their guarantees under seeded faults", async () => {
       resolve(stdout + stderr),
     );
   });
-  const models = ["queue", "lock", "semaphore", "election", "registry", "view", "update", "stm", "calls"];
+  const models = [
+    "queue",
+    "lock",
+    "semaphore",
+    "election",
+    "registry",
+    "view",
+    "update",
+    "stm",
+    "calls",
+    "mirror",
+    "proclaim",
+    "transfers",
+  ];
   const verdicts = output.split("\n").filter((line) => line !== "" && !line.startsWith("  seen:"));
   expect(verdicts).toEqual(models.map((model) => `${model}: 0 of ${seeds} seeds failed`));
   for (const situation of [
@@ -25,6 +38,9 @@ test("the recipes keep their guarantees under seeded faults", async () => {
     "change seen",
     "election",
     "ping",
+    "change mirrored",
+    "proclaimed",
+    "slow event ended",
   ])
     expect(output).toContain(situation);
 });

@@ -4,7 +4,8 @@
 // Runs the model-based tests of the client's recipes on a virtual clock.
 //
 //   --seeds A-B     these seeds; a single number N means 1-N (default 200)
-//   --models a,b    of queue, lock, semaphore, election, registry, view, update, stm and calls (default: all)
+//   --models a,b    of queue, lock, semaphore, election, registry, view, update, stm, calls, mirror,
+//                   proclaim and transfers (default: all)
 //   --trace         prints every fault and every revision
 //   --library PATH  tests another build of the client: a built checkout, or its dist/client/index.js
 

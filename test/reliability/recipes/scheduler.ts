@@ -14,6 +14,7 @@ import { Life } from "../../../src/sim/life.js";
 import { Trace } from "../../../src/sim/trace.js";
 import { World } from "../../../src/sim/world.js";
 import { ManualClock } from "../../../src/testing/manual-clock.js";
+import type { SlowLink } from "./slow-link.js";
 
 const EPOCH_MS = Date.UTC(2030, 0, 1);
 
@@ -22,6 +23,8 @@ export class Process extends Life {
   /** Total time for which the process has been paused, or will be by the end of the current pause. */
   pausedMs = 0;
   partitionedUntil = 0;
+  /** Undefined if the bandwidth of the process has no limit. */
+  slowLink: { readonly up: SlowLink; readonly down: SlowLink } | undefined;
   /** Each function breaks one open stream. */
   readonly streams = new Set<() => void>();
 

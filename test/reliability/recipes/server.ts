@@ -68,6 +68,7 @@ export class Server implements Leases {
   readonly data = new Map<string, Entry>();
   onCommit: (changes: readonly KeyChange[], revision: number) => void = () => {};
   hasNoSpace = false;
+  requestBytesMax = REQUEST_BYTES_MAX;
   /** Only a leader expires leases. */
   hasLeader = true;
   private readonly store = new Store(new TestBackend(), { leases: this });
@@ -121,7 +122,7 @@ export class Server implements Leases {
 
   /** Serves one unary call. */
   call(method: string, request: Uint8Array): Uint8Array | RpcError {
-    if (request.length > REQUEST_BYTES_MAX && method !== "Range") return ErrRequestTooLarge;
+    if (request.length > this.requestBytesMax && method !== "Range") return ErrRequestTooLarge;
     this.out.reset();
     const error = this.apply(method, request);
     const body = copyBytes(this.out.view());

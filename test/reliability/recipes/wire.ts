@@ -11,9 +11,14 @@ import type { Member } from "./cluster.js";
 import type { Run } from "./run.js";
 import type { Process } from "./scheduler.js";
 
+/** The size of a message's frames, without its payload. */
+const FRAME_BYTES = 60;
+
 export abstract class Wire {
   /** When the last bytes reached the client. */
   receivedAt: number;
+  /** When the last bytes of a response did. */
+  dataReceivedAt = 0;
   protected isClosed = false;
   /** Each function fails one open call or stream. */
   protected readonly open = new Set<(reason: string) => void>();
@@ -57,7 +62,7 @@ export abstract class Wire {
     const { run } = this;
     const streams = this.open.size;
     run.count("ping");
-    this.toMember(run.latencyMs(), () => {
+    this.send(run.latencyMs(), 0, () => {
       const isAllowed = this.policy.allows(run.scheduler.now, this.framesSent, streams);
       // Pings that have waited for the path arrive together, which is not the client's fault.
       run.check(isAllowed || run.hasFaults, "the client pings too often");
@@ -73,7 +78,17 @@ export abstract class Wire {
     if (this.isClosed) return;
     this.isClosed = true;
     this.run.wires.delete(this);
+    this.process.slowLink?.up.drop(this);
+    this.process.slowLink?.down.drop(this);
     for (const fail of [...this.open]) fail(reason);
+  }
+
+  /** Like `toMember`, for a request that may have to cross a slow link. The member acknowledges its parts. */
+  protected send(delayMs: number, bytes: number, handle: () => void): void {
+    const onEnd = (): void => this.toMember(delayMs, handle);
+    const link = this.process.slowLink?.up;
+    if (link === undefined) onEnd();
+    else link.send(this, { bytes: FRAME_BYTES + bytes, onRecord: () => this.arrive(0, () => {}), onEnd });
   }
 
   /** Runs `handle` in the member, even if the client has closed the connection in the meantime. */
@@ -86,9 +101,19 @@ export abstract class Wire {
     this.run.scheduler.after(delayMs, undefined, deliver);
   }
 
-  protected toClient(delayMs: number, handle: () => void): void {
+  protected toClient(delayMs: number, handle: () => void, bytes = 0): void {
     this.framesSent++;
-    this.arrive(delayMs, handle);
+    const onData = (): void => {
+      this.dataReceivedAt = this.run.scheduler.now;
+    };
+    const onEnd = (): void =>
+      this.arrive(delayMs, () => {
+        if (bytes > 0) onData();
+        handle();
+      });
+    const link = this.process.slowLink?.down;
+    if (link === undefined || this.isClosed) onEnd();
+    else link.send(this, { bytes: FRAME_BYTES + bytes, onRecord: () => this.arrive(0, onData), onEnd });
   }
 
   protected onNextChange(retry: () => void): void {
@@ -140,7 +165,8 @@ export abstract class Wire {
         touch: () => this.ping(),
         cut: (_kind: string, reason: string) => this.lose(reason),
       };
-      this.keepalive.sweep(connection as unknown as Http2Connection, second + 1, latest);
+      if (this.settings.suspendsKeepalive?.() !== true)
+        this.keepalive.sweep(connection as unknown as Http2Connection, second + 1, latest);
       this.sweep(second + 1, latest, this.receivedAt);
     });
   }
