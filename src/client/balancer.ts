@@ -195,7 +195,8 @@ export class Balancer implements LinkOwner {
       link.probe(true);
     }
     if (endpoint?.link !== link || this.isClosed) return;
-    if (link.isRotated) return this.rotate(endpoint);
+    // A graceful GOAWAY is no failure, so the status stays, and there is no backoff.
+    if (link.isRotated) return this.lost(endpoint, link);
     endpoint.failure = cause;
     this.status.set(endpoint.name, state === "ready" ? "connected" : "disconnected", cause?.reason);
     if (link.isAvoided) this.startHealthTimer();
@@ -203,14 +204,6 @@ export class Balancer implements LinkOwner {
     if (state === "draining" || state === "closed") this.lost(endpoint, link);
     if (state === "closed" && cause?.isLasting !== true) return;
     this.wake(endpoint);
-  }
-
-  onStreamLost(link: Link): void {
-    this.doubtAll(link, false);
-  }
-
-  onOverdue(): void {
-    this.doubtAll(undefined, true);
   }
 
   onHealthy(link: Link): void {
@@ -283,8 +276,7 @@ export class Balancer implements LinkOwner {
       : "failing";
   }
 
-  /** Probes every endpoint but `except`. The first one that passes gets what has to move. */
-  private doubtAll(except: Link | undefined, needsQuorum: boolean): void {
+  doubtAll(except: Link | undefined, needsQuorum: boolean): void {
     for (const { link } of this.endpoints) if (link !== except) link?.doubt(needsQuorum);
     this.startHealthTimer();
   }
@@ -311,7 +303,7 @@ export class Balancer implements LinkOwner {
     endpoint.spare = undefined;
     endpoint.failure = undefined;
     this.status.set(endpoint.name, "connected", undefined);
-    stuck?.giveWay(cause);
+    stuck?.retire(cause, true);
   }
 
   private wake({ name }: Endpoint): void {
@@ -378,25 +370,17 @@ export class Balancer implements LinkOwner {
     clearTimeout(endpoint.timer);
     this.status.forget(endpoint.name);
     endpoint.dropSpare();
-    link?.retire(new CallFailure(StatusCode.Unavailable, `${endpoint.name} is no longer an endpoint`));
+    link?.retire(new CallFailure(StatusCode.Unavailable, `${endpoint.name} is no longer an endpoint`), false);
   }
 
-  /** Replaces a connection that the server has ended gracefully. That is no failure, so there is no backoff. */
-  private rotate(endpoint: Endpoint): void {
-    endpoint.link = undefined;
-    endpoint.redials = 0;
-    endpoint.dropSpare();
-    if (!this.forget(endpoint)) this.dial(endpoint);
-  }
-
-  private lost(endpoint: Endpoint, { connectedAt }: Link): void {
+  private lost(endpoint: Endpoint, { connectedAt, isRotated }: Link): void {
     endpoint.link = undefined;
     endpoint.dropSpare();
     if (this.forget(endpoint)) return;
     if (connectedAt === undefined) return this.redialLater(endpoint);
     // If connections keep closing soon after they are established, as with a proxy that has no backend, only
     // the first redial is immediate. Later ones back off.
-    if (performance.now() - connectedAt >= REDIALING.maxMs) endpoint.redials = 0;
+    if (isRotated || performance.now() - connectedAt >= REDIALING.maxMs) endpoint.redials = 0;
     else if (endpoint.redials > 0) return this.redialLater(endpoint);
     else endpoint.redials++;
     this.dial(endpoint);

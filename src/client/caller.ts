@@ -42,7 +42,7 @@ import {
   statusText,
 } from "./errors.js";
 import { isDeadline, isLeaderless } from "./failure-kinds.js";
-import { Hedge, Unanswered } from "./hedge.js";
+import { Hedge } from "./hedge.js";
 import { InFlight } from "./in-flight.js";
 import { decodeToken, encodeLogin } from "./kv-messages.js";
 import type { Link } from "./link.js";
@@ -51,8 +51,8 @@ import { MessageInbox } from "./message-inbox.js";
 import { observe } from "./observed-call.js";
 import { checkOptions } from "./options.js";
 import { trustOf } from "./tls.js";
-import { CallFailure, type CallSettings, type StreamObserver } from "./transport.js";
-import { onAbort, within } from "./within.js";
+import { CallFailure, type StreamObserver } from "./transport.js";
+import { within } from "./within.js";
 
 /** How often a call is retried because its token was rejected. For a stream this includes redirections. */
 const TOKEN_REJECTIONS_MAX = 5;
@@ -150,6 +150,8 @@ export class Caller {
     const call = this.begin(path, options, this.config.callTimeoutMs);
     const observed = observe(path);
     let link: Link | undefined;
+    // Even the first attempt of a write must be canceled if it loses, so that a frozen member may still drop it.
+    if (options.repeatable === true) call.hedge = new Hedge(call);
     this.calls.enter();
     try {
       for (;;) {
@@ -159,18 +161,13 @@ export class Caller {
         onSend?.();
         const settings = settingsOf(observed?.extend(metadata) ?? metadata, call);
         try {
-          const response = await (options.repeatable === true
-            ? tryWrite(link, call, request, settings)
-            : link.unary(call, request, settings));
+          const response = await link.unary(call, request, settings);
+          if (response === undefined) continue;
           observed?.end(link.endpoint);
           return response;
         } catch (error) {
-          if (error instanceof Unanswered) {
-            call.hedge ??= new Hedge(call.signal);
-            call.hedge.add(error);
-            call.signal = call.hedge.signal;
-          } else if (!(error instanceof CallFailure)) throw error;
-          else if (!(error.notSent && link.isRotated && error.code === StatusCode.Unavailable))
+          if (!(error instanceof CallFailure)) throw error;
+          if (!(error.notSent && link.isRotated && error.code === StatusCode.Unavailable))
             this.throwUnlessRetryable(error, link.endpoint, call, metadata);
         }
       }
@@ -364,27 +361,4 @@ function metadataOf(caller: WeakRef<Caller>): (requireLeader: boolean) => CallMe
 
 export abstract class ServiceClient {
   constructor(protected readonly caller: Caller) {}
-}
-
-/**
- * Makes one attempt of a `repeatable` write, and cancels it when it fails or another attempt has won. A frozen
- * member then drops it if it finds the cancellation in time.
- */
-async function tryWrite(
-  link: Link,
-  call: Call,
-  request: Uint8Array,
-  settings: CallSettings,
-): Promise<Uint8Array> {
-  const over = new AbortController();
-  const stopListening = onAbort(settings.signal, () => over.abort());
-  try {
-    return await link.unary(call, request, { ...settings, signal: over.signal });
-  } catch (error) {
-    if (error instanceof Unanswered) error.cancel = () => over.abort();
-    else over.abort();
-    throw error;
-  } finally {
-    stopListening();
-  }
 }

@@ -5,7 +5,8 @@ import { onAbort, whenAborted } from "./within.js";
 
 /** One attempt of a unary call, as its link tracks it. */
 export interface Attempt {
-  resolve(response: Uint8Array): void;
+  /** Without a response, this asks the caller for another attempt. */
+  resolve(response: Uint8Array | undefined): void;
   reject(failure: unknown): void;
   /**
    * What the link does if its member seems silent: ask for another attempt, wait for the response in any case,
@@ -14,49 +15,32 @@ export interface Attempt {
   onSilence: "hedge" | "wait" | "fail";
 }
 
-/** A link rejects with this to ask for another attempt. */
-export class Unanswered {
-  /** Resolves when the attempt ends. Its failure is ignored, because the latest attempt decides about errors. */
-  readonly response: Promise<Uint8Array | undefined>;
-  /** Cancels the request, if it is a write. */
-  cancel: (() => void) | undefined;
-
-  /** @param forget makes the link stop waiting for the attempt */
-  constructor(
-    readonly attempt: Attempt,
-    readonly forget: () => void,
-  ) {
-    attempt.onSilence = "wait";
-    this.response = new Promise((resolve) => {
-      attempt.resolve = resolve;
-      attempt.reject = () => resolve(undefined);
-    });
-  }
-}
-
-/** The unanswered attempts of one call. */
+/** The unanswered attempts of one call. Their failures are ignored, because the latest attempt decides about errors. */
 export class Hedge {
-  /** The response that one of them has received. */
+  readonly earlier: { attempt: Attempt; ended: Promise<unknown>; forget(): void }[] = [];
   private response: Uint8Array | undefined;
-  readonly earlier: Unanswered[] = [];
   private readonly over = new AbortController();
   private readonly stopListening: () => void;
 
-  constructor(callerSignal: AbortSignal | undefined) {
-    this.stopListening = onAbort(callerSignal, () => this.over.abort(callerSignal?.reason));
+  /** Replaces the call's signal, so that the attempts from now on are canceled once another one has won. */
+  constructor(call: { signal: AbortSignal | undefined }) {
+    const { signal } = call;
+    this.stopListening = onAbort(signal, () => this.over.abort(signal?.reason));
+    call.signal = this.over.signal;
   }
 
-  /** The signal of the later attempts. It is aborted when an earlier one has a response. */
-  get signal(): AbortSignal {
-    return this.over.signal;
-  }
-
-  add(unanswered: Unanswered): void {
-    this.earlier.push(unanswered);
-    void unanswered.response.then((response) => {
+  /** @param forget makes the link stop waiting for the attempt */
+  add(attempt: Attempt, forget: () => void): void {
+    attempt.resolve(undefined);
+    attempt.onSilence = "wait";
+    const ended = new Promise<Uint8Array | undefined>((resolve) => {
+      attempt.resolve = resolve;
+      attempt.reject = () => resolve(undefined);
+    }).then((response) => {
       this.response ??= response;
       if (response !== undefined) this.over.abort();
     });
+    this.earlier.push({ attempt, ended, forget });
   }
 
   /**
@@ -65,16 +49,14 @@ export class Hedge {
    */
   async outcome(waits: boolean): Promise<Uint8Array | undefined> {
     for (const { attempt } of this.earlier) attempt.onSilence = "fail";
-    const ended = Promise.all(this.earlier.map(({ response }) => response));
-    if (waits) await Promise.race([ended, whenAborted(this.signal)]);
+    const ends = this.earlier.map(({ ended }) => ended);
+    if (waits) await Promise.race([Promise.all(ends), whenAborted(this.over.signal)]);
     return this.response;
   }
 
   end(): void {
     this.stopListening();
-    for (const { cancel, forget } of this.earlier) {
-      cancel?.();
-      forget();
-    }
+    if (this.earlier.length > 0) this.over.abort();
+    for (const { forget } of this.earlier) forget();
   }
 }

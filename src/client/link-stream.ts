@@ -28,9 +28,9 @@ export class LinkStream implements ClientStream, StreamObserver {
   resends = 0;
   /**
    * Sends a request that the member always responds to. Behind an HTTP/2 proxy, the link's own probes may reach
-   * another member.
+   * another member. Returns false if the stream needs no probe.
    */
-  probe: (() => void) | undefined;
+  probe: (() => boolean) | undefined;
   private quietTicks = 0;
   private ticksSinceTransfer = 0;
 
@@ -51,7 +51,7 @@ export class LinkStream implements ClientStream, StreamObserver {
     this.ticksSinceTransfer = isTransferring ? 0 : this.ticksSinceTransfer + 1;
     if (this.ticksSinceTransfer === SETTLED_TICKS) this.resends = 0;
     if (isTransferring || this.probe === undefined) return;
-    if (++this.quietTicks === TICKS_PER_TIMEOUT) this.probe();
+    if (++this.quietTicks === TICKS_PER_TIMEOUT && !this.probe()) this.quietTicks = 0;
     if (this.quietTicks >= 2 * TICKS_PER_TIMEOUT * 2 ** this.resends) this.markOverdue();
   }
 

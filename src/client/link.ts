@@ -27,7 +27,7 @@ import {
   tickMsOf,
   type Verdict,
 } from "./health.js";
-import { type Attempt, Unanswered } from "./hedge.js";
+import { type Attempt, Hedge } from "./hedge.js";
 import { LinkStream } from "./link-stream.js";
 import {
   CallFailure,
@@ -58,10 +58,8 @@ export interface LinkOwner {
   onChange(link: Link): void;
   /** A call, stream or probe has started, so the health timer must run. */
   onBusy(): void;
-  /** A stream has to be reopened. The owner should find out which of the other members respond. */
-  onStreamLost(link: Link): void;
-  /** A lease renewal is overdue. The owner should find out which members have a quorum. */
-  onOverdue(): void;
+  /** Probes every endpoint but `except`. The first one that passes gets what has to move. */
+  doubtAll(except: Link | undefined, needsQuorum: boolean): void;
   /** The member has just passed a probe. */
   onHealthy(link: Link): void;
 }
@@ -157,17 +155,14 @@ export class Link {
     return [...this.calls, ...this.streams].some(({ hasTimeout }) => hasTimeout);
   }
 
-  get hasOverdue(): boolean {
-    return [...this.streams].some(({ isOverdue }) => isOverdue);
-  }
-
-  /** Makes one attempt of a call. Rejects with `Unanswered` if the call should be hedged. */
-  unary(call: Call, request: Uint8Array, settings: CallSettings): Promise<Uint8Array> {
+  /** Makes one attempt of a call. Resolves without a response if the call has been hedged. */
+  unary(call: Call, request: Uint8Array, settings: CallSettings): Promise<Uint8Array | undefined> {
     return new Promise((resolve, reject) => {
       const { connection } = this;
       if (connection === undefined) return reject(this.notSent());
       const isLarge = request.length > SMALL_REQUEST_BYTES;
       const open: OpenCall = {
+        call,
         resolve,
         reject,
         onSilence: call.isRepeatable ? "hedge" : "fail",
@@ -209,19 +204,15 @@ export class Link {
     return stream;
   }
 
-  /** Stops accepting calls, moves what can move, and closes once the rest has finished. */
-  retire(failure: CallFailure): void {
+  /**
+   * Stops accepting calls, moves what can move, and closes once the rest has finished.
+   * @param isReplaced whether calls and streams stay for as long as the connection may be transferring them
+   */
+  retire(failure: CallFailure, isReplaced: boolean): void {
     if (this.connection === undefined) return this.close(failure);
+    this.isReplaced = isReplaced;
     this.drain(failure);
-    this.move(failure, true);
-  }
-
-  /** Like `retire`, but calls and streams stay for as long as the connection may be transferring them. */
-  giveWay(failure: CallFailure): void {
-    if (this.connection === undefined) return this.close(failure);
-    this.isReplaced = true;
-    this.drain(failure);
-    this.move(failure);
+    this.move(failure, !isReplaced);
   }
 
   /** Closes the connection or aborts the connection attempt. Calls in flight fail. */
@@ -256,11 +247,11 @@ export class Link {
   }
 
   onStreamLost(): void {
-    this.owner.onStreamLost(this);
+    this.owner.doubtAll(this, false);
   }
 
   onOverdue(): void {
-    this.owner.onOverdue();
+    this.owner.doubtAll(undefined, true);
   }
 
   /** Counts one tick of the balancer's timer. */
@@ -282,7 +273,8 @@ export class Link {
   }
 
   verdict(alternatives: Alternatives): Verdict {
-    const { quietTicks, silentTicks, isAvoided, isDoubted, hasOverdue: isOverdue } = this;
+    const { quietTicks, silentTicks, isAvoided, isDoubted } = this;
+    const isOverdue = [...this.streams].some((stream) => stream.isOverdue);
     const canPing = this.connection?.ping !== undefined;
     const signs = { quietTicks, silentTicks, isAvoided, isDoubted, isOverdue, canPing };
     return judge(signs, alternatives, this.config);
@@ -307,7 +299,7 @@ export class Link {
   abandon(): void {
     const seconds = Math.round((this.silentTicks * tickMsOf(this.config)) / 1000);
     const cause = unavailable(`${this.endpoint} has not responded for ${seconds} s`);
-    this.giveWay(cause);
+    this.retire(cause, true);
     for (const call of this.calls) {
       // The later calls may be queued behind this one.
       if (call.isLarge) break;
@@ -435,9 +427,9 @@ export class Link {
     }
   }
 
-  private hedge(call: OpenCall): void {
-    const { reject } = call;
-    reject(new Unanswered(call, () => this.end(call)));
+  private hedge(open: OpenCall): void {
+    open.call.hedge ??= new Hedge(open.call);
+    open.call.hedge.add(open, () => this.end(open));
   }
 
   private end(call: OpenCall): void {
@@ -452,6 +444,7 @@ export class Link {
 }
 
 interface OpenCall extends Attempt {
+  readonly call: Call;
   /** False if the call is pinned to this endpoint. */
   readonly movable: boolean;
   /** The number of earlier hedges. It is infinite for a large request, which silence never sends again. */

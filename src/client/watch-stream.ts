@@ -50,7 +50,6 @@ class Entry {
   established = false;
   /** True while the watch is canceled on the server because its reader has fallen behind. */
   isSuspended = false;
-  isMonitored = false;
   fragments: WatchEvent[] = [];
 
   constructor(readonly watcher: Watcher) {
@@ -112,13 +111,6 @@ export class WatchStream implements StreamObserver {
 
   isServed(watcher: Watcher): boolean {
     return (this.entries.get(watcher)?.id ?? NO_ID) !== NO_ID && this.stream?.isStuck !== true;
-  }
-
-  monitor(watcher: Watcher): void {
-    const entry = this.entries.get(watcher);
-    if (entry === undefined) return;
-    entry.isMonitored = true;
-    this.startProbing(entry);
   }
 
   requestProgress(): void {
@@ -204,7 +196,7 @@ export class WatchStream implements StreamObserver {
     if (header.revision < this.seen.revision) this.checkIfAhead(entry, header.revision);
     else this.seen.revision = header.revision;
     const notifies =
-      entry.isMonitored || (!entry.established && entry.watcher.options.createdNotify === true);
+      entry.watcher.isMonitored || (!entry.established && entry.watcher.options.createdNotify === true);
     entry.established = true;
     if (notifies) entry.watcher.deliver({ header, events: [], created: true, progress: false });
   }
@@ -233,15 +225,15 @@ export class WatchStream implements StreamObserver {
     if (this.stream !== undefined) this.stream.resends = 0;
   }
 
-  /** The probe names the watch's key, which the user may read. */
-  private startProbing({ isMonitored, watcher }: Entry): void {
-    if (!isMonitored || this.stream === undefined || this.caller.config.silentAfterMs === 0) return;
+  /** Returns false if the stream carries no view. The probe names the view's prefix, which the user may read. */
+  private probe(): boolean {
+    const watcher = [...this.entries.keys()].find(({ isMonitored }) => isMonitored);
+    if (watcher === undefined) return false;
     // A range end of "\0" would mean all keys.
     const key = Buffer.concat([watcher.request.key, Uint8Array.of(0)]);
-    this.stream.probe = () => {
-      this.pending.push("probe");
-      this.send({ case: "createRequest", value: { key, rangeEnd: key } });
-    };
+    this.pending.push("probe");
+    this.send({ case: "createRequest", value: { key, rangeEnd: key } });
+    return true;
   }
 
   /** Cancels a watch on the server until its reader has caught up. */
@@ -316,6 +308,7 @@ export class WatchStream implements StreamObserver {
       if (this.closed || stream.isEnded) return stream.cancel();
       this.stream = stream;
       stream.resends = this.resends;
+      if (this.caller.config.silentAfterMs > 0) stream.probe = () => this.probe();
     } catch (error) {
       return this.onOpenFailed(error);
     } finally {
@@ -381,7 +374,6 @@ export class WatchStream implements StreamObserver {
   }
 
   private sendCreate(entry: Entry): void {
-    this.startProbing(entry);
     this.pending.push(entry);
     const value = { ...entry.watcher.request, startRevision: entry.nextRevision };
     this.send({ case: "createRequest", value });

@@ -52,7 +52,6 @@ interface Carrier {
   add(watcher: Watcher): void;
   remove(watcher: Watcher): void;
   isServed(watcher: Watcher): boolean;
-  monitor(watcher: Watcher): void;
   /** The reader has consumed all buffered responses. */
   drained(watcher: Watcher): void;
 }
@@ -64,6 +63,8 @@ interface Carrier {
  * is closed, the iteration ends without an error.
  */
 export class Watcher implements AsyncIterable<WatchResponse>, AsyncDisposable {
+  /** Set by a view. The client then probes the stream itself, and reports each resumption as `created`. */
+  isMonitored = false;
   private readonly queue = new Queue<WatchResponse>();
   private stopListening: () => void = () => {};
 
@@ -96,14 +97,6 @@ export class Watcher implements AsyncIterable<WatchResponse>, AsyncDisposable {
   start(): void {
     this.stream.add(this);
     this.stopListening = onAbort(this.options.signal, () => this.close());
-  }
-
-  /**
-   * Makes the client probe the stream itself, and deliver a `created` response whenever the watch resumes.
-   * Only the client calls this method.
-   */
-  monitor(): void {
-    this.stream.monitor(this);
   }
 
   /** Closes the watch. Responses that have already arrived can still be read. */

@@ -285,7 +285,7 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
       progressNotify: true,
       createdNotify: true,
     });
-    this.watcher.monitor();
+    this.watcher.isMonitored = true;
     return this.watcher;
   }
 
