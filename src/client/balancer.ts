@@ -8,6 +8,7 @@
 
 import { type Backoff, backoffMs, listenForAbort, type Timer } from "#base";
 import { StatusCode } from "#proto";
+import type { PickCriteria } from "./call.js";
 import type { ResolvedConfig } from "./config.js";
 import { parseEndpoint } from "./endpoint.js";
 import { checkReadable, describeFailures, Endpoint, targetOf, whyWaiting } from "./endpoint-state.js";
@@ -24,16 +25,6 @@ const GLOBAL_BACKGROUND_TIMERS: NonNullable<Connector["timers"]> = {
   setTimer: (ms, callback) => setTimeout(callback, ms).unref(),
   clearTimer: (timer) => clearTimeout(timer as NodeJS.Timeout),
 };
-
-/** What a call requires of its connection. */
-export interface PickCriteria {
-  /** The endpoint that the call is pinned to. Undefined means any endpoint. */
-  readonly endpoint?: string | undefined;
-  /** Whether the call should wait rather than go to a member that is known to have no leader. */
-  readonly needsLeader: boolean;
-  /** Whether the call should wait rather than go to a member that is in doubt. */
-  readonly needsTrust: boolean;
-}
 
 interface Waiter {
   readonly endpoint: string | undefined;

@@ -2,7 +2,6 @@
 // and from the method, and the failures so far. caller.ts runs the retry loop on this state.
 
 import { StatusCode } from "#proto";
-import type { PickCriteria } from "./balancer.js";
 import { duration } from "./check.js";
 import type { CallOptions } from "./config.js";
 import type { CallMetadata } from "./credentials.js";
@@ -49,6 +48,16 @@ const LOCAL: ReadonlySet<string> = new Set([
 ]);
 
 const RENEWAL = "/etcdserverpb.Lease/LeaseKeepAlive";
+
+/** What a call requires of its connection. */
+export interface PickCriteria {
+  /** The endpoint that the call is pinned to. Undefined means any endpoint. */
+  readonly endpoint?: string | undefined;
+  /** Whether the call should wait rather than go to a member that is known to have no leader. */
+  readonly needsLeader: boolean;
+  /** Whether the call should wait rather than go to a member that is in doubt. */
+  readonly needsTrust: boolean;
+}
 
 export interface Call extends PickCriteria {
   readonly path: string;

@@ -1,7 +1,6 @@
 // Mirrors, leaderships, registrations and views against a real member, when a request arrives after its retry,
 // a member is away, or a proxy hides that it is frozen. test/reliability/recipes has the same under seeded faults.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, onTestFinished, test } from "vitest";
 import {
   CallFailure,
@@ -62,11 +61,16 @@ describe.each(selectedTargets())("with %s", (target) => {
   }
 
   /** Mirrors `name/` to `name-copy/` until the test ends. */
-  function startMirror(name: string, source: Client, destination: Client): Promise<void> {
+  function startMirror(
+    name: string,
+    source: Client,
+    destination: Client,
+    onRetry?: () => void,
+  ): Promise<void> {
     const stop = new AbortController();
     onTestFinished(() => stop.abort());
     const prefixes = { prefix: `${name}/`, destinationPrefix: `${name}-copy/` };
-    return mirror({ source, destination, ...prefixes, signal: stop.signal });
+    return mirror({ source, destination, ...prefixes, onRetry, signal: stop.signal });
   }
 
   // Each step puts a value, or deletes a key.
@@ -118,11 +122,12 @@ describe.each(selectedTargets())("with %s", (target) => {
     onTestFinished(() => other.destroy());
     const destination = open(() => {}, { endpoints: [other.endpoint], unreachableAfterMs: 100 });
     await direct.kv.put("restart/revoked", "1");
-    const running = startMirror("restart", direct, destination);
+    let retries = 0;
+    const running = startMirror("restart", direct, destination, () => retries++);
     await expect.poll(() => stateOf("restart-copy/", destination)).toEqual({ revoked: "1" });
     await other.stop();
     await direct.kv.delete("restart/revoked");
-    await Promise.race([running, sleep(1000)]);
+    await Promise.race([running, until(() => retries >= 2)]);
     await other.start();
     await expect.poll(() => stateOf("restart-copy/", destination), { timeout: 20_000 }).toEqual({});
   });
@@ -156,19 +161,23 @@ describe.each(selectedTargets())("with %s", (target) => {
   test("a view notices that its stream is frozen behind a proxy that serves all other calls", async () => {
     let frozenStreams = 0;
     let streams = 0;
+    let responses = 0;
     const client = open(
       (connection) => {
         const stream = connection.stream.bind(connection);
         connection.stream = (path, settings, observer) => {
           const number = ++streams;
-          const onMessage = (message: Uint8Array) => number <= frozenStreams || observer.onMessage(message);
+          const onMessage = (message: Uint8Array): void => {
+            responses++;
+            if (number > frozenStreams) observer.onMessage(message);
+          };
           return stream(path, settings, { onMessage, onEnd: (failure) => observer.onEnd(failure) });
         };
       },
       { silentAfterMs: 400 },
     );
     const view = await client.view("proxied/");
-    await sleep(2000);
+    await until(() => responses > 3, "the member has responded to three probes");
     expect({ stale: view.stale, streams }).toEqual({ stale: false, streams: 1 });
     frozenStreams = 2;
     await direct.kv.put("proxied/a", "new");
@@ -204,15 +213,21 @@ describe.each(selectedTargets())("with %s", (target) => {
   );
 
   test("a view loads although its keys take longer than callTimeoutMs to arrive", async () => {
-    await direct.kv.put("large/a", "1");
+    const relay = await Relay.to(member.endpoint);
+    onTestFinished(() => relay.close());
+    const stalled: Connection[] = [];
+    await open((connection) => stalled.push(connection), { endpoints: [relay.endpoint] }).kv.put(
+      "large/a",
+      "1",
+    );
+    relay.forward("nothing", "nothing");
+    // A request with less than 700 ms runs into its timeout.
     const slowly = (connection: Connection): void => {
       const unary = connection.unary.bind(connection);
-      connection.unary = async (path, request, settings) => {
-        const { timeoutMs = Number.POSITIVE_INFINITY } = settings;
-        await sleep(Math.min(700, timeoutMs));
-        if (timeoutMs > 700) return unary(path, request, settings);
-        throw new CallFailure(StatusCode.DeadlineExceeded, "context deadline exceeded");
-      };
+      connection.unary = (path, request, settings) =>
+        settings.timeoutMs! < 700
+          ? stalled[0].unary(path, request, settings)
+          : unary(path, request, settings);
     };
     expect((await open(slowly, { callTimeoutMs: 200 }).view("large/")).size).toBe(1);
   });

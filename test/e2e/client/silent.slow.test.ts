@@ -1,7 +1,6 @@
 // A client with its default options and one address, whose connection goes silent. The members enforce their
 // default limits on pings. src/client/silent.test.ts has the exact times, on a fake clock.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, type TestContext, test } from "vitest";
 import { Client, rpcConnector, StatusCode, utf8Text } from "#client";
 import { until } from "#testing";
@@ -63,13 +62,17 @@ describe.each(selectedTargets())("a client behind a load balancer of %s", (targe
   });
 
   test.concurrent("gives a write its whole timeout, even beyond the keepalive", async (context) => {
-    const { relay, client } = await start(context, "timeout");
+    const { relay, client, view } = await start(context, "timeout");
+    const later = await start(context, "large");
     relay.forward("nothing", "nothing");
-    const write = client.kv.put("timeout", "new", { timeoutMs: 100_000 });
-    await Promise.race([write, sleep(39_000)]);
+    const write = client.kv.put("timeout", "new", { timeoutMs: 200_000 });
+    await until(() => view.stale);
+    // The keepalive fails a large write without a timeout, on a connection that has gone silent even later.
+    later.relay.forward("nothing", "nothing");
+    await expect(later.client.kv.put("large", Buffer.alloc(100_000))).rejects.toThrow(/keepalive|ping/i);
     relay.forward("everything", "everything");
     await write;
-  }, 120_000);
+  });
 
   test.concurrent("waits for a member that acknowledges pings, and is not disconnected", async (context) => {
     let pings = 0;
