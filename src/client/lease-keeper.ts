@@ -239,7 +239,7 @@ export class LeaseKeeper implements StreamObserver {
     for (const lease of [...this.kept.values()])
       if (now + TICK_MS > lease.deadline) finish(lease, notRenewed(lease.id, this.lastError));
     if (this.kept.size === 0) return;
-    if (this.isOverdue(now)) this.stream?.markOverdue();
+    if (this.isOverdue(now)) this.stream?.distrust();
     if (this.stream === undefined) {
       if (now >= this.retryAt) void this.open();
       return;

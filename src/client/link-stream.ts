@@ -22,7 +22,7 @@ interface Carrier {
 export class LinkStream implements ClientStream, StreamObserver {
   inner: ClientStream | undefined;
   isEnded = false;
-  /** Whether `markOverdue` was called after the last message. */
+  /** Whether `distrust` was called after the last message. */
   isOverdue = false;
   /** How often the owner's stream has been moved without making progress. The owner carries it over. */
   resends = 0;
@@ -52,7 +52,7 @@ export class LinkStream implements ClientStream, StreamObserver {
     if (this.ticksSinceTransfer === SETTLED_TICKS) this.resends = 0;
     if (isTransferring || this.probe === undefined) return;
     if (++this.quietTicks === TICKS_PER_TIMEOUT && !this.probe()) this.quietTicks = 0;
-    if (this.quietTicks >= 2 * TICKS_PER_TIMEOUT * 2 ** this.resends) this.markOverdue();
+    if (this.quietTicks >= 2 * TICKS_PER_TIMEOUT * 2 ** this.resends) this.distrust();
   }
 
   onMessage(message: Uint8Array): void {
@@ -98,9 +98,9 @@ export class LinkStream implements ClientStream, StreamObserver {
 
   /**
    * Reports that a response is overdue, which only the stream's owner can know. Unless it arrives first, the
-   * stream fails as soon as a member has shown that it serves.
+   * stream fails as soon as a member has shown that it serves. The name is in the released declarations.
    */
-  markOverdue(): void {
+  distrust(): void {
     if (this.isOverdue) return;
     this.isOverdue = true;
     this.link.onOverdue();
