@@ -7,7 +7,6 @@ export type { Bucket } from "./backup-bucket.js";
 export { type Backup, backupOf, backupsIn } from "./backup-files.js";
 export { registerBackups } from "./backup-metrics.js";
 export { Backups } from "./backups.js";
-export { hasBackupsOf } from "./earlier-backups.js";
 export { fetchBackup, withSnapshotFile } from "./fetch-backup.js";
 export { besideHashCheck } from "./hash-check.js";
 export { type Labels, lineageOfBackup } from "./labels.js";

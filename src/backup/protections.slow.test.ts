@@ -68,13 +68,17 @@ function filesWith(text: string): string[] {
 }
 
 test.each<[string, () => EtcdSettings, RegExp | undefined]>([
-  ["its cluster's backups", () => ({}), /has backups.*`etcdutl snapshot restore .*start an empty cluster/],
+  [
+    "its cluster's backups",
+    () => ({}),
+    /has backups.*`etcdutl snapshot restore .*-token restored-\d+ .*--auto-bump`.*start an empty cluster/,
+  ],
   [
     "a location that cannot be listed",
     () => ({ backupDir: join(root, "missing") }),
     /cannot check.*no such file/,
   ],
-  ["the backups of another cluster", () => ({ initialClusterToken: "other" }), undefined],
+  ["the backups of another cluster ID", () => ({ initialClusterToken: "other" }), /has backups/],
   ["an empty location", () => ({ backupDir: testDirectory() }), undefined],
 ])("a member without data beside %s", async (_, settings, error) => {
   await start("lost", 0, 1);

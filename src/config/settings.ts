@@ -251,7 +251,7 @@ const AUTH = {
   /** `simple`, or `jwt` with options: `jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=5m`. */
   authToken: ["auth-token", "string", "simple", "`simple`, or `jwt` with options: jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=5m."],
   /** If authentication is disabled at the start, the member enables it with this password for root before it serves. */
-  authRootPasswordFile: ["auth-root-password-file", "string", "", "If authentication is disabled at the start, enables it with root's password from this file, before any client is served."],
+  authRootPasswordFile: ["auth-root-password-file", "string", "", "If authentication is disabled at the start, enables it with root's password from this file, before any client is served.", { isOwn: true }],
   /** The bcrypt cost of new password hashes, from 4 to 31. */
   bcryptCost: ["bcrypt-cost", "uint", 10, "bcrypt cost of new password hashes, from 4 to 31."],
   /** How long a simple token lives after its last use. */

@@ -39,7 +39,7 @@ import { localAddressOf } from "./config.js";
 import type { EmbedOptions } from "./embed-options.js";
 import { serveWhileForcing } from "./forcing.js";
 import type { Listeners } from "./listeners.js";
-import { instructionsFor } from "./restore-instructions.js";
+import { awaitInstructions } from "./restore-instructions.js";
 
 /** The size of an in-memory WAL segment. It is small because segments are preallocated. */
 const MEMORY_SEGMENT_BYTES = 1024 * 1024;
@@ -86,7 +86,7 @@ export async function createMember(
     onForcing: (members) => serveWhileForcing(listeners, members),
     discover: (described) => discoverCluster(described, logger, options.signal),
     // A server in memory is meant to start empty.
-    findBackups: options.memory === true ? undefined : (id) => instructionsFor(config, id, options.signal),
+    findBackups: options.memory === true ? undefined : () => awaitInstructions(config, options.signal),
     openBackend: async (directory): Promise<StorageBackend> => {
       if (options.memory === true)
         return BboltBackend.open({ disk, path: `${directory}/db`, inProcess: true });

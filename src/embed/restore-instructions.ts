@@ -1,11 +1,13 @@
 // Searches the backup location of a member without data, and words how to restore what it finds there.
 
 import { setTimeout as delay } from "node:timers/promises";
-import { hasBackupsOf, type Inventory, inventoryOf, isTransient, newestArguments, withStore } from "#backup";
+import { type Inventory, inventoryOf, isTransient, newestArguments } from "#backup";
 import { errorText } from "#base";
 import { dataDirOf, type EtcdConfig, withDefaults } from "#config";
 import { shellWord } from "#text";
 
+const FOR_OTHERS =
+  "On the other members, replace the source and --auto-bump by the arguments that the first restore prints";
 const WITH_SETTINGS =
   "With a settings file, it is enough to restore one member: replace all arguments by --config-file /etc/default/etcd";
 const START_EMPTY = "To start an empty cluster instead, use a backup location without backups";
@@ -14,19 +16,15 @@ const START_EMPTY = "To start an empty cluster instead, use a backup location wi
 const PATIENCE_MS = 30_000;
 const RETRY_MS = 500;
 
-/** Like `restoreInstructions`, but the backups of unrelated clusters do not count. */
-export async function instructionsFor(
+/** Like `restoreInstructions`, but waits for a location that is not available yet. */
+export async function awaitInstructions(
   config: EtcdConfig,
-  clusterId: bigint,
-  signal: AbortSignal | undefined,
+  signal?: AbortSignal,
 ): Promise<string | undefined> {
-  const location = config.backupDir || config.backupUrl;
-  if (!location) return undefined;
   const deadline = performance.now() + PATIENCE_MS;
   for (;;) {
     try {
-      const hasBackups = await withStore(location, (store) => hasBackupsOf(store, clusterId.toString(16)));
-      return hasBackups ? await restoreInstructions(config) : undefined;
+      return await restoreInstructions(config);
     } catch (error) {
       if (!isTransient(error) || performance.now() > deadline) throw error;
       await delay(RETRY_MS, undefined, { signal });
@@ -34,7 +32,10 @@ export async function instructionsFor(
   }
 }
 
-/** Returns how to restore the newest state at the backup location, or undefined if it has no backups. */
+/**
+ * Returns how to restore the newest state at the backup location, or undefined if it has no backups. Those of any
+ * cluster ID count, because the ID that today's flags give changes with every replaced member.
+ */
 export async function restoreInstructions(given: EtcdConfig): Promise<string | undefined> {
   const config = withDefaults(given);
   const location = config.backupDir || config.backupUrl;
@@ -50,12 +51,14 @@ export async function restoreInstructions(given: EtcdConfig): Promise<string | u
     `--data-dir ${shellWord(dataDirOf(config))}`,
     ...(config.walDir === "" ? [] : [`--wal-dir ${shellWord(config.walDir)}`]),
     `--initial-cluster ${shellWord(config.initialCluster)}`,
-    `--initial-cluster-token ${shellWord(config.initialClusterToken)}`,
+    // Clients such as Patroni need a new cluster ID. Every member derives the same token.
+    `--initial-cluster-token restored-${inventory.backups[0].madeAt}`,
     `--initial-advertise-peer-urls ${shellWord(config.initialAdvertisePeerUrls.join(","))}`,
+    "--auto-bump",
   ].join(" ");
   return (
     `restore the same backup on every member, then start them again. For this member and ${what}: ` +
-    `\`${command}\`. ${WITH_SETTINGS}. ${START_EMPTY}`
+    `\`${command}\`. ${FOR_OTHERS}. ${WITH_SETTINGS}. ${START_EMPTY}`
   );
 }
 

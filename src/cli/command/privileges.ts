@@ -93,7 +93,10 @@ export async function asOwnerOf(
 function accountOfMember(): Account | undefined {
   const [top, member] = [lstatSync("."), lstatSync("member")];
   const owner = holdsData(member) ? member : [top, member].find(({ uid }) => uid !== 0);
-  return owner && owner.uid !== 0 ? { uid: owner.uid, gid: owner.gid, groups: [owner.gid] } : undefined;
+  if (owner === undefined || owner.uid === 0) return undefined;
+  // If only its group may enter another user's directory, the member has that group.
+  const needsGroup = top.uid !== owner.uid && (top.mode & 0o011) === 0o010;
+  return { uid: owner.uid, gid: owner.gid, groups: needsGroup ? [owner.gid, top.gid] : [owner.gid] };
 }
 
 function holdsData(member: Stats): boolean {

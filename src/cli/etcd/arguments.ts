@@ -28,7 +28,12 @@ import {
 } from "../flags/index.js";
 import { applyAutoCompaction } from "./auto-compaction.js";
 import { ConfigFile } from "./config-file.js";
-import { overriddenLimits, overruledByFile, repetitionWarnings } from "./dropped-values.js";
+import {
+  emptyValueWarnings,
+  overriddenLimits,
+  overruledByFile,
+  repetitionWarnings,
+} from "./dropped-values.js";
 import { applyFlag, type EtcdFlag } from "./flag-row.js";
 import { ETCD_FLAGS } from "./flags.js";
 import { flagsText, USAGE, versionText } from "./help.js";
@@ -130,7 +135,10 @@ function configure(
   try {
     if (file !== "") applyFile(new ConfigFile(file, readFile), values, flags, notices);
     else if (!applyVariables(values, flags, env, notices)) return { kind: "fatal", notices };
-    const dropped = file === "" ? repetitionWarnings(given) : overruledByFile(given, env);
+    const dropped =
+      file === ""
+        ? [...repetitionWarnings(given), ...emptyValueWarnings(given)]
+        : overruledByFile(given, env);
     notices.push(...dropped.map((message) => warning(message)));
     for (const fields of translateOldFlags(values))
       notices.push(warning("flag of an earlier etcd release", { ...fields }));

@@ -17,7 +17,7 @@ function warningsOf(line: string, env?: Environment): string[] {
   const parsed = parse(line, env);
   if (parsed.kind !== "config") throw new Error(`the member does not start: ${JSON.stringify(parsed)}`);
   const warnings = parsed.notices.filter(({ level }) => level === "warn").map(({ message }) => message);
-  return warnings.filter((message) => /more than once|ignored/.test(message));
+  return warnings.filter((message) => /more than once|ignored|is empty/.test(message));
 }
 
 test.each([
@@ -40,12 +40,13 @@ test.each([
   );
   expect(outcomeOf(a, b, "none")).toEqual({ values: isRecipients ? ["none"] : [], warnings: 0 });
   // The word was meant to make way for a new value, and not to end the protection.
-  expect([outcomeOf(""), outcomeOf(a, "none", "")]).toEqual(Array(2).fill({ values: [], warnings: 0 }));
+  expect([outcomeOf(""), outcomeOf(a, "none", "")]).toEqual(Array(2).fill({ values: [], warnings: 1 }));
 });
 
 test.each([
   ["--audit-log= --backup-dir=", { auditLog: "stdout", backupDir: "/b" }],
   ["--audit-log=none --backup-dir=none", { auditLog: "", backupDir: "" }],
+  ["--auth-root-password-file=f --auth-root-password-file=", { authRootPasswordFile: "f" }],
   ["--wal-dir=/w --wal-dir=", { walDir: "" }],
 ])("after an earlier value, %s gives %j", (line, config) => {
   expect(parse(line)).toMatchObject({ config });
@@ -68,6 +69,8 @@ test.each([
   ["--name=other", []],
   ["--backup-dir=/c", ["--backup-dir is given more than once"]],
   ["--backup-dir=/b", []],
+  ["--audit-log-read-prefixes=", ["--audit-log-read-prefixes is empty"]],
+  ["--audit-log-read-prefixes=none --backup-dir=", []],
   [
     "--client-limits=user=a;leases=1 --client-limits=user=a;leases=2",
     ["gives leases= for user=a more than once"],

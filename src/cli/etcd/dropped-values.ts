@@ -21,6 +21,13 @@ const JOINED_RECIPIENTS =
   "--backup-recipients is given more than once, so the keys of all these flags can decrypt new backups. To replace the earlier keys, " +
   "remove them, or put --backup-recipients=none between them and the new keys. To keep all of them, give the flag once, with commas between the keys";
 
+/** An empty value usually comes from a variable that is unset by mistake. It is no error, as templates pass it. */
+export function emptyValueWarnings(given: FlagValues): string[] {
+  return ETCD_FLAGS.filter(
+    ({ name, isClearedByWord }) => isClearedByWord && given.has(name) && String(given.value(name)) === "",
+  ).map(({ name }) => `--${name} is empty, so it has no effect. If that is intended, write --${name}=none`);
+}
+
 /** A configuration file overrules all flags and variables, as in etcd. Those that etcd lacks are reported. */
 export function overruledByFile(given: FlagValues, env: Environment): string[] {
   return ETCD_FLAGS.filter(({ isOwn }) => isOwn).flatMap((flag) => {

@@ -8,8 +8,8 @@ import { JoinFile } from "../auto-join/join-file.js";
 import type { FirstCluster } from "./first-start.js";
 import type { BootContext } from "./open-files.js";
 
-/** Resolves to the instructions for a restore, or to undefined if the cluster with this ID has no backups. */
-export type FindBackups = (clusterId: bigint) => Promise<string | undefined>;
+/** Resolves to the instructions for a restore, or to undefined if the location has no backups. */
+export type FindBackups = () => Promise<string | undefined>;
 
 const RESPONSE_MS_MAX = 2000;
 
@@ -19,10 +19,10 @@ export async function rejectBesideBackups(
   cluster: FirstCluster,
   findBackups: FindBackups,
 ): Promise<void> {
-  const objection = await findBackups(cluster.clusterId).then(
+  const objection = await findBackups().then(
     (remedy) =>
       remedy &&
-      `the cluster has backups, so it does not start empty. Remedy: if its disk is not mounted, mount it. If the cluster still has a quorum, replace this member. Otherwise ${remedy}`,
+      `its backup location has backups, so it does not start empty. Remedy: if its disk is not mounted, mount it. If the cluster still has a quorum, replace this member. Otherwise ${remedy}`,
     (error: unknown) =>
       `it cannot check whether the cluster has backups: ${errorText(error)}. Remedy: make the backup location available`,
   );

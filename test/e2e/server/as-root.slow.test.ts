@@ -109,23 +109,29 @@ describe.runIf(have("mount"))("as root", () => {
   });
 
   test.each([
-    { top: USER, member: "0" },
-    { top: "0", member: USER },
-    { top: "4712", member: USER },
-  ])("etcdutl works below a directory of user $top for a member of user $member", async ({ top, member }) => {
-    const data = at("data");
-    await (await newMember("process", [], data).start()).stop();
-    execFileSync("chown", ["-R", member, data]);
-    fs.chownSync(data, Number(top), 0);
-    fs.chmodSync(data, top === "4712" || top === "0" ? 0o777 : 0o700);
-    for (const command of [["defrag"], ["recover"], ["migrate", "--target-version=3.6"]]) {
-      const args = [join(ownBin(), "etcdutl"), ...command, "--data-dir", data];
-      const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
-      expect(status, stderr).toBe(0);
-    }
-    const others = execFileSync("find", [data, "-mindepth", "1", "!", "-uid", member], { encoding: "utf8" });
-    expect(others).toBe("");
-  });
+    { top: USER, mode: 0o700, member: "0" },
+    { top: "0", mode: 0o777, member: USER },
+    { top: "0", mode: 0o770, member: USER },
+    { top: "4712", mode: 0o777, member: USER },
+  ])(
+    "etcdutl works below a directory of user $top with mode $mode for a member of user $member",
+    async ({ top, mode, member }) => {
+      const data = at("data");
+      await (await newMember("process", [], data).start()).stop();
+      execFileSync("chown", ["-R", member, data]);
+      fs.chownSync(data, Number(top), 5000);
+      fs.chmodSync(data, mode);
+      for (const command of [["defrag"], ["recover"], ["migrate", "--target-version=3.6"]]) {
+        const args = [join(ownBin(), "etcdutl"), ...command, "--data-dir", data];
+        const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
+        expect(status, stderr).toBe(0);
+      }
+      const others = execFileSync("find", [data, "-mindepth", "1", "!", "-uid", member], {
+        encoding: "utf8",
+      });
+      expect(others).toBe("");
+    },
+  );
 
   test("a snapshot or a backup is not written through a link that has its temporary name", async () => {
     const member = newMember("process", [], at("data"));
