@@ -3,7 +3,7 @@
 
 import type { IncomingMessage } from "node:http";
 import type { TLSSocket } from "node:tls";
-import { ADDRESSES, dialTls, observeLiveness } from "#rpc";
+import { ADDRESSES, dialTls, observeLiveness, TLS_EXPECTED } from "#rpc";
 import { parseEndpoint } from "./endpoint.js";
 import { connectionOptions } from "./tls.js";
 import type { TlsOptions } from "./transport.js";
@@ -65,6 +65,8 @@ async function readPage(response: IncomingMessage): Promise<Page> {
   for await (const chunk of response.setEncoding("utf8")) text += chunk;
   // A member that rejects the connection, for example because of the client certificate, says why.
   if (response.statusCode === 401) throw new Error(`HTTP status 401: ${response.statusMessage}`);
+  if (response.statusCode === 400 && text.includes("HTTP request to an HTTPS server"))
+    throw new Error(TLS_EXPECTED);
   if (response.statusCode !== 200)
     throw Object.assign(new Error(`HTTP status ${response.statusCode}`), { body: text });
   return {
