@@ -11,7 +11,7 @@
 // - a file that is too long, a public option without a doc comment, or a leftover note to self
 // - a lock file that lacks the binaries of other platforms
 
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -71,7 +71,7 @@ const WHOLE_MODULE_IMPORT = /^import (?!type )(?:\w+|\* as \w+)\b[^;]*"(node:(?!
 /** Matches tests and their helpers. tsconfig.build.json excludes the same files. */
 const TEST_CODE = /\.test\.ts$|\/testkit\.ts$|\/testing\//;
 /** Matches entry points, which are run by path and therefore not imported. */
-const ENTRY = /\/public\.ts$|\.d\.ts$|(^|\/)(index|main|[\w-]*worker)\.ts$/;
+const ENTRY = /\/public\.ts$|\.d\.ts$|(^|\/)(index|main|[\w-]*worker)\.tsx?$/;
 
 function* walk(dir) {
   for (const name of readdirSync(dir).sort()) {
@@ -190,12 +190,18 @@ function lineOf(code, at) {
   return code.slice(0, at).split("\n").length;
 }
 
+/** Returns the source file behind a relative import. */
+function sourceOf(importer, specifier) {
+  const path = resolve(dirname(importer), specifier.replace(/\.js$/, ".ts"));
+  return existsSync(`${path}x`) ? `${path}x` : path;
+}
+
 /** Returns the files that a source file loads at run time, which excludes type-only imports. */
 function loadedBy(path, code) {
   const loaded = [];
   for (const [, kind, specifier] of code.matchAll(/^(?:import|export)\b([^;"]*)"([^"]+)"/gm)) {
     if (/^\s*type\b/.test(kind)) continue;
-    if (specifier.startsWith(".")) loaded.push(resolve(dirname(path), specifier.replace(/\.js$/, ".ts")));
+    if (specifier.startsWith(".")) loaded.push(sourceOf(path, specifier));
     else if (specifier.startsWith("#")) loaded.push(join(root, "src", specifier.slice(1), "index.ts"));
   }
   return loaded;
@@ -244,7 +250,7 @@ const loads = new Map();
 const imported = new Set();
 /** Maps each module to its files, and each file to the files of the same module that it imports. */
 const inside = new Map();
-const sources = [...walk(join(root, "src"))].filter((path) => path.endsWith(".ts"));
+const sources = [...walk(join(root, "src"))].filter((path) => /\.tsx?$/.test(path));
 
 for (const path of sources) {
   const name = relative(root, path);
@@ -259,7 +265,7 @@ for (const path of sources) {
   if (!table.has(module)) problems.push(`${name}: module "${module}" is not in the import table`);
   for (const [, specifier] of code.matchAll(/(?:from|import)\s*\(?\s*"([^"]+)"/g)) {
     if (specifier.startsWith(".")) {
-      const target = resolve(dirname(path), specifier.replace(/\.js$/, ".ts"));
+      const target = sourceOf(path, specifier);
       imported.add(target);
       if (isPublished) inside.get(module).get(path).push(target);
       if (isPublished && TEST_CODE.test(target)) problems.push(`${name}: imports test code: ${specifier}`);
