@@ -40,6 +40,7 @@ function newestInput() {
   ];
   for (const name of readdirSync(join(root, "src"), { recursive: true })) inputs.push(join("src", name));
   for (const name of readdirSync(join(root, "scripts"))) inputs.push(join("scripts", name));
+  for (const name of readdirSync(join(root, "scripts/console"))) inputs.push(join("scripts/console", name));
   return Math.max(...inputs.map((name) => timeOf(join(root, name))));
 }
 

@@ -5,10 +5,11 @@
 // package get the files of library.mjs, and the simulation uses the unbundled modules in dist.
 
 import { createHash } from "node:crypto";
-import { copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
+import { bundleConsole } from "./console/bundle.mjs";
 import { DESCRIPTORS } from "./descriptors.mjs";
 import { ownUrl } from "./own-url.mjs";
 
@@ -107,22 +108,11 @@ function modulesIn(name) {
   });
 }
 
-/** Bundles the console into one script and one style sheet, so that browsers request nothing else. */
-async function bundleConsole() {
-  const [from, to] = [join(root, "src/console"), join(root, "dist/console")];
-  const made = await rolldown({ cwd: root, input: { console: join(from, "main.ts") }, platform: "browser" });
-  await made.write({ dir: to, format: "esm", entryFileNames: "[name].js", minify: true });
-  await made.close();
-  copyFileSync(join(from, "index.html"), join(to, "index.html"));
-  const styles = [join(root, "node_modules/uplot/dist/uPlot.min.css"), join(from, "console.css")];
-  writeFileSync(join(to, "console.css"), styles.map((path) => readFileSync(path, "utf8")).join("\n"));
-}
-
 /** With one exception, importing our modules has no side effects, so unused ones can be dropped. */
 const treeshake = { moduleSideEffects: [join(root, "dist/certificates/reflect-metadata.js")] };
 
 rmSync(directory, { recursive: true, force: true });
-await bundleConsole();
+await bundleConsole(root);
 await bundle(
   "etcdctl",
   // The console needs the JSON gateway, whose modules import these packages.

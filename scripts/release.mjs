@@ -155,11 +155,13 @@ async function release(packed, system) {
   const name = `etcd-${number}-${system}`;
   const programs = join(work, name);
   const node = nodes.get(system);
-  const texts = [join(root, "LICENSE"), join(node, "../../LICENSE")].map((path) =>
-    fs.readFileSync(path, "utf8"),
-  );
+  const [ours, ofNode, ofConsole] = [
+    join(root, "LICENSE"),
+    join(node, "../../LICENSE"),
+    join(root, "dist/console/licenses.txt"),
+  ].map((path) => fs.readFileSync(path, "utf8"));
   const isLinux = system.startsWith("linux");
-  const license = texts.join("\n\n--- Node.js ---\n\n") + (isLinux ? LIBATOMIC_LICENSE : "");
+  const license = `${ours}\n\n--- Node.js ---\n\n${ofNode}\n\n${ofConsole}${isLinux ? LIBATOMIC_LICENSE : ""}`;
   if (isLinux) await writeLinuxPrograms(system, files, programs, license);
   else writeMacPrograms(installed(system), files, node, programs);
   fs.writeFileSync(join(programs, "LICENSE"), license);

@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { rpcpb } from "#proto";
 import { have, newMember, ownBin, type Target, TestClient } from "../../support/index.js";
-import { complaints, open, signIn } from "./browser.js";
+import { complaints, open, signIn, storedValue } from "./browser.js";
 import { serveConsole } from "./served.js";
 
 const KV = rpcpb.KV.method;
@@ -80,7 +80,7 @@ describe.runIf(have("chromium"))("without users", () => {
     await page.getByRole("link", { name: "config.json" }).click();
     await page.getByText('"size": 12345678901234567890').waitFor();
     await page.getByRole("button", { name: "Show history" }).click();
-    await page.getByText('-   "size": 1', { exact: true }).waitFor();
+    await page.locator(".cm-merge-a .cm-changedLine").getByText('"size": 1', { exact: true }).waitFor();
     expect(complaints).toEqual([]);
   });
 
@@ -113,8 +113,11 @@ describe.runIf(have("chromium"))("without users", () => {
     const page = await open(member.endpoint, "#/keys");
     await page.getByRole("textbox", { name: "Search in key names" }).fill("CONFIG");
     await page.getByRole("button", { name: "Find" }).click();
-    await page.getByText("Done.").waitFor();
+    await page.getByText("Found 1 key.").waitFor();
     expect(await page.locator(".found li").allTextContents()).toEqual(["/app/config.json"]);
+    await page.getByRole("textbox", { name: "Search in key names" }).fill("nowhere");
+    await page.getByRole("button", { name: "Find" }).click();
+    await page.getByText("No key matches.").waitFor();
     await page.getByRole("link", { name: "Sizes by prefix" }).click();
     // 9 bytes of each key, and no value.
     await page.getByRole("row", { name: /^\/many\/ 150 1.4 kB/ }).waitFor();
@@ -124,10 +127,9 @@ describe.runIf(have("chromium"))("without users", () => {
     await put("/odd/name ", "a\u202eb");
     await put("/odd/\u202egnp.exe", "");
     const page = await open(member.endpoint, `#/keys/${encodeURIComponent("/odd/name ")}`);
-    await page.getByRole("heading", { name: "/odd/name␣" }).waitFor();
+    await page.getByRole("heading", { name: "/odd/name\\x20" }).waitFor();
     await page.getByText("etcdctl get '/odd/name '").waitFor();
-    expect(await page.locator("pre.value").textContent()).toBe("a\u202eb");
-    expect(await page.locator(".unseen").getAttribute("data-code")).toBe("U+202E");
+    expect(await storedValue(page).textContent()).toBe("aU+202Eb");
     await page.getByRole("button", { name: "/odd/ 2" }).click();
     await page.getByRole("link", { name: "\\u{202e}gnp.exe" }).waitFor();
   });
@@ -139,7 +141,7 @@ describe.runIf(have("chromium"))("without users", () => {
     await page.getByRole("button", { name: "/many/ 150" }).waitFor();
     const focused = page.locator(":focus");
     expect(await focused.textContent()).toBe("Keys");
-    await page.getByRole("link", { name: "Skip to content" }).press("Enter");
+    await page.getByRole("button", { name: "Skip to content" }).press("Enter");
     expect(await focused.getAttribute("id")).toBe("main");
     expect(await page.title()).toBe("Keys · etcd console");
     await page.keyboard.press("Tab");
@@ -151,7 +153,7 @@ describe.runIf(have("chromium"))("without users", () => {
   test("markup in keys and values is shown as text", async () => {
     const page = await open(member.endpoint, `#/keys/${encodeURIComponent(`/app/${MARKUP}`)}`);
     await page.getByRole("heading", { name: MARKUP }).waitFor();
-    expect(await page.locator("pre.value").textContent()).toBe(MARKUP);
+    expect(await storedValue(page).textContent()).toBe(MARKUP);
     await page.getByRole("link", { name: "Changes" }).click();
     await page.getByText("Waiting for changes").waitFor();
     await put(`/app/${MARKUP}`, MARKUP);
@@ -186,20 +188,20 @@ describe.runIf(have("chromium"))("without users", () => {
     await page.getByRole("link", { name: "Sizes by prefix" }).click();
     await page.locator(".detail").getByRole("link", link).waitFor();
     await page.goto(`http://${member.endpoint}/console/#/watch/${encodeURIComponent("/app/")}`);
-    await page.locator(".links").getByRole("link", link).waitFor();
+    await page.locator(".watch .links").getByRole("link", link).waitFor();
   });
 
-  test("input that the browser would alter is not sent: lone carriage returns, and spaces in a role name", async () => {
-    await put("/lines", "one\rtwo\r\nthree");
-    const page = await open(member.endpoint, `#/keys/${encodeURIComponent("/lines")}`);
+  test("a binary value cannot be edited, and the spaces in a role name are kept", async () => {
+    const page = await open(member.endpoint, `#/keys/${encodeURIComponent("/app/data")}`);
     await page.getByRole("switch", { name: "Editing" }).check();
     await page.getByRole("button", { name: "Edit" }).click();
-    await page.getByText("Editing this value here would corrupt it").waitFor();
+    await page.getByText("editing it here would corrupt it").waitFor();
 
     const name = "two  spaces ";
     await client.must(AUTH.roleAdd, { name });
     await client.must(AUTH.userAdd, { name: "u", password: "p" });
     await page.getByRole("link", { name: "Users" }).click();
+    await page.getByLabel("Role for u").selectOption({ value: name });
     await page.getByRole("button", { name: "Grant role" }).click();
     await page.getByRole("button", { name: "Revoke" }).waitFor();
     expect((await client.must(AUTH.userGet, { name: "u" })).roles).toEqual([name]);
@@ -221,13 +223,17 @@ describe.runIf(have("chromium"))("without users", () => {
     await page.getByText("There are no leases.").waitFor();
   });
 
-  test("the page shows that a member has stopped, and that it is back", async () => {
+  test("the page shows that a member has stopped, and a key that was opened meanwhile appears when it is back", async () => {
     const page = await open(member.endpoint, "#/keys");
-    await page.getByRole("button", { name: "/many/ 150" }).waitFor();
+    await page.getByRole("button", { name: "/app/ 3" }).click();
+    await page.getByRole("link", { name: "config.json" }).waitFor();
     await member.stop();
-    await page.getByText("No connection to").waitFor();
+    await page.locator("#banner").getByText("No connection to").waitFor();
+    await page.getByRole("link", { name: "config.json" }).click();
+    await page.locator(".detail").getByText("The page keeps trying.").waitFor();
     await member.start();
-    await page.getByText("No connection to").waitFor({ state: "hidden" });
+    await page.getByText('"size": 12345678901234567890').waitFor();
+    await page.locator("#banner").waitFor({ state: "hidden" });
   });
 });
 
@@ -291,16 +297,16 @@ describe.runIf(have("chromium"))("with users", () => {
     expect(await page.getByRole("button", { name: "Edit" }).isVisible()).toBe(false);
     await page.getByRole("switch", { name: "Editing" }).check();
     await page.getByRole("button", { name: "Edit" }).click();
-    await page.getByRole("textbox", { name: "Value" }).fill("two");
+    await page.getByRole("textbox", { name: "Value", exact: true }).fill("two");
     await page.getByRole("button", { name: "Save" }).click();
-    await page.getByText("two", { exact: true }).waitFor();
+    await storedValue(page).getByText("two").waitFor();
     const key = bytes("/open/a");
     const { kvs } = await client.must(KV.range, { key }, { metadata });
     expect(Buffer.from(kvs[0].value).toString()).toBe("two");
 
     await page.getByRole("button", { name: "Edit" }).click();
     await client.must(KV.put, { key, value: bytes("three") }, { metadata });
-    await page.locator("pre.value", { hasText: "three" }).waitFor();
+    await storedValue(page).getByText("three").waitFor();
     await page.getByRole("button", { name: "Save" }).click();
     await page.getByText("Another client has changed the key").waitFor();
     expect(complaints).toEqual([]);
@@ -322,6 +328,7 @@ describe.runIf(have("chromium"))("with users", () => {
     await page.getByRole("link", { name: "Users" }).click();
     await page.getByRole("heading", { name: "reader" }).first().waitFor();
     expect(await page.getByText("root").count()).toBe(0);
+    expect(await page.locator("main").getByRole("button").count()).toBe(0);
   });
 
   test("a user can choose other keys to watch before the first response arrives", async () => {
@@ -332,7 +339,7 @@ describe.runIf(have("chromium"))("with users", () => {
     const prefix = page.getByRole("textbox", { name: "Key prefix" });
     await prefix.fill("/open/a");
     await prefix.press("Enter");
-    await page.getByText("Connecting").waitFor();
+    await page.getByText("Loading").waitFor();
     await prefix.fill("/secret/");
     await prefix.press("Enter");
     await page.getByText("You are not allowed to read any keys with this prefix.").waitFor();
@@ -341,7 +348,7 @@ describe.runIf(have("chromium"))("with users", () => {
   test("a page that returns to the foreground after its session has expired asks for the password", async () => {
     const page = await open(member.endpoint, `#/keys/${encodeURIComponent("/open/a")}`);
     await signIn(page, "reader");
-    await page.locator("pre.value").waitFor();
+    await storedValue(page).waitFor();
     const show = (isHidden: boolean) =>
       page.evaluate(`Object.defineProperty(document, "hidden", { value: ${isHidden}, configurable: true });
         document.dispatchEvent(new Event("visibilitychange"));`);
@@ -350,6 +357,40 @@ describe.runIf(have("chromium"))("with users", () => {
     await client.must(AUTH.userChangePassword, changed, { metadata });
     await show(false);
     await page.getByText("Your session has expired").waitFor();
+  });
+
+  test("a draft and the list of changes survive an expired session, and Editing does not", async () => {
+    const expire = () =>
+      client.must(AUTH.userChangePassword, { name: "reader", password: "reader-password" }, { metadata });
+    const page = await open(member.endpoint, "#/keys//open/a");
+    await signIn(page, "reader");
+    await page.getByRole("switch", { name: "Editing" }).check();
+    await page.getByRole("button", { name: "Edit" }).click();
+    await page.getByRole("textbox", { name: "Value", exact: true }).fill("my draft");
+    await page.getByRole("link", { name: "Changes" }).click();
+    await page.getByText("Waiting for changes").waitFor();
+    await expire();
+    await page.getByText("Your session has expired").waitFor();
+    await client.must(KV.put, { key: bytes("/open/meanwhile") }, { metadata });
+    await signIn(page, "reader");
+    await page.getByRole("link", { name: "/open/meanwhile" }).waitFor();
+    expect(await page.getByRole("switch", { name: "Editing" }).isChecked()).toBe(false);
+    await page.goBack();
+    await page.getByText("my draft").waitFor();
+  });
+
+  test("a user without the root role sees the leases of the readable keys", async () => {
+    for (const [ID, key] of [
+      [0xan, "/open/leased"],
+      [0xbn, "/secret/leased"],
+    ] as const) {
+      await client.must(rpcpb.Lease.method.leaseGrant, { ID, TTL: 600n }, { metadata });
+      await client.must(KV.put, { key: bytes(key), lease: ID }, { metadata });
+    }
+    const page = await open(member.endpoint, "#/leases");
+    await signIn(page, "reader");
+    await page.getByRole("row", { name: /^000000000000000a .*\/open\/leased/ }).waitFor();
+    await page.getByText("1 lease of the keys that you may read").waitFor();
   });
 
   test("root adds a user with a role", async () => {
@@ -363,6 +404,20 @@ describe.runIf(have("chromium"))("with users", () => {
     const card = page.locator(".card", { has: page.getByRole("heading", { name: /^carla/ }) });
     await card.getByRole("button", { name: "Grant role" }).click();
     await card.locator("li", { hasText: "reader" }).waitFor();
+
+    await page.getByLabel("Role for carla").selectOption("root");
+    await card.getByRole("button", { name: "Grant role" }).click();
+    await card.getByText("Let carla do everything").waitFor();
+    await card.getByRole("button", { name: "Cancel" }).click();
+    await page.getByRole("button", { name: "Grant permission" }).click();
+    await page.getByText("Let the role reader read all keys?").waitFor();
+    await page.getByLabel("New password of carla").fill("d");
+    await card.getByRole("button", { name: "Change password" }).click();
+    await card.getByRole("button", { name: "Confirm" }).click();
+    await card.getByText("The password was changed.").waitFor();
+    await client.must(AUTH.authenticate, { name: "carla", password: "d" });
+    expect((await client.must(AUTH.userGet, { name: "carla" }, { metadata })).roles).toEqual(["reader"]);
+    expect((await client.must(AUTH.roleGet, { role: "reader" }, { metadata })).perm).toHaveLength(1);
   });
 });
 
@@ -384,6 +439,13 @@ describe.runIf(have("chromium")).each(["process", "reference"] as const)(
           await page.getByText("Waiting for changes").waitFor();
           await client.must(KV.put, { key: bytes("k"), value: bytes("v") });
           await page.getByRole("row", { name: /created k v/ }).waitFor();
+          expect(page.url()).not.toContain("secret");
+          await page.getByRole("link", { name: "History" }).click();
+          await page.getByText("etcdctl undo --to-revision=1").waitFor();
+          await page.getByRole("link", { name: "Clients" }).click();
+          await page
+            .getByText(kind === "process" ? "Member default" : "This needs etcd-ts members.")
+            .waitFor();
           const foreign = { method: "POST", headers: { Origin: "http://example.com" }, body: "{}" };
           expect((await fetch(`http://${host}/v3/kv/range`, foreign)).status).toBe(403);
           expect(complaints).toEqual([]);

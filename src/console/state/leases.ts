@@ -1,0 +1,93 @@
+// Finds leases for the web console. The API lists only their IDs, and the time and the keys of each lease take a
+// request of their own.
+
+import { type Bytes, order, type Range, within } from "../data/bytes.js";
+import { leaseName } from "../data/names.js";
+import { call } from "./api.js";
+import { isKind } from "./errors.js";
+import { turn } from "./pace.js";
+import type { Load } from "./resource.js";
+import { scanning } from "./scan.js";
+
+export interface Lease {
+  /** In decimal. */
+  readonly id: string;
+  /** Negative if the lease has expired. */
+  readonly leftSeconds: number;
+  readonly grantedSeconds: number;
+  /** Undefined if the user may not read all of them. */
+  readonly keys: readonly Bytes[] | undefined;
+}
+
+export interface Found {
+  /** Sorted by their names. */
+  readonly ids: readonly string[];
+  /** Whether the user may not list all leases, so that these are the leases of the readable keys. */
+  readonly isOfOwnKeys: boolean;
+  readonly isComplete: boolean;
+}
+
+/** @param text a part of an ID, or a prefix of keys; "" finds all leases */
+export function findingLeases(text: Bytes, ranges: readonly Range[]): Load<Found> {
+  const isId = /^-?[\da-f]*$/i.test(text);
+  return async ({ signal, show, previous }) => {
+    const listed = isId ? await listLeases(signal) : [];
+    const names = new Map<string, string>();
+    const add = (id: string, isMatch: boolean): void => {
+      const name = leaseName(id);
+      if (isMatch || name.includes(text.toLowerCase())) names.set(id, name);
+    };
+    const found = (isComplete: boolean): Found => {
+      const ids = [...names].sort(([, a], [, b]) => order(a, b)).map(([id]) => id);
+      return { ids, isOfOwnKeys: listed === undefined, isComplete };
+    };
+    for (const id of listed ?? []) add(id, false);
+    if (listed !== undefined && text === "") return found(true);
+    // The Go etcd 3.7 leaves the lease out if only keys are read.
+    const scan = scanning(listed === undefined ? ranges : within(text, ranges), true, (page) => {
+      for (const { key, lease } of page) if (lease !== undefined) add(lease, atob(key).startsWith(text));
+    });
+    await scan({ signal, show: () => previous?.isComplete || show(found(false)) });
+    return found(true);
+  };
+}
+
+/** @returns undefined if that is denied */
+async function listLeases(signal: AbortSignal): Promise<string[] | undefined> {
+  try {
+    const { leases = [] } = await call<{ leases?: { ID: string }[] }>("lease/leases", {}, { signal });
+    return leases.map(({ ID }) => ID);
+  } catch (error) {
+    if (isKind(error, "denied")) return undefined;
+    throw error;
+  }
+}
+
+export function readingLeases(ids: readonly string[]): Load<ReadonlyMap<string, Lease>> {
+  return async ({ signal, show, previous }) => {
+    const leases = new Map(previous);
+    for (const id of ids) {
+      await turn(signal);
+      leases.set(id, await readLease(id, signal));
+      show(new Map(leases));
+    }
+    return leases;
+  };
+}
+
+/** A user may see a lease's time without being allowed to read its keys. */
+export async function readLease(id: string, signal: AbortSignal, withKeys = true): Promise<Lease> {
+  type Response = { readonly TTL?: string; readonly grantedTTL?: string; readonly keys?: readonly string[] };
+  try {
+    const {
+      TTL = 0,
+      grantedTTL = 0,
+      keys = [],
+    } = await call<Response>("lease/timetolive", { ID: id, keys: withKeys }, { signal });
+    const names = withKeys ? keys.map((key) => atob(key)).sort() : undefined;
+    return { id, leftSeconds: Number(TTL), grantedSeconds: Number(grantedTTL), keys: names };
+  } catch (error) {
+    if (withKeys && isKind(error, "denied")) return readLease(id, signal, false);
+    throw error;
+  }
+}

@@ -1,0 +1,245 @@
+// Tests the console's state layer without a browser, against a member in this process. The test's `fetch` can
+// lose responses, and can send the requests to another member, as after a restore.
+
+import fc from "fast-check";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { Client } from "#client";
+import { noResponse, Patience } from "#diagnosis";
+import { Etcd } from "#embed";
+import { ZapShapedLogger } from "#observability";
+import { EVERYTHING, folderOf, prefixed } from "../data/bytes.js";
+import { ANYONE, actor, become, hasExpired, isEditing } from "./actor.js";
+import { call } from "./api.js";
+import { CHANGES_MAX, ChangeLog } from "./changes.js";
+import { judge } from "./cluster.js";
+import { draftOf, edit, NEW_KEY, save, update } from "./drafts.js";
+import { historyOf } from "./history.js";
+import { importAll, previewing } from "./import.js";
+import { Listing } from "./listing.js";
+import { getKey } from "./reads.js";
+import { Resource } from "./resource.js";
+import { scanning } from "./scan.js";
+import { remove } from "./writes.js";
+
+vi.mock("./pace.js", async (original) => ({ ...(await original<object>()), turn: async () => {} }));
+
+const { signal } = new AbortController();
+const LOADING = { signal, show: () => {}, previous: undefined };
+const send = fetch;
+
+let client: Client;
+let port: number;
+let requests: string[];
+/** The response to the next request whose path ends with this is lost. */
+let lost: string | undefined;
+
+async function startMember() {
+  const logger = new ZapShapedLogger("error", "json", { write: () => {} });
+  const config = { listenPeerUrls: [], listenClientUrls: ["http://127.0.0.1:0"], bcryptCost: 4 };
+  const etcd = await Etcd.start(config, { memory: true, logger });
+  port = etcd.clientPort();
+  const own = new Client({ endpoints: [`127.0.0.1:${port}`] });
+  client = own;
+  return async () => {
+    own.close();
+    await etcd.stop();
+  };
+}
+
+beforeEach(() => {
+  for (const name of ["sessionStorage", "localStorage"]) {
+    const items = new Map();
+    vi.stubGlobal(name, {
+      getItem: (key) => items.get(key) ?? null,
+      setItem: items.set.bind(items),
+      removeItem: items.delete.bind(items),
+    });
+  }
+  vi.stubGlobal("location", { host: "console" });
+  vi.stubGlobal("fetch", async (path, init) => {
+    requests.push(path);
+    const response = await send(new URL(path, `http://127.0.0.1:${port}/console/`), init);
+    if (lost === undefined || !path.endsWith(lost)) return response;
+    lost = undefined;
+    throw new TypeError("fetch failed");
+  });
+  requests = [];
+  become(ANYONE);
+  isEditing.value = true;
+  return startMember();
+});
+
+const read = async (key) => (await getKey(key, 0, signal)).kvs?.[0];
+const stored = async (key) => atob((await read(key)).value ?? "");
+
+async function putAll(keys) {
+  for (let at = 0; at < keys.length; at += 128)
+    await call("kv/txn", {
+      success: keys.slice(at, at + 128).map((key) => ({ request_put: { key: btoa(key) } })),
+    });
+}
+
+/** Runs a watching resource until `stop` is called. */
+function watching(load) {
+  const resource = new Resource(load, "watch");
+  const stop = resource.start();
+  onTestFinished(stop);
+  return { stop, shown: () => resource.state.value.value };
+}
+
+test("a save whose response was lost succeeds when it is repeated, and leaves one lease", async () => {
+  edit(NEW_KEY, undefined, "/a\\xff");
+  update(draftOf(NEW_KEY), { text: "one\r\ntwo", ttl: "600" });
+  lost = "kv/txn";
+  await expect(save(draftOf(NEW_KEY))).rejects.toThrow("No connection to console");
+  expect(await save(draftOf(NEW_KEY))).toBe(true);
+  const kv = await read("/a\xff");
+  expect(kv).toMatchObject({ value: btoa("one\r\ntwo"), version: "1" });
+  expect((await call("lease/leases", {})).leases).toEqual([{ ID: kv.lease }]);
+});
+
+test("each conflict keeps the draft and the other value, until a save has seen the latest", async () => {
+  await client.kv.put("k", "first");
+  const first = await read("k");
+  edit("k", first);
+  update(draftOf("k"), { text: "mine" });
+  for (const theirs of ["second", "third"]) {
+    await client.kv.put("k", theirs);
+    expect(await save(draftOf("k"))).toBe(false);
+    expect(draftOf("k")).toMatchObject({ text: "mine", hasConflict: true, seen: { value: btoa(theirs) } });
+  }
+  await expect(remove(first)).rejects.toThrow("was not deleted");
+  expect(await stored("k")).toBe("third");
+  expect(await save(draftOf("k"))).toBe(true);
+  expect([await stored("k"), draftOf("k")]).toEqual(["mine", undefined]);
+});
+
+test("after a rejected token nothing is sent, Editing is off, and the drafts are not the next user's", async () => {
+  await call("auth/user/add", { name: "root", password: "p" });
+  await call("auth/user/grant", { user: "root", role: "root" });
+  await call("auth/enable", {});
+  become({ kind: "password", user: "root", token: "expired.1" });
+  edit("secret", undefined);
+  isEditing.value = true;
+  await expect(read("k")).rejects.toThrow("Your session has expired");
+  expect([actor.value, isEditing.value, hasExpired.value]).toEqual([undefined, false, true]);
+  requests = [];
+  await expect(read("k")).rejects.toThrow("Sign in first");
+  expect(requests).toEqual([]);
+  become({ kind: "certificate", user: "other" });
+  expect(draftOf("secret")).toBeUndefined();
+});
+
+test("an import leaves alone what has changed since its preview", async () => {
+  await putAll(["k0", "k1"]);
+  const entries = Array.from({ length: 150 }, (_, i) => ({ key: `k${i}`, value: i === 0 ? "" : "imported" }));
+  const plan = await previewing(entries)(LOADING);
+  expect(plan.slice(0, 3).map(({ effect }) => effect)).toEqual(["same", "changed", "created"]);
+  await client.kv.put("k2", "theirs");
+  const report = vi.fn();
+  await importAll(plan.slice(1), signal, report);
+  expect(report.mock.lastCall[0]).toMatchObject({ written: 148, skipped: [{ key: "k2" }] });
+  expect(await Promise.all(["k1", "k2", "k149"].map(stored))).toEqual(["imported", "theirs", "imported"]);
+});
+
+test("a listing has every entry once, or counts it as left, however the keys change between refreshes", async () => {
+  const groups = fc.array(fc.tuple(fc.constantFrom("a", "b/", "b0", "c/", "c/d/", "e", "f/"), fc.nat(130)), {
+    maxLength: 5,
+  });
+  await fc.assert(
+    fc.asyncProperty(
+      fc.array(fc.tuple(groups, fc.boolean()), { minLength: 2, maxLength: 3 }),
+      async (rounds) => {
+        const listing = new Listing(prefixed("/"), "/");
+        for (const [chosen, wantsMore] of rounds) {
+          const keys = [
+            ...new Set(
+              chosen.flatMap(([name, count]) => Array.from({ length: count }, (_, i) => `/${name}${i}`)),
+            ),
+          ].sort();
+          await call("kv/deleterange", { key: btoa("/"), range_end: btoa("0") });
+          await putAll(keys);
+          if (wantsMore) listing.showMore();
+          const { entries, left } = await listing.load(LOADING);
+          const names = [...new Set(keys.map((key) => folderOf(key, "/") ?? key))];
+          expect(entries.map(({ name }) => name)).toEqual(names.slice(0, Math.max(60, entries.length)));
+          expect(entries.reduce((sum, { count = 1 }) => sum + count, left)).toBe(keys.length);
+        }
+      },
+    ),
+    { numRuns: 10 },
+  );
+});
+
+test("a refresh of a directory takes two requests, however many large subdirectories it has", async () => {
+  await putAll(Array.from({ length: 700 }, (_, i) => `/${i % 10}/${i}`));
+  const listing = new Listing(EVERYTHING, "");
+  const first = await listing.load(LOADING);
+  requests = [];
+  expect(await listing.load(LOADING)).toEqual(first);
+  expect([first.entries.length, requests.length]).toEqual([10, 2]);
+});
+
+test("a scan that fails goes on where it was, at its revision", async () => {
+  const keys = Array.from({ length: 300 }, (_, i) => `k${i}`).sort();
+  await putAll(keys);
+  const seen = [];
+  const scan = scanning([EVERYTHING], true, (page) => seen.push(...page.map(({ key }) => atob(key))));
+  await expect(scan({ signal, show: () => (lost = "kv/range") })).rejects.toThrow("No connection");
+  await client.kv.put("z", "later");
+  expect(await scan(LOADING)).toMatchObject({ done: 300, total: 300, isDone: true });
+  expect(seen).toEqual(keys);
+});
+
+test("the log of changes counts what it drops, and keeps the notice of a compaction", async () => {
+  const log = new ChangeLog([EVERYTHING]);
+  const before = watching(log.load);
+  await expect.poll(before.shown).toBeDefined();
+  before.stop();
+  for (const value of ["a", "b", "c"]) await client.kv.put("k", value);
+  await call("kv/compaction", { revision: 4 });
+  await putAll(Array.from({ length: CHANGES_MAX + 5 }, (_, i) => `k${i}`));
+  const { shown } = watching(log.load);
+  await expect.poll(() => shown()?.dropped).toBe(6);
+  expect(shown().gaps).toEqual([expect.stringContaining("from revision 2 to 3 may be missing")]);
+  expect(shown().changes).toHaveLength(CHANGES_MAX);
+});
+
+test.each([0, 5])("the log of changes notices other data that is %i revisions further", async (writes) => {
+  const log = new ChangeLog([EVERYTHING]);
+  const before = watching(log.load);
+  await expect.poll(before.shown).toBeDefined();
+  await client.kv.put("k", "lost");
+  await expect.poll(() => before.shown().changes).toHaveLength(1);
+  before.stop();
+  onTestFinished(await startMember());
+  for (let i = 0; i < writes; i++) await client.kv.put("k", "restored");
+  const { shown } = watching(log.load);
+  await expect.poll(() => shown()?.gaps).toEqual([expect.stringContaining("data was replaced")]);
+  await client.kv.put("next", "");
+  await expect.poll(() => shown().changes[0].key).toBe("next");
+});
+
+test("a history is first shown with its newest revision on top", async () => {
+  for (let i = 0; i < 25; i++)
+    await Promise.all(Array.from({ length: 100 }, () => client.kv.put("/busy/k", "")));
+  await client.kv.put("/other", "");
+  const ended = new AbortController();
+  const first = await new Promise((show, reject) =>
+    historyOf([prefixed("/busy/")], 0)({ ...LOADING, signal: ended.signal, show }).catch(reject),
+  );
+  ended.abort();
+  expect([first.revisions[0].revision, first.revisions.length, first.after]).toEqual([2501, 100, 2401]);
+});
+
+test("endpoints that have never responded are no lost quorum", () => {
+  const round = {
+    members: [{ ...noResponse("a:2379", "the server expects TLS"), samples: [] }],
+    isAdmitted: false,
+  };
+  expect(judge(round, new Patience(0), 0)).toMatchObject({
+    isReached: false,
+    confirmed: [],
+    health: "incomplete",
+  });
+});

@@ -1,0 +1,100 @@
+// The history of a prefix in the web console: the revisions that changed its keys, newest first, each with
+// the `etcdctl undo` command that goes back to the state before it. The page itself undoes nothing.
+
+import type { JSX } from "preact";
+import { addressOfPane } from "../../data/address.js";
+import type { Bytes, Range } from "../../data/bytes.js";
+import { plural, timeText } from "../../data/format.js";
+import { type History, historyOf, type Revision } from "../../state/history.js";
+import { CommandFor } from "../../ui/command.js";
+import { Loaded, useResource } from "../../ui/loaded.js";
+import { Badge, KeyLink, Name } from "../../ui/names.js";
+import { Pages } from "../../ui/pages.js";
+
+interface Props {
+  readonly prefix: Bytes;
+  /** Whether `prefix` is one key. */
+  readonly isExact: boolean;
+  /** The newest revision to show; 0 follows the changes as they happen. */
+  readonly upTo: number;
+  readonly ranges: readonly Range[];
+}
+
+export function PrefixHistory(props: Props): JSX.Element {
+  const { prefix, ranges, upTo } = props;
+  const resource = useResource(() => historyOf(ranges, upTo), "watch", [], ranges.length > 0);
+  return (
+    <>
+      <h1 class="name">
+        History of <Name of={prefix} />
+        {upTo > 0 && ` up to revision ${upTo}`}
+      </h1>
+      {ranges.length === 0 ? (
+        <p class="quiet">You are not allowed to read any keys with this prefix.</p>
+      ) : (
+        <Loaded from={resource}>
+          {(history) => (
+            <>
+              {history.revisions.map((one) => (
+                <Entry key={one.revision} entry={one} {...props} />
+              ))}
+              <p class="quiet version">
+                <End history={history} {...props} />
+              </p>
+            </>
+          )}
+        </Loaded>
+      )}
+    </>
+  );
+}
+
+function Entry({
+  entry: { revision, timeMs, changes },
+  prefix,
+  isExact,
+}: Props & { entry: Revision }): JSX.Element {
+  const words = ["etcdctl undo", ...(isExact ? ["--exact"] : []), `--to-revision=${revision - 1}`];
+  return (
+    <article class="version">
+      <h2>
+        Revision {revision}{" "}
+        <span class="quiet">
+          {timeMs !== undefined && `${timeText(timeMs)}, `}
+          {plural(changes.length, "key")}
+        </span>
+      </h2>
+      <Pages of={changes} size={20} noun="keys">
+        {(page) =>
+          page.map(({ key, kind }) => (
+            <div key={key}>
+              <Badge kind={kind} />{" "}
+              <KeyLink to={key} revision={kind === "deleted" ? revision - 1 : revision} />
+            </div>
+          ))
+        }
+      </Pages>
+      <CommandFor words={words} argument={prefix} />
+    </article>
+  );
+}
+
+function End({
+  history: { after, isCompacted },
+  prefix,
+  isExact,
+}: Props & { history: History }): JSX.Element {
+  if (after === 1) return <>There are no older changes.</>;
+  if (isCompacted)
+    return (
+      <>
+        The changes up to revision {after} have been compacted. etcdctl history --from reads them from
+        backups.
+      </>
+    );
+  return (
+    <a href={addressOfPane({ history: prefix, exact: isExact ? 1 : undefined, revision: after })}>
+      Changes up to revision {after}
+    </a>
+  );
+}

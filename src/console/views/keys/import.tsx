@@ -1,0 +1,178 @@
+// The web console's pane that imports a file of `etcdctl export`, after a preview (state/import.ts).
+
+import type { JSX } from "preact";
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
+import { type Entry, entriesIn } from "../../data/entries.js";
+import { count, plural } from "../../data/format.js";
+import { previewOf } from "../../data/values.js";
+import { isEditing } from "../../state/actor.js";
+import { type Imported, importAll, type Planned, previewing } from "../../state/import.js";
+import { Diff } from "../../ui/code.js";
+import { useAction } from "../../ui/forms.js";
+import { Loaded, useResource } from "../../ui/loaded.js";
+import { Badge, KeyLink, Preview } from "../../ui/names.js";
+import { Pages, Table } from "../../ui/pages.js";
+
+export function Import(): JSX.Element {
+  const [file, setFile] = useState<{ name: string; entries: readonly Entry[] }>();
+  const { run, failure } = useAction();
+  const read = async (input: HTMLInputElement): Promise<void> => {
+    const chosen = input.files?.[0];
+    setFile(undefined);
+    if (chosen === undefined) return;
+    const content = new Uint8Array(await chosen.arrayBuffer());
+    // Otherwise the browser would not report that the same file was chosen again.
+    input.value = "";
+    setFile({ name: chosen.name, entries: entriesIn(content) });
+  };
+  return (
+    <div class="import">
+      <h1 class="name">Import</h1>
+      <p>
+        <label>
+          A file of etcdctl export{" "}
+          <input type="file" onChange={({ currentTarget }) => run(() => read(currentTarget))} />
+        </label>
+      </p>
+      {failure}
+      {file === undefined ? (
+        <p class="quiet">Nothing is written before you have seen a preview.</p>
+      ) : (
+        <Plan {...file} />
+      )}
+    </div>
+  );
+}
+
+function Plan({ name, entries }: { name: string; entries: readonly Entry[] }): JSX.Element {
+  return (
+    <Loaded from={useResource(() => previewing(entries), "once", [entries])}>
+      {(plan) =>
+        plan.length < entries.length ? (
+          <p class="quiet loading">
+            Comparing {count(plan.length)} of {plural(entries.length, "key")}…
+          </p>
+        ) : (
+          <Confirm name={name} plan={plan} />
+        )
+      }
+    </Loaded>
+  );
+}
+
+function Confirm({ name, plan }: { name: string; plan: readonly Planned[] }): JSX.Element {
+  const [overwrites, setOverwrites] = useState(false);
+  const [imported, setImported] = useState<Imported>();
+  const { run, isBusy, failure } = useAction();
+  const life = useMemo(() => new AbortController(), []);
+  useLayoutEffect(() => () => life.abort(), []);
+  const [changed, created, same] = useMemo(
+    () => ["changed", "created", "same"].map((one) => plan.filter(({ effect }) => effect === one)),
+    [plan],
+  );
+  const puts = overwrites ? [...changed, ...created] : created;
+  if (isBusy || imported !== undefined) {
+    const { written = 0, skipped = [] } = imported ?? {};
+    return (
+      <>
+        <p role="status">
+          Wrote {count(written)} of {plural(puts.length, "key")}
+          {isBusy ? " so far. Leaving this page stops the import." : "."}
+        </p>
+        {failure}
+        {skipped.length > 0 && (
+          <p class="notice">These keys have changed since the preview, and were left as they are.</p>
+        )}
+        <Pages of={skipped} size={50} noun="keys">
+          {(page) => (
+            <ul class="found">
+              {page.map(({ key }) => (
+                <li key={key}>
+                  <KeyLink to={key} />
+                </li>
+              ))}
+            </ul>
+          )}
+        </Pages>
+      </>
+    );
+  }
+  return (
+    <>
+      <p>
+        {name} has {plural(plan.length, "key")}: {count(created.length)} new, {count(changed.length)} with
+        another value, {count(same.length)} the same. Leases are not imported.
+      </p>
+      {changed.length > 0 && (
+        <p>
+          <label>
+            <input type="checkbox" checked={overwrites} onChange={() => setOverwrites(!overwrites)} />{" "}
+            Overwrite the keys that have another value
+          </label>
+        </p>
+      )}
+      {puts.length > 0 && !isEditing.value && <p class="notice">Switch Editing on to import the file.</p>}
+      {puts.length > 0 && isEditing.value && (
+        <button
+          type="button"
+          class="primary"
+          onClick={() => run(() => importAll(puts, life.signal, setImported))}
+        >
+          Write {plural(puts.length, "key")}
+        </button>
+      )}
+      {failure}
+      <Pages of={[...changed, ...created, ...same]} size={50} noun="keys">
+        {(page) => (
+          <Table label="Preview" class="stacked" head={["Effect", "Key", "Value"]}>
+            {page.map((one) => (
+              <Row key={one.key} planned={one} overwrites={overwrites} />
+            ))}
+          </Table>
+        )}
+      </Pages>
+    </>
+  );
+}
+
+function Row({
+  planned: { key, value, seen, effect },
+  overwrites,
+}: {
+  planned: Planned;
+  overwrites: boolean;
+}): JSX.Element {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <tr>
+        <td>
+          <Badge kind={effect === "changed" && !overwrites ? "kept" : effect} />
+        </td>
+        <td class="key">
+          <KeyLink to={key} />
+        </td>
+        <td class="preview">
+          {effect === "changed" ? (
+            <button type="button" class="plain" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+              Compare
+            </button>
+          ) : (
+            <Preview text={previewOf(value)} />
+          )}
+        </td>
+      </tr>
+      {isOpen && (
+        <tr>
+          <td colSpan={3} class="key">
+            <Diff
+              name={key}
+              values={[atob(seen?.value ?? ""), value]}
+              titles={["In the cluster", "In the file"]}
+            />
+          </td>
+        </tr>
+      )}
+    </>
+  );
+}

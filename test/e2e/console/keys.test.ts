@@ -1,0 +1,278 @@
+// Tests in a real browser that the console writes exactly what the user saw, leaves nothing out, and can be used
+// by everyone.
+
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { gzipSync } from "node:zlib";
+import type { Page } from "playwright-core";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { rpcpb } from "#proto";
+import { have, newMember, type Target, TestClient } from "../../support/index.js";
+import { runOurs } from "../cli/in-process.js";
+import { complaints, open, storedValue } from "./browser.js";
+
+const KV = rpcpb.KV.method;
+const LEASE = rpcpb.Lease.method;
+const FIRST_LOAD_BYTES_MAX = 150_000;
+const AXE = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
+const OBJECTS = new URL("../../../src/console/kubernetes/testdata/objects.json", import.meta.url);
+
+const bytes = (text: string): Uint8Array => Buffer.from(text, "latin1");
+const press = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).click();
+const editor = (page: Page) => page.getByRole("textbox", { name: "Value", exact: true });
+const go = (page: Page, view: string) => page.evaluate(`location.hash = ${JSON.stringify(view)}`);
+
+describe.runIf(have("chromium"))("keys", () => {
+  let member: Target;
+  let client: TestClient;
+
+  const put = async (key: string, value: string, lease = 0n) =>
+    (await client.must(KV.put, { key: bytes(key), value: bytes(value), lease })).header!.revision;
+  const read = async (key: string) => (await client.must(KV.range, { key: bytes(key) })).kvs[0];
+  const stored = async (key: string) => {
+    const kv = await read(key);
+    return kv && Buffer.from(kv.value).toString("latin1");
+  };
+  const editing = async (view: string) => {
+    const page = await open(member.endpoint, view);
+    await page.getByRole("switch", { name: "Editing" }).check();
+    return page;
+  };
+
+  beforeAll(async () => {
+    member = await newMember("process", ["--enable-console"]).start();
+    client = new TestClient(member.endpoint);
+  });
+  afterAll(async () => {
+    client?.close();
+    await member?.destroy();
+  });
+  afterEach(() => expect(complaints).toEqual([]));
+
+  test("a new key gets the typed name, the pasted bytes and a TTL, and the tree follows", async () => {
+    await put("/new/old", "");
+    const page = await editing("#/keys");
+    await page.getByRole("button", { name: "/new/ 1" }).waitFor();
+    await press(page, "New key");
+    await page.getByLabel("Key", { exact: true }).fill("/new/a\\xff");
+    await page.evaluate('navigator.clipboard.writeText("one\\r\\ntwo\\nthree")');
+    await editor(page).press("ControlOrMeta+v");
+    await page.getByLabel("TTL in seconds").fill("600");
+    await press(page, "Save");
+    await page.getByText(/^\d+ s of 600 s$/).waitFor();
+    await page.getByRole("button", { name: "/new/ 2" }).waitFor();
+    expect(await stored("/new/a\xff")).toBe("one\r\ntwo\nthree");
+  });
+
+  test("an edit keeps CRLF and the lease, and its draft survives another key and a conflict", async () => {
+    const { ID } = await client.must(LEASE.leaseGrant, { TTL: 600n });
+    await put("/edit/other", "", ID);
+    await put("/edit/lines", "one\r\ntwo", ID);
+    const page = await editing("#/keys//edit/lines");
+    await press(page, "Edit");
+    for (const key of ["End", "!", "Enter", "x"]) await editor(page).press(key);
+    await page.getByRole("region", { name: "Lease" }).getByRole("link", { name: "/edit/other" }).click();
+    await page.getByText("Unsaved drafts").getByRole("link", { name: "/edit/lines" }).click();
+    await put("/edit/lines", "theirs", ID);
+    await press(page, "Save");
+    await page.getByRole("textbox", { name: "Their value" }).getByText("theirs").waitFor();
+    await page.getByRole("textbox", { name: "Your draft" }).getByText("one!").waitFor();
+    expect(await stored("/edit/lines")).toBe("theirs");
+    await press(page, "Replace their value");
+    await expect.poll(() => stored("/edit/lines")).toBe("one!\r\nx\r\ntwo");
+    expect((await read("/edit/lines")).lease).toBe(ID);
+  });
+
+  test.each([
+    ["/syntax.json", '{"a": }', "This is not valid JSON"],
+    ["/syntax.yaml", "a: [1", "This is not valid YAML"],
+  ])("a syntax error in %s is pointed out before it is saved", async (key, text, message) => {
+    const page = await editing(`#/keys/${key}`);
+    await press(page, "Create it");
+    await editor(page).fill(text);
+    await page.getByText(message).waitFor();
+    await press(page, "Save");
+    await page.getByRole("button", { name: "Save anyway" }).waitFor();
+    expect(await stored(key)).toBeUndefined();
+    await press(page, "Save anyway");
+    await expect.poll(() => stored(key)).toBe(text);
+  });
+
+  test("Delete asks again after a change, and the undo command of the deleted key is exact", async () => {
+    await put("/u/user1", "seen");
+    const page = await editing("#/keys//u/user1");
+    await press(page, "Delete");
+    await put("/u/user1", "unseen");
+    await page.getByText("It has changed meanwhile.").waitFor();
+    await press(page, "Delete");
+    expect(await stored("/u/user1")).toBe("unseen");
+    await press(page, "Really delete this key");
+    await page.locator(".detail").getByRole("link", { name: "History of /u/user1" }).click();
+    await page
+      .getByText(/^etcdctl undo --exact --to-revision=\d+ \/u\/user1$/)
+      .first()
+      .waitFor();
+  });
+
+  test("a diff shows changes far apart and line endings, stays open, and compares any two revisions", async () => {
+    const json = (end: string) =>
+      JSON.stringify([`first ${end}`, ...Array.from({ length: 700 }, (_, i) => i), `last ${end}`]);
+    const oldest = await put("/long", json("a"));
+    await put("/long", json("b"));
+    const page = await open(member.endpoint, "#/keys//long");
+    await press(page, "Show history");
+    const changed = page.locator(".cm-merge-b .cm-changedLine");
+    await page.locator(".diff").scrollIntoViewIfNeeded();
+    await expect.poll(() => changed.allTextContents()).toEqual(['  "first b",', '  "last b"']);
+    const [lf, crlf] = [await put("/long", "a\nb"), await put("/long", "a\r\nb")];
+    await page.getByText(`Changed at revision ${crlf}`).waitFor();
+    await page.getByRole("link", { name: `Revision ${oldest}`, exact: true }).waitFor();
+    await page.getByLabel("View at revision").fill(String(lf));
+    await page.getByLabel("compared with").fill(String(crlf));
+    await press(page, "Show");
+    await expect.poll(() => changed.allTextContents()).toEqual(["aCR"]);
+    await go(page, "#/keys//long?revision=99999");
+    await page.getByText("The cluster has not reached this revision yet.").waitFor();
+  });
+
+  test("every row of the sizes and of the changes can be reached", async () => {
+    for (let at = 0; at < 400; at += 100) {
+      const puts = Array.from({ length: 100 }, (_, i) => ({
+        key: bytes(`/rows/${1000 + at + i}/k`),
+        value: bytes("v".repeat(at + i)),
+      }));
+      await client.must(KV.txn, {
+        success: puts.map((value) => ({ request: { case: "requestPut" as const, value } })),
+      });
+    }
+    const page = await open(member.endpoint, "#/keys/?sizes=/rows/");
+    await page.getByText("1 to 50 of 400 directories").waitFor();
+    expect(await page.getByRole("rowheader").first().textContent()).toBe("1399/");
+    await go(page, "#/watch//rows/");
+    await page.getByText("Waiting for changes").waitFor();
+    await client.must(KV.deleteRange, { key: bytes("/rows/"), rangeEnd: bytes("/rows0") });
+    await press(page, "Last page of changes");
+    await page.getByText("301 to 400 of 400 changes").waitFor();
+    await page.getByRole("link", { name: "/rows/1000/k" }).waitFor();
+  });
+
+  test("leases can be found by a key or an ID, and sorted", async () => {
+    for (const [ID, TTL] of [
+      [0x51n, 900n],
+      [0x52n, 300n],
+    ]) {
+      await client.must(LEASE.leaseGrant, { ID, TTL });
+      await put(`/leased/${TTL}`, "", ID);
+    }
+    const page = await open(member.endpoint, "#/leases//leased/");
+    const ids = () => page.getByRole("rowheader").allTextContents();
+    await expect.poll(ids).toEqual(["0000000000000051", "0000000000000052"]);
+    await page.getByLabel("Sort by").selectOption("Least time left");
+    await expect.poll(ids).toEqual(["0000000000000052", "0000000000000051"]);
+    await go(page, "#/leases/0000051");
+    await expect.poll(ids).toEqual(["0000000000000051"]);
+  });
+
+  test("an export is the file of etcdctl export, and an import writes only after its preview", async () => {
+    await put("/file/a", "text\r\n", (await client.must(LEASE.leaseGrant, { TTL: 600n })).ID);
+    await put("/file/\xff", "\0\xfe");
+    const page = await editing("#/keys/?export=/file/");
+    const [download] = await Promise.all([
+      page.waitForEvent("download"),
+      page.getByRole("link", { name: "Download" }).click(),
+    ]);
+    const file = await download.path();
+    const { stdout } = await runOurs({ args: [`--endpoints=${member.endpoint}`, "export", "/file/"] });
+    expect(readFileSync(file, "utf8")).toBe(stdout);
+    await put("/file/a", "newer");
+    await client.must(KV.deleteRange, { key: bytes("/file/\xff") });
+    await page.getByRole("link", { name: "Import" }).click();
+    await page.getByLabel("A file of etcdctl export").setInputFiles(file);
+    await page.getByText("1 new, 1 with another value, 0 the same").waitFor();
+    expect(await stored("/file/\xff")).toBeUndefined();
+    await press(page, "Write 1 key");
+    await page.getByText("Wrote 1 of 1 key.").waitFor();
+    expect([await stored("/file/a"), await stored("/file/\xff")]).toEqual(["newer", "\0\xfe"]);
+  });
+
+  test("the first load is small, and a Secret is decoded on demand, with its data hidden", async () => {
+    const objects: { stored: string; served: { kind: string } }[] = JSON.parse(readFileSync(OBJECTS, "utf8"));
+    await put("/registry/secrets/s", atob(objects.find(({ served }) => served.kind === "Secret")!.stored));
+    const page = await open(member.endpoint);
+    await page.locator(".plot canvas").first().waitFor();
+    const urls = await page.evaluate<string[]>(
+      'performance.getEntriesByType("resource").map(({ name }) => name)',
+    );
+    const files = [page.url(), ...urls.filter((url) => /\.(?:js|css)$/.test(url))];
+    const sizes = await Promise.all(
+      files.map(async (url) => gzipSync(await (await fetch(url)).arrayBuffer()).length),
+    );
+    expect(sizes).toHaveLength(3);
+    expect(sizes.reduce((a, b) => a + b)).toBeLessThan(FIRST_LOAD_BYTES_MAX);
+    await go(page, "#/keys//registry/secrets/s");
+    await storedValue(page).getByText("kind: Secret").waitFor();
+    expect(await storedValue(page).textContent()).not.toContain("hunter2");
+    await press(page, "Reveal");
+    await storedValue(page).getByText("hunter2").waitFor();
+  });
+
+  test("a finding follows the cluster, and links to its section of the manual", async () => {
+    const { header } = await client.must(rpcpb.Maintenance.method.status, {});
+    await client.must(rpcpb.Maintenance.method.alarm, { action: 1, memberID: header!.memberId, alarm: 1 });
+    const page = await editing("#/members");
+    const link = page.locator("[data-alert] .guide a").first();
+    const url = new URL((await link.getAttribute("href"))!, page.url());
+    expect(await (await fetch(url)).text()).toContain(`id="${url.hash.slice(1)}"`);
+    await press(page, "Disarm the alarm");
+    await press(page, "The cause is fixed: disarm it");
+    await page.getByRole("button", { name: "Disarm the alarm" }).waitFor({ state: "detached" });
+    await put("/writable", "");
+  });
+
+  test("no screen has a serious accessibility fault, in light or in dark mode, or is too wide for a phone", async () => {
+    const { ID } = await client.must(LEASE.leaseGrant, { TTL: 600n });
+    for (const size of [1, 2]) await put("/axe/config.json", `{"size":${size},"name":"x"}`, ID);
+    await client.must(rpcpb.Auth.method.userAdd, { name: "u", password: "p" });
+    await client.must(rpcpb.Auth.method.roleAdd, { name: "r" });
+    const page = await editing("#/members");
+    await page.evaluate(readFileSync(AXE, "utf8"));
+    const screens: Record<string, () => Promise<unknown>> = {
+      "#/members": () => page.locator(".plot canvas").first().waitFor(),
+      "#/keys//axe/config.json": async () => {
+        for (const name of ["Show history", "Edit"]) await press(page, name);
+        await page.locator(".cm-changedLine").first().waitFor();
+      },
+      "#/keys/?sizes=/axe/": () => page.getByRole("table").waitFor(),
+      "#/keys/?history=/axe/": () => page.getByText("There are no older changes.").waitFor(),
+      "#/keys/?import": () => page.getByLabel("A file of etcdctl export").waitFor(),
+      "#/watch": async () => {
+        await page.getByText("Waiting for changes").waitFor();
+        await put("/axe/a/key/that/is/wider/than/the/screen/of/a/phone", "v".repeat(300));
+        await page.getByRole("table").waitFor();
+      },
+      "#/leases": () => page.getByRole("link", { name: "/axe/config.json" }).waitFor(),
+      "#/clients": () => page.getByRole("table").first().waitFor(),
+      "#/users": () => page.getByLabel("Role for u").waitFor(),
+    };
+    const faults: string[] = [];
+    for (const [view, prepare] of Object.entries(screens)) {
+      await go(page, view);
+      await prepare();
+      for (const [colorScheme, width] of [
+        ["dark", 390],
+        ["light", 1280],
+      ] as const) {
+        await page.setViewportSize({ width, height: 800 });
+        await page.emulateMedia({ colorScheme });
+        const found = await page.evaluate<
+          string[]
+        >(`axe.run({ resultTypes: ["violations"], preload: false }).then(({ violations }) => violations
+          .filter(({ impact }) => impact === "serious" || impact === "critical")
+          .map(({ id, nodes }) => id + " " + nodes[0].html))`);
+        if (await page.evaluate("document.documentElement.scrollWidth > innerWidth")) found.push("too wide");
+        faults.push(...found.map((fault) => `${view} ${colorScheme}: ${fault}`));
+      }
+    }
+    expect(faults).toEqual([]);
+  });
+});
