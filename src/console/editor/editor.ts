@@ -17,7 +17,7 @@ import {
   syntaxHighlighting,
 } from "@codemirror/language";
 import { MergeView } from "@codemirror/merge";
-import { searchKeymap } from "@codemirror/search";
+import { search, searchKeymap } from "@codemirror/search";
 import { Compartment, EditorState, type Extension, Text } from "@codemirror/state";
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
@@ -89,6 +89,14 @@ function rootIn(box: HTMLElement): { root: ShadowRoot; parent: ShadowRoot } {
   const root = box.shadowRoot ?? box.attachShadow({ mode: "open" });
   return { root, parent: root };
 }
+
+// All views share one style sheet, and Firefox may ignore rules that are added to it after its first use. So a
+// view that has all extensions fills it beforehand.
+new MergeView({
+  ...rootIn(document.createElement("div")),
+  a: { extensions: [common("", false), foldGutter(), bracketMatching(), search()] },
+  b: {},
+}).destroy();
 
 export class TextView {
   private readonly view: EditorView;
