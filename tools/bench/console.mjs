@@ -39,7 +39,7 @@ const SCREENS = {
   Leases: ["#/leases", "tbody .found li"],
   "Leases of a prefix": ["#/leases//0/", "tbody .found li"],
   Clients: ["#/clients", "tbody tr"],
-  Users: ["#/users", ".users h2"],
+  Users: ["#/users", ".users h1"],
 };
 
 const { values } = parseArgs({
