@@ -216,6 +216,8 @@ class SimConnection extends Wire implements Connection {
       return void network.renewals.set(ID, { sentAt: run.scheduler.now, wire: this });
     if (earlier.wire === this) return;
     run.count("renewal moved");
+    // If the member has reset the connection, a client with one address has only its other connection to use.
+    if (earlier.wire.isReset && run.options.endpoints.length === 1) return;
     const isBlind = this.isBlocked && this.receivedAt < earlier.sentAt;
     run.check(!isBlind, "a renewal moved to a member that has not responded");
   }

@@ -65,7 +65,7 @@ export class Run {
   readonly extraFaults: (() => void)[] = [];
   private phase: "faults" | "recovery" | "shutdown" | "over" = "faults";
   private readonly instances = new Set<Instance>();
-  private readonly options: ClientConfig;
+  readonly options: ClientConfig;
   private readonly balancerLagMs: number;
   private readonly boundedChecks: { readonly ms: number; readonly check: () => void }[] = [];
   /** When the faults that have begun will be over. */

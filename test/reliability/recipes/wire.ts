@@ -24,7 +24,7 @@ export abstract class Wire {
   protected readonly open = new Set<(reason: string) => void>();
   /** A middlebox has forgotten the connection, and drops its packets for ever. */
   private isDropped = false;
-  private isReset = false;
+  isReset = false;
   private readonly boots: number;
   /** What waits for a change of the path or of the cluster. */
   private waiting: (() => void)[] = [];
