@@ -8,6 +8,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { testDirectory } from "#testing";
 import { basePath } from "../archive/names.js";
 import { backupName } from "../backup-files.js";
+import { freshRevision } from "../fresh-revision.js";
 import { backupLabelPath, historyLabelPath } from "../labels.js";
 import { loadIdentities } from "../store/index.js";
 import { MINUTE, nameAt } from "../testkit.js";
@@ -22,14 +23,19 @@ const REVISION = 100;
 const [OLD, NEW] = ["a", "b"].map((letter) => letter.repeat(16));
 
 /** Checks a restore of the first of two backups. The second has reached `served`, after a restore of the first. */
-function check(served: number, hasIds: boolean, request: Partial<Bump> & Pick<Bump, "bumpRevision">) {
+function check(
+  served: number,
+  hasIds: boolean,
+  request: Partial<Bump> & Pick<Bump, "bumpRevision">,
+  servedMs = 2e6,
+) {
   const location = mkdtempSync(join(tmpdir(), "check-bump-"));
   onTestFinished(() => rmSync(location, { recursive: true }));
-  const [first, second] = [1e6, 2e6].map((timeMs) => backupName("c", timeMs));
-  const base = { name: second, index: 1, revision: served, timeMs: 2e6 };
+  const [first, second] = [1e6, servedMs].map((timeMs) => backupName("c", timeMs));
+  const base = { name: second, index: 1, revision: served, timeMs: servedMs };
   const labels = [
     historyLabelPath("c", { id: OLD, cause: "bootstrap", ancestors: [], createdMs: 0 }),
-    historyLabelPath("c", { id: NEW, cause: "restore", ancestors: [OLD], createdMs: 2e6 }),
+    historyLabelPath("c", { id: NEW, cause: "restore", ancestors: [OLD], createdMs: servedMs }),
     backupLabelPath({ backup: first, id: OLD, spanMs: 0, nonce: "1" }),
   ];
   for (const name of [
@@ -65,6 +71,21 @@ test.each([
 
 test("--auto-bump passes a revision that is ahead of the clock's by a billion", async () => {
   expect(await check(1e15, true, { bumpRevision: 0, autoBump: true })).toBe(1e15 + 1e9 - REVISION);
+});
+
+test("--auto-bump stays with the clock right after another restore, and the other members accept its amount", async () => {
+  const startMs = Date.UTC(2030, 0);
+  const served = freshRevision(0, startMs) + 5;
+  const now = vi.spyOn(Date, "now").mockReturnValue(startMs + 3000);
+  onTestFinished(() => now.mockRestore());
+  const amount = await check(served, true, { bumpRevision: 0, autoBump: true }, startMs + 2000);
+  expect(REVISION + amount).toBe(freshRevision(0, startMs + 3000));
+
+  now.mockReturnValue(startMs + 60 * MINUTE);
+  expect(await check(served, true, { bumpRevision: amount }, startMs + 2000)).toBe(amount);
+  await expect(check(served, true, { bumpRevision: served + 1 - REVISION }, startMs + 2000)).rejects.toThrow(
+    "may have seen later ones",
+  );
 });
 
 test("the third member may join a restored cluster only while that has no history ID", async () => {
@@ -175,7 +196,9 @@ test.each<[string, string[], Partial<Bump>, number, unknown[]]>([
 
 test.each([
   ["100 for each millisecond since 2025", 1000, 100_000 - REVISION],
-  ["a billion if the backup has reached that", 1, 1e9],
+  ["one revision if the backup has just reached that", 1, 1],
+  ["the backup's lead if the clock is a second behind", -999, 100_001],
+  ["a billion if the clock is a year behind", -365 * 24 * 60 * MINUTE, 1e9],
 ])("--auto-bump adds up to %s", async (_, sinceMs, expected) => {
   const request = { bumpRevision: 0, autoBump: true };
   expect(await outcomeBeside([], request, Date.parse("2025-01-01T00:00:00Z") + sinceMs)).toEqual([expected]);

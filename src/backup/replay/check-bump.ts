@@ -74,21 +74,22 @@ export async function checkBump(bump: Bump, listed?: Inventory): Promise<number>
   if (bumpRevision === 0 && !autoBump) return 0;
   const [location, name] = placeOf(bump);
   const served = backupOf(name, 0) === undefined ? [] : await servedRevisions(bump, location, name, listed);
-  // Without a history ID, a line may be that of the other members of this restore, which has to be matched.
-  const safeAbove = ({ line, to }: Served): number =>
-    line.lineage === undefined || hasBackup(line, { name })
-      ? to
-      : to + Math.min(UNRECORDED_MAX, Math.ceil((to - revision) * UNRECORDED_SHARE));
-  if (!autoBump) {
-    checkAmount(bump, served, safeAbove);
-    return bumpRevision;
-  }
-  const highest = Math.max(revision, ...served.map(({ to }) => to));
-  return Math.max(freshRevision(highest, Date.now()), ...served.map(safeAbove)) - revision;
+  if (autoBump)
+    return freshRevision(Math.max(revision, ...served.map(({ to }) => to)), Date.now()) - revision;
+  checkAmount(bump, served, name);
+  return bumpRevision;
 }
 
-function checkAmount(bump: Bump, served: readonly Served[], safeAbove: (served: Served) => number): void {
+/** @param name the name of the backup that is restored */
+function checkAmount(bump: Bump, served: readonly Served[], name: string): void {
   const { bumpRevision, revision, newClusterId } = bump;
+  const safeAbove = ({ line, to }: Served): number => {
+    // Without a history ID, a line may be that of the other members of this restore, which has to be matched.
+    if (line.lineage === undefined || hasBackup(line, { name })) return to;
+    const margin = Math.min(UNRECORDED_MAX, Math.ceil((to - revision) * UNRECORDED_SHARE));
+    // The amount that --auto-bump has printed since that cluster stopped must pass for the other members.
+    return Math.min(to + margin, freshRevision(to, line.endMs));
+  };
   const bumped = revision + bumpRevision;
   const higher = served.filter((one) => safeAbove(one) > bumped);
   if (higher.length === 0) return;
