@@ -98,8 +98,10 @@ backup:
   keep: 24
   # Also archives every write between those backups.
   continuous: false
-  # none or gzip, and the public keys of age (age1...) to encrypt to.
+  # none or gzip.
   compression: none
+  # The public keys of age (age1...) to encrypt to. To end the encryption, set [none]. After encrypted backups, an
+  # empty list makes every backup fail.
   recipients: []
   # A Secret whose entry `identity` is the private key. Only a restore or a recovery mounts it.
   identitySecretName: ""

@@ -2,9 +2,9 @@
 
 import { execFile } from "node:child_process";
 import { X509Certificate } from "node:crypto";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
@@ -41,6 +41,23 @@ function copyChart(path: string): string {
   return directory;
 }
 
+/** Renders a parent chart that has `own` below `etcd` in its values, and further `files`. */
+function renderParent(own: object, values: string, files: Record<string, string> = {}) {
+  const parent = copyChart("charts/etcd");
+  const chart = {
+    apiVersion: "v2",
+    name: "shop",
+    version: "1.0.0",
+    dependencies: [{ name: "etcd", version: "*" }],
+  };
+  const all = { ...files, "Chart.yaml": JSON.stringify(chart), "values.yaml": JSON.stringify({ etcd: own }) };
+  for (const [path, text] of Object.entries(all)) {
+    mkdirSync(dirname(join(parent, path)), { recursive: true });
+    writeFileSync(join(parent, path), text);
+  }
+  return render(`${BASE},${values}`.replace(/(^|,)/g, "$1etcd."), parent);
+}
+
 describe.skipIf(!have("helm"))("the Helm chart", () => {
   test("passes helm lint", async () => {
     expect(await helm("lint", "monitoring.serviceMonitor=true,auth.rootPassword.secretName=p")).toContain(
@@ -65,6 +82,7 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     ["backup.restore=a.db", "backup.restore needs"],
     ["backup.claimName=a,backup.restore=000001-new-1@now", "restore"],
     ["backup.recipients={AGE-SECRET-KEY-1}", "recipients"],
+    ["backup.recipients={none,age1a}", "recipients"],
     ["survivor=db-etcd-3", "from db-etcd-0 to db-etcd-2"],
     ["prefixQuotas={/a/*=1MB}", "prefixQuotas"],
     ["survivor=1", "survivor"],
@@ -106,7 +124,24 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
       mountPath: "/etc/etcd/identity",
       readOnly: true,
     });
-    expect(volumes).toContainEqual({ name: "identity", secret: { secretName: "key" } });
+    expect(volumes).toContainEqual({ name: "identity", secret: { secretName: "key", optional: true } });
+  });
+
+  test("a survivor's pod starts although the Secret with the private key has been deleted", async () => {
+    const objects = await render("survivor=db-etcd-1,backup.claimName=a,backup.identitySecretName=key");
+    const { initContainers, volumes } = objects["StatefulSet/db-etcd"].spec.template.spec;
+    expect(volumes).toContainEqual({ name: "identity", secret: { secretName: "key", optional: true } });
+    expect(initContainers[0].args).toContain("--identity=/etc/etcd/identity/identity");
+  });
+
+  test.each([
+    ["recipients={none}", ["--backup-recipients=none"]],
+    ["recipients=none", ["--backup-recipients=none"]],
+    ["keep=1", []],
+  ])("only the word none ends the encryption: backup.%s gives %j", async (value, flags) => {
+    const objects = await render(`backup.claimName=a,backup.${value}`);
+    const [{ args }] = objects["StatefulSet/db-etcd"].spec.template.spec.containers;
+    expect(args.filter((word: string) => word.includes("recipients"))).toEqual(flags);
   });
 
   test.each([
@@ -154,6 +189,12 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
   test.each([
     ["everyone, like the client port", "replicas=3", undefined],
     ["the clients, the members and the Jobs", "networkPolicy.clientsFrom[0].a=b", 3],
+    ["the scrapers too", "networkPolicy.clientsFrom[0].a=b,networkPolicy.metricsFrom[0].c=d", 4],
+    [
+      "no scraper if it could then write",
+      "networkPolicy.clientsFrom[0].a=b,networkPolicy.metricsFrom[0].c=d,tls.client.source=none,auth.allowAnonymous=true",
+      3,
+    ],
     ["no client if the peer port has no TLS", "tls.peer.source=none", 2],
   ])("the tunnel of Istio's ambient mode admits %s", async (_, values, count) => {
     const { ingress } = (await render(values))["NetworkPolicy/db-etcd"].spec;
@@ -162,27 +203,72 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
   });
 
   test("a parent chart may keep the values of Bitnami's chart and its own beside this chart's", async () => {
-    const parent = copyChart("charts/etcd");
-    const chart = {
-      apiVersion: "v2",
-      name: "shop",
-      version: "1.0.0",
-      dependencies: [{ name: "etcd", version: "*" }],
-    };
     const own = {
-      prefix: "/shop",
-      replicaCount: 3,
-      image: { tag: "3" },
-      auth: { rbac: {} },
-      service: { peerPort: 2380 },
+      ...{ prefix: "/shop", path: "/", ttl: 5, name: "etcd", timeout: 30 },
+      ...{ replicaCount: 3, image: { tag: "3" }, persistence: { size: "1Gi" }, autoCompactionMode: "" },
+      auth: { rbac: { create: false, rootPassword: "unused" }, tls: { enabled: false } },
+      service: { peerPort: 2380, ports: { client: 2379 }, nodePorts: { client: "" } },
     };
-    writeFileSync(join(parent, "Chart.yaml"), JSON.stringify(chart));
-    writeFileSync(join(parent, "values.yaml"), JSON.stringify({ etcd: own }));
-    const values = BASE.replace(/(^|,)/g, "$1etcd.");
-    expect((await render(values, parent))["StatefulSet/db-etcd"].spec.replicas).toBe(3);
-    await expect(render(`${values},etcd.replicaCount=5`, parent)).rejects.toThrow("expects 5 members");
-    await expect(render(`${values},etcd.backup.claimname=a`, parent)).rejects.toThrow("claimname");
-    await expect(render("etcd.replicas=3", parent)).rejects.toThrow("image is required");
+    expect((await renderParent(own, "replicas=3"))["StatefulSet/db-etcd"].spec.replicas).toBe(3);
+    await expect(renderParent(own, "backup.claimname=a")).rejects.toThrow("claimname");
+    await expect(renderParent(own, "image=")).rejects.toThrow("image is required");
+  });
+
+  test.each([
+    ["auth.rootpassword.secretName=p", "auth.rootPassword"],
+    ["auht.rootPassword.secretName=p", "auth"],
+    ["backups.url=s3://b/p", "backup"],
+    ["bakup.url=s3://b/p", "backup"],
+    ["networkPolicy.clientFrom[0].a=b", "networkPolicy.clientsFrom"],
+    ["audit_log=true", "auditLog"],
+  ])("below a parent, %s is a misspelling of %s", async (values, meant) => {
+    await expect(renderParent({}, values)).rejects.toThrow(`Did you mean ${meant}?`);
+  });
+
+  test("a value of Bitnami's chart whose effect would be lost is rejected until ours says the same", async () => {
+    const own = {
+      replicaCount: 5,
+      autoCompactionRetention: "1000",
+      extraEnvVars: [{ name: "ETCD_QUOTA_BACKEND_BYTES", value: "4294967296" }],
+      persistence: { size: "10Gi", storageClass: "fast" },
+      auth: { rbac: { create: true } },
+      disasterRecovery: { enabled: true },
+    };
+    const ours = [
+      "replicas=5",
+      "env.ETCD_AUTO_COMPACTION_RETENTION=1000",
+      "env.ETCD_QUOTA_BACKEND_BYTES=4294967296",
+      "storage.size=10Gi",
+      "storage.className=fast",
+      "auth.rootPassword.secretName",
+      "backup.claimName",
+    ];
+    const rejection = renderParent(own, "replicas=3");
+    for (const value of ours) await expect(rejection).rejects.toThrow(`: set ${value}`);
+    const values = ours.map((value) => (value.includes("=") ? value : `${value}=a`)).join();
+    expect((await renderParent(own, values))["StatefulSet/db-etcd"].spec.replicas).toBe(5);
+    await expect(renderParent({ configuration: "a: b" }, "replicas=3")).rejects.toThrow("into env");
+  });
+
+  test("a parent gets this chart's name from Bitnami's helper, unless another dependency brings that helper", async () => {
+    const calling = (context: string): Record<string, string> => ({
+      "templates/a.yaml": `{kind: ConfigMap, apiVersion: v1, metadata: {name: {{ include "common.names.fullname" ${context} }} }}`,
+    });
+    const library = {
+      "charts/cache/Chart.yaml": "{apiVersion: v2, name: cache, version: 1.0.0}",
+      "charts/cache/charts/common/Chart.yaml":
+        "{apiVersion: v2, name: common, version: 1.0.0, type: library}",
+      "charts/cache/charts/common/templates/_a.tpl": '{{ define "common.names.fullname" }}theirs{{ end }}',
+    };
+    expect(await renderParent({}, "replicas=3", calling(".Subcharts.etcd"))).toHaveProperty(
+      "ConfigMap/db-etcd",
+    );
+    expect(await renderParent({}, "replicas=3", { ...calling("."), ...library })).toHaveProperty(
+      "ConfigMap/theirs",
+    );
+    await expect(renderParent({}, "replicas=3", calling("."))).rejects.toThrow(
+      "Add that to its dependencies",
+    );
   });
 
   test("the template that rejects misspelt values knows those of the schema", () => {

@@ -24,6 +24,29 @@ export async function rejections(cluster: Cluster): Promise<void> {
   console.log("ok        an adoption is rejected if the members would not start, or be cut off");
   await narrowRole(cluster);
   console.log("ok        a role without pods and Jobs takes a rollout back");
+  await keptRecord(cluster);
+  console.log("ok        the record that a cluster exists outlasts forced upgrades and rollbacks");
+}
+
+/** The Job is never scheduled, so this writes the record. */
+async function keptRecord(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "record", "etcd");
+  await release.createNamespace(NO_NODE);
+  const flags = "--no-hooks --server-side=false";
+  const record = async (): Promise<string> =>
+    atob(await release.run("kubectl get secret etcd-formed -o jsonpath={.data.initial-cluster-state}"));
+  await release.run(
+    `helm install etcd contrib/helm/etcd --set image=${NO_IMAGE} ${flags}; ${UPGRADE} ${flags}`,
+  );
+  assert.equal(await record(), "", "the cluster could never form");
+  await release.run(
+    `kubectl patch secret etcd-formed -p '{"stringData": {"initial-cluster-state": "existing"}}'`,
+  );
+  for (const command of [`${UPGRADE} --force-replace`, "helm rollback etcd 1"]) {
+    await release.run(`${command} ${flags}`);
+    assert.equal(await record(), "existing", `${command} has erased the record`);
+  }
+  await release.uninstall();
 }
 
 /** The pods are never scheduled, so this reports their readiness. */

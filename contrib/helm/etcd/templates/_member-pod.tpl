@@ -169,7 +169,8 @@ spec:
     {{- end }}
     {{- if and (or .Values.backup.restore .Values.survivor) .Values.backup.identitySecretName }}
     - name: identity
-      secret: {secretName: {{ quote .Values.backup.identitySecretName }}}
+      {{- /* A pod never starts without a required Secret, and has no log. The step says so if it needs the key. */}}
+      secret: {secretName: {{ quote .Values.backup.identitySecretName }}, optional: true}
     {{- end }}
     {{- range $volume, $secret := include "etcd-ts.memberSecrets" . | fromYaml }}
     - name: {{ $volume }}

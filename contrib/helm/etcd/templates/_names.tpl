@@ -79,6 +79,12 @@ etcd-ts/cluster: {{ include "etcd-ts.name" . | quote }}
 {{ eq .source "none" | ternary "http" "https" }}
 {{- end -}}
 
+{{/* Prints something if a client needs a certificate or a password. */}}
+{{- define "etcd-ts.needsCredentials" -}}
+{{- $tls := .Values.tls.client -}}
+{{- if or (and (ne $tls.source "none") $tls.requireCertificate) .Values.auth.rootPassword.secretName }}true{{ end -}}
+{{- end -}}
+
 {{- define "etcd-ts.peerUrl" -}}
 {{ include "etcd-ts.scheme" .Values.tls.peer }}://$(POD_NAME).{{ include "etcd-ts.domain" . }}:2380
 {{- end -}}

@@ -1,4 +1,4 @@
-{{/* The keys of the maps in which values.schema.json accepts any key. checks.yaml rejects others in a release of its own. */}}
+{{/* The keys of the maps in which values.schema.json accepts any key. _check-values.tpl checks the others. */}}
 
 {{- define "etcd-ts.openValues" -}}
 .: [image, imagePullSecrets, replicas, retiringPods, survivor, recovery, updateStrategy, rolloutCheck,

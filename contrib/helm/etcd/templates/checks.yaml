@@ -2,22 +2,12 @@
 
 {{- $name := include "etcd-ts.name" . }}
 {{- $replicas := int .Values.replicas }}
-{{- /*
-A parent chart may keep values of its own in the maps that Bitnami's chart has too, so the schema leaves those open.
-*/}}
-{{- if .Chart.IsRoot }}
-  {{- range $path, $known := include "etcd-ts.openValues" . | fromYaml }}
-    {{- range $key, $_ := eq $path "." | ternary $.Values (get $.Values $path | default dict) }}
-      {{- if not (has $key $known) }}
-        {{- fail (printf "this chart has no value %s. Its values.yaml lists them all" (print $path "." $key | trimAll ".")) }}
-      {{- end }}
-    {{- end }}
-  {{- end }}
-{{- else if ne (.Values.replicaCount | default $replicas | int) $replicas }}
-  {{- fail (printf "the parent chart expects %v members (replicaCount), but replicas is %d. Give both the same value" .Values.replicaCount $replicas) }}
-{{- end }}
+{{- include "etcd-ts.checkKeys" . }}
 {{- if not (and .Values.image (kindIs "string" .Values.image)) }}
   {{- fail "image is required, because no public registry has etcd-ts. Push it to yours, and pass --set image=REGISTRY/etcd:TAG" }}
+{{- end }}
+{{- if not .Chart.IsRoot }}
+  {{- include "etcd-ts.checkBitnamiValues" . }}
 {{- end }}
 {{- if or (gt (len $name) 52) (not (regexMatch "^[a-z]([a-z0-9-]*[a-z0-9])?$" $name)) }}
   {{- fail (printf "%s cannot name a StatefulSet and a Service. Set fullnameOverride to a DNS label that starts with a letter and has at most 52 characters" $name) }}
@@ -34,7 +24,7 @@ A parent chart may keep values of its own in the maps that Bitnami's chart has t
   {{- if and .issuerRef (ne .source "cert-manager") }}
     {{- fail "tls.client.issuerRef needs tls.client.source=cert-manager" }}
   {{- end }}
-  {{- if not (or (and (ne .source "none") .requireCertificate) $.Values.auth.rootPassword.secretName $.Values.auth.allowAnonymous) }}
+  {{- if not (or (include "etcd-ts.needsCredentials" $) $.Values.auth.allowAnonymous) }}
     {{- fail "every pod could read and change all keys. Require client certificates, set auth.rootPassword.secretName, or accept that with auth.allowAnonymous=true" }}
   {{- end }}
 {{- end }}

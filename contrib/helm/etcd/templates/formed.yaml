@@ -1,26 +1,24 @@
 {{- /*
 Records outside the volumes that the cluster exists, so that pods without data never form it a second time. A Job
 fills this Secret once a pod is ready. Neither is a hook, so they work alike with Helm, Argo CD and `kubectl apply`,
-and an uninstall deletes the record. If Helm finds a ready pod and no record, as in an upgrade from an earlier chart,
-it writes the record itself from then on, and needs no permission for the Job's role.
+and an uninstall deletes the record. If Helm finds the record or a ready pod, it writes the record itself, because a
+forced upgrade replaces the Secret. It then needs no permission for the Job's role.
 */}}
 {{- if not (hasKey (.Values.env | default dict) "ETCD_INITIAL_CLUSTER_STATE") }}
 {{- $set := include "etcd-ts.name" . }}
 {{- $name := print $set "-formed" }}
-{{- $secret := lookup "v1" "Secret" .Release.Namespace $name }}
-{{- $isRecorded := dig "data" "initial-cluster-state" "" $secret }}
+{{- $isRecorded := lookup "v1" "Secret" .Release.Namespace $name | dig "data" "initial-cluster-state" "" }}
 {{- $isReady := lookup "apps/v1" "StatefulSet" .Release.Namespace $set | dig "status" "readyReplicas" 0 }}
-{{- $isByHelm := or (dig "metadata" "annotations" "etcd-ts/recorded-by" "" $secret) (and $isReady (not $isRecorded)) }}
 apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
-{{- if $isByHelm }}
-  annotations: {etcd-ts/recorded-by: helm}
-data:
-  initial-cluster-state: {{ b64enc "existing" }}
-{{- else if not $isRecorded }}
+{{- if or $isRecorded $isReady }}
+{{- /* Unlike an entry of `data`, this one stays after a rollback to a revision without it. */}}
+stringData:
+  initial-cluster-state: existing
+{{- else }}
 ---
 apiVersion: v1
 kind: ServiceAccount

@@ -36,14 +36,15 @@ spec:
       from: [{{ toJson $members }}]
     {{- /*
     In Istio's ambient mode, all connections arrive through a tunnel at port 15008, which leads to every port of the
-    pod. So it admits the clients only if the peer port requires a certificate. The kubelet's probes come from two
-    fixed addresses there.
+    pod. So it admits the clients only if the peer port requires a certificate, and the scrapers only if the client
+    port also requires credentials. The kubelet's probes come from two fixed addresses there.
     */}}
     - ports: [{port: 15008}]
       {{- if eq .Values.tls.peer.source "none" }}
       from: {{ list $members $jobs | toJson }}
       {{- else if $policy.clientsFrom }}
-      from: {{ concat $policy.clientsFrom (list $members $jobs) | toJson }}
+      {{- $scrapers := and (include "etcd-ts.needsCredentials" .) $policy.metricsFrom | default list }}
+      from: {{ concat $policy.clientsFrom $scrapers (list $members $jobs) | toJson }}
       {{- end }}
     {{- if $policy.metricsFrom }}
     - ports: [{port: 2381}]
