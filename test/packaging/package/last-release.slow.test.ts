@@ -29,8 +29,13 @@ const STEPS: readonly (readonly [name: string, file: string, before: RegExp, aft
   ["EtcdConfig", "config/row", /Partial<(ValuesOf<T, NewFields<T>>)>/, "$1"],
 ];
 
-/** A symbol, options that hold whole clients, whose type grows, and a class that no program can construct. */
-const INCOMPARABLE = ["./compat/etcd3 RecoverableError", "./client MirrorOptions", "./compat/etcd3 Election"];
+/** A type that gains each new setting, a symbol, options that hold whole clients, and a class that no program can construct. */
+const INCOMPARABLE = [
+  "./embed EtcdConfig",
+  "./compat/etcd3 RecoverableError",
+  "./client MirrorOptions",
+  "./compat/etcd3 Election",
+];
 
 const folder = mkdtempSync(join(tmpdir(), "etcd-test-last-release-"));
 const release = join(folder, "release");
