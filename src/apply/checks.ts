@@ -75,13 +75,15 @@ function oneCluster({ facts }: Turn): Verdict {
 function notForeign({ goal, machine }: MemberTurn): Verdict {
   const owner = machine.variables["ETCD_NAME"];
   const isUsed = machine.isActive || (machine.hasData && (owner !== undefined || machine.hasOtherEtcd));
-  if (!isUsed || isOfCluster(machine, goal.token)) return undefined;
+  // An adopted cluster keeps its token, so that proves nothing about a machine with another etcd.
+  if (!isUsed || (isOfCluster(machine, goal.token) && (machine.isFromSetup || !machine.hasOtherEtcd)))
+    return undefined;
   if (machine.isFromSetup && owner !== undefined)
     return fail(
       `this machine is ${owner} of another cluster, whose clients these CAs would lock out. If you have lost that cluster's directory, see "A lost directory" in cluster-operations.md`,
     );
   return fail(
-    'this machine has an etcd that "etcdutl setup" did not create, and such a cluster cannot be adopted. To keep its data, see migrating-from-etcd.md. If nothing uses it, run "systemctl disable --now etcd" there, and move its data directory away',
+    'this machine has an etcd that "etcdutl setup" did not create. To keep its data, see "etcdutl adopt" in migrating-from-etcd.md. If nothing uses it, run "systemctl disable --now etcd" there, and move its data directory away',
   );
 }
 

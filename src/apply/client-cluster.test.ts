@@ -5,7 +5,11 @@ import { Etcd, type EtcdSettings } from "#embed";
 import { isStandby } from "#proto";
 import { ClientCluster } from "./client-cluster.js";
 
-const cluster = new ClientCluster({}, () => "secret");
+const cluster = new ClientCluster({
+  tls: {},
+  rootPassword: () => "secret",
+  store: () => expect.unreachable(),
+});
 
 async function start(more: EtcdSettings = {}): Promise<{ etcd: Etcd; url: string }> {
   const settings = { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], bcryptCost: 4, ...more };

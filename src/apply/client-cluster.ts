@@ -24,8 +24,14 @@ import {
   standbyAddRequest,
 } from "#proto";
 import { hostOf } from "./facts.js";
-import { CHANGE_TIMEOUT_MS, DIAL_TIMEOUT_MS, PROBE_TIMEOUT_MS } from "./limits.js";
-import type { Cluster, Probe, Serving, Status } from "./ports.js";
+import {
+  CHANGE_TIMEOUT_MS,
+  DIAL_TIMEOUT_MS,
+  HASH_TIMEOUT_MS,
+  PROBE_TIMEOUT_MS,
+  SNAPSHOT_TIMEOUT_MS,
+} from "./limits.js";
+import { type Cluster, OperationFailed, type Probe, type Serving, type Status } from "./ports.js";
 
 const ROOT = "root";
 /** Advice on the client's options is of no use to an operator. */
@@ -34,6 +40,17 @@ const CLIENT_REMEDY = /; [^;]*`tls.*/;
 /** Returns the path of a local socket that leads to a client URL, or undefined if there is none. */
 export type Detour = (url: string) => Promise<string | undefined>;
 
+export interface Access {
+  readonly tls: TlsOptions;
+  /** For a cluster whose administrator is not identified by a certificate. */
+  readonly login?: { readonly username: string; readonly password: string } | undefined;
+  readonly detour?: Detour;
+  /** Is called only if RBAC has to be enabled. */
+  rootPassword(): string;
+  /** Stores and verifies a snapshot. */
+  store(chunks: AsyncIterable<{ readonly blob: Uint8Array }>): Promise<void>;
+}
+
 /** No connection was established, so nothing has been sent. */
 class DialFailed extends Error {}
 
@@ -41,12 +58,7 @@ export class ClientCluster implements Cluster {
   /** The URLs whose last connection has taken the detour. */
   private readonly detoured = new Set<string>();
 
-  /** @param rootPassword is called only if RBAC has to be enabled */
-  constructor(
-    private readonly tls: TlsOptions,
-    private readonly rootPassword: () => string,
-    private readonly detour: Detour = async () => undefined,
-  ) {}
+  constructor(private readonly access: Access) {}
 
   probe(url: string): Promise<Probe> {
     return this.at(url, PROBE_TIMEOUT_MS, probe).catch((error) => ({
@@ -77,10 +89,14 @@ export class ClientCluster implements Cluster {
     return this.change(via, (client) => client.maintenance.moveLeader(id));
   }
 
+  hasRbac(via: string): Promise<boolean> {
+    return this.at(via, PROBE_TIMEOUT_MS, async ({ auth }) => (await auth.status()).enabled);
+  }
+
   enableRbac(via: string): Promise<void> {
     return this.change(via, async ({ auth }) => {
       if ((await auth.status()).enabled) return;
-      const password = this.rootPassword();
+      const password = this.access.rootPassword();
       // A user that was created with --no-password cannot get a password, so an existing one is replaced.
       const isNew = await unless(ErrUserAlreadyExist, auth.addUser(ROOT, password));
       const roles = isNew ? [] : (await auth.getUser(ROOT)).roles;
@@ -91,6 +107,28 @@ export class ClientCluster implements Cluster {
     });
   }
 
+  saveSnapshot(via: string): Promise<void> {
+    return this.at(via, SNAPSHOT_TIMEOUT_MS, (client) =>
+      this.access.store(client.maintenance.snapshot({ timeoutMs: SNAPSHOT_TIMEOUT_MS })),
+    );
+  }
+
+  async compareHashes(via: string, urls: readonly string[]): Promise<void> {
+    const { header } = await this.at(via, CHANGE_TIMEOUT_MS, (client) => client.maintenance.status());
+    const hashOf = async (client: Client) => {
+      // After a linearizable read, the member has that revision.
+      await client.kv.get(PROBE_KEY);
+      return client.maintenance.hashKV(header.revision);
+    };
+    const hashes = await Promise.all(urls.map((url) => this.at(url, HASH_TIMEOUT_MS, hashOf)));
+    if (new Set(hashes.map(({ compactRevision }) => compactRevision)).size > 1)
+      throw new Error("they are compacted at different revisions");
+    if (new Set(hashes.map(({ hash }) => hash)).size > 1)
+      throw new OperationFailed(
+        `their hashes at revision ${header.revision} differ (${urls.map((url, i) => `${url}: ${hashes[i].hash}`).join(", ")})`,
+      );
+  }
+
   private async change(via: string, call: (client: Client) => Promise<unknown>): Promise<void> {
     await this.at(via, CHANGE_TIMEOUT_MS, call);
   }
@@ -99,7 +137,7 @@ export class ClientCluster implements Cluster {
   private async at<T>(url: string, timeoutMs: number, call: (client: Client) => Promise<T>): Promise<T> {
     let failure: unknown;
     for (const isDetour of this.detoured.has(url) ? [true, false] : [false, true]) {
-      const socket = isDetour ? await this.detour(url) : undefined;
+      const socket = isDetour ? await this.access.detour?.(url) : undefined;
       if (isDetour && socket === undefined) continue;
       try {
         const result = await this.through(url, socket, timeoutMs, call);
@@ -136,8 +174,9 @@ export class ClientCluster implements Cluster {
           throw error;
         });
     const isPlain = url.startsWith("http:");
-    const tls = socket === undefined ? this.tls : { ...this.tls, serverName: hostOf(url) };
+    const tls = socket === undefined ? this.access.tls : { ...this.access.tls, serverName: hostOf(url) };
     const client = new Client({
+      ...this.access.login,
       connector: { connect },
       endpoints: [socket === undefined ? url : `${isPlain ? "unix" : "unixs"}://${socket}`],
       tls: isPlain ? undefined : tls,

@@ -1,7 +1,9 @@
-// The pure function that decides what a run does next. Its parts are in preparation.ts, membership.ts and update.ts.
+// The pure function that decides what a run does next. Its parts are in preparation.ts, membership.ts, update.ts,
+// adoption.ts and way-back.ts.
 // This file has what applies to every turn: the machines must be observed and locked, most steps need a quorum,
 // and every action passes guard.ts.
 
+import { adopt, awaitsAdoption, isUnbegun, originTurns, snapshot, survey } from "./adoption.js";
 import { CHECKS, type Checks } from "./checks.js";
 import { changedFiles, hasStarted, isDown, nameOf } from "./facts.js";
 import type { Wanted } from "./goal.js";
@@ -33,6 +35,7 @@ import {
   wait,
 } from "./turn.js";
 import { move, repair, update } from "./update.js";
+import { downgrade, halt, revert } from "./way-back.js";
 
 type Rule<T> = (turn: T, checks: Checks) => Decision;
 
@@ -53,10 +56,18 @@ const RULES: Readonly<Record<StepName, Rule<Turn>>> = {
   remove: withQuorum(remove),
   standby: onMember(withQuorum(standby)),
   finish: withQuorum(finish),
+  survey: onOrigin(withQuorumIf(isUnbegun, survey)),
+  snapshot: onOrigin(withQuorumIf(isUnbegun, snapshot)),
+  adopt: onOrigin(withQuorumIf(({ machine }) => awaitsAdoption(machine) && machine.isActive, adopt)),
+  halt: onOrigin(halt),
+  downgrade: onOrigin(downgrade),
+  revert: onOrigin(revert),
 };
 
 /** The steps that are also for machines that leave, and so have no directory. */
 export const STEPS_FOR_ANY_MACHINE: readonly StepName[] = ["vacant", "rbac", "drop", "remove", "finish"];
+
+const BEFORE_RENEWAL: readonly StepName[] = ["survey", "snapshot", "adopt", "check", "trust", "certificates"];
 
 /** @param checks only the simulation replaces these */
 export function decide(turn: Turn, checks: Checks = CHECKS): Decision {
@@ -111,7 +122,8 @@ function reach(turn: Turn): Decision | undefined {
  */
 function isRenewal(turn: Turn): boolean {
   const { goal, facts, step } = turn;
-  if (facts.isNew(goal) || !["check", "trust", "certificates"].includes(step)) return false;
+  if (facts.isNew(goal) || !BEFORE_RENEWAL.includes(step)) return false;
+  if (originTurns(turn).some(({ machine }) => awaitsAdoption(machine))) return false;
   const reached = goal.wanted.flatMap(({ host }) => memberTurn(turn, host) ?? []);
   const running = reached.filter(({ place, machine }) => !place.isStandby && !isDown(machine));
   return (
@@ -154,10 +166,15 @@ function stamps({ goal, facts }: Turn): Action[] {
 }
 
 function onMember(rule: Rule<MemberTurn>): Rule<Turn> {
+  return onOrigin((turn, checks) => checks.notForeign(turn) ?? rule(turn, checks));
+}
+
+/** For the steps whose machine may have an etcd that `etcdutl setup` has not installed. */
+function onOrigin(rule: Rule<MemberTurn>): Rule<Turn> {
   return (turn, checks) => {
     const own = memberTurn(turn, turn.place.host);
     // Only a renewal gets here without its machine.
-    return own === undefined ? DONE : (checks.notForeign(own) ?? rule(own, checks));
+    return own === undefined ? DONE : rule(own, checks);
   };
 }
 
@@ -171,6 +188,10 @@ function restarting(rule: Rule<MemberTurn>): Rule<MemberTurn> {
 
 function withQuorum<T extends Turn>(rule: Rule<T>): Rule<T> {
   return (turn, checks) => (turn.facts.quorum === undefined ? withoutQuorum(turn) : rule(turn, checks));
+}
+
+function withQuorumIf(isNeeded: (turn: MemberTurn) => boolean, rule: Rule<MemberTurn>): Rule<MemberTurn> {
+  return (turn, checks) => (isNeeded(turn) ? withQuorum(rule) : rule)(turn, checks);
 }
 
 function withoutQuorum({ goal, facts }: Turn): Decision {

@@ -12,7 +12,22 @@ export interface Wanted extends Place {
   readonly variables: Variables;
 }
 
+/** A member as `etcdutl adopt` has found it. */
+export interface Origin {
+  readonly host: string;
+  /** In hexadecimal. */
+  readonly id: string;
+  /** The minor version of the Go etcd, such as "3.5", or "" for etcd-ts. */
+  readonly version: string;
+  /** Of its unit, settings and certificates, by their paths. */
+  readonly checksums: Variables;
+  /** See `identityOf`. */
+  readonly identity: string;
+}
+
 export interface Goal {
+  /** Empty unless the cluster is adopted. */
+  readonly origins: readonly Origin[];
   readonly steps: readonly Step[];
   readonly wanted: readonly Wanted[];
   /** All machines that may belong to the cluster, with the most likely ones first. */

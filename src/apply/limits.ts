@@ -14,3 +14,5 @@ export const REPEATS_MAX = 5;
 export const DIAL_TIMEOUT_MS = 2000;
 export const PROBE_TIMEOUT_MS = 5000;
 export const CHANGE_TIMEOUT_MS = 10_000;
+export const HASH_TIMEOUT_MS = 300_000;
+export const SNAPSHOT_TIMEOUT_MS = 3_600_000;

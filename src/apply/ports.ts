@@ -54,6 +54,10 @@ export interface Cluster {
   /** `via` must be the leader. */
   moveLeader(via: string, id: bigint): Promise<void>;
   enableRbac(via: string): Promise<void>;
+  /** Saves and verifies a snapshot on the administrator's machine. */
+  saveSnapshot(via: string): Promise<void>;
+  /** Rejects with `OperationFailed` if these members have different data at the revision that `via` has. */
+  compareHashes(via: string, urls: readonly string[]): Promise<void>;
 }
 
 /** What a setup directory has, and since when. See history.ts. */
@@ -71,6 +75,12 @@ export interface Stamp extends History {
   /** Who started that run, and when. */
   readonly author: string;
 }
+
+/**
+ * How far the adoption of a machine has come. The first three lead to etcd-ts, and the others back.
+ * The machine records a phase once it has reached it, except "reverting", which begins with the first restored file.
+ */
+export type Phase = "kept" | "switched" | "adopted" | "halted" | "downgraded" | "reverting" | "reverted";
 
 export interface MachineState {
   readonly state: "known";
@@ -105,6 +115,10 @@ export interface MachineState {
   readonly release: string | undefined;
   /** Whether the program `etcd` is not ours. */
   readonly hasOtherEtcd: boolean;
+  /** Whether the service's process is not etcd-ts. */
+  readonly runsOtherEtcd: boolean;
+  /** Undefined unless the machine keeps what it had before an adoption. */
+  readonly phase: Phase | undefined;
   /** The package of --package, unless the machine has it already. */
   readonly newPackage: { readonly version: string } | undefined;
 }
@@ -134,7 +148,19 @@ export type Operation =
   /** Moves the data aside. */
   | { readonly kind: "clear" }
   /** Moves the settings aside. */
-  | { readonly kind: "forget" };
+  | { readonly kind: "forget" }
+  /** Fails if these files have changed, or if etcd-ts could not replace the running etcd. It changes nothing. */
+  | { readonly kind: "survey"; readonly checksums: Variables }
+  /** Copies the service's unit, settings and program. */
+  | { readonly kind: "keep" }
+  /** Installs the member's files, and makes the service start etcd-ts with them. It starts one that has no process. */
+  | { readonly kind: "switch"; readonly files: Files }
+  | { readonly kind: "mark"; readonly phase: Phase | undefined }
+  /** Stops and disables the service for a downgrade. */
+  | { readonly kind: "halt" }
+  | { readonly kind: "downgrade"; readonly version: string }
+  /** Puts back what was kept. It starts a service that has no process. */
+  | { readonly kind: "revert" };
 
 /** An operation has run and failed, so that a retry would not help. Any other rejection may be transient. */
 export class OperationFailed extends Error {

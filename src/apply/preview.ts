@@ -1,6 +1,7 @@
 // Describes what a run would change on each machine. It shows settings, but no secret and no file's content.
 
 import { withoutPassword, withoutPasswords } from "#config";
+import { awaitsAdoption, isUnbegun } from "./adoption.js";
 import {
   changedCertificates,
   changedFiles,
@@ -15,6 +16,8 @@ import { type Goal, SETTINGS_FILE, type Wanted } from "./goal.js";
 import type { MachineState, Variables } from "./ports.js";
 import { widenedCas } from "./staging.js";
 import type { Place } from "./steps.js";
+import type { Turn } from "./turn.js";
+import { needsDowngrade, olderVersion } from "./way-back.js";
 
 /** Names that suggest a secret, beyond those that the log hides. A variable that names a file has none. */
 const SECRET_NAME = /^(?!ETCD_AUTH_TOKEN|.*_FILE$).*(TOKEN|KEY|CREDENTIAL|HEADERS)(_|$)/i;
@@ -22,7 +25,12 @@ const POSSIBLE_REMOVAL = "remove its member from the cluster, if it has one";
 /** The URL of a proxy needs no scheme. */
 const URL_PASSWORD = /^((?:[^:]*:\/\/)?[^/:]*):(?!\/\/).*@/s;
 
-export function describePlan(goal: Goal, facts: Facts): string {
+const PATRONI =
+  'A restart ends the sessions of users with a password. Patroni before 4.1.1 then demotes PostgreSQL, so if it has one, run "patronictl pause" first.\n';
+
+export function describePlan(turn: Turn): string {
+  const { goal, facts } = turn;
+  if (goal.steps[0].name === "halt") return describeWayBack(turn);
   const named = new Set(goal.steps.flatMap(({ places }) => places.map(({ host }) => host)));
   const staying = goal.wanted.filter(({ host }) => named.has(host));
   const leaving = goal.places.filter(
@@ -37,7 +45,28 @@ export function describePlan(goal: Goal, facts: Facts): string {
   ];
   const isWhole = goal.steps.some(({ name }) => name === "repair") && goal.steps.length > 1;
   const title = isWhole ? "Plan:" : `Plan, of which only the step "${goal.steps.at(-1)?.name}" is taken:`;
-  return `${title}\n${sections.join("")}${noteOn(goal, facts)}\n`;
+  return `${title}\n${sections.join("")}${noteOn(goal, facts)}${adoptionNote(turn)}\n`;
+}
+
+function adoptionNote(turn: Turn): string {
+  if (!isUnbegun(turn)) return "";
+  const paths = new Set([
+    "/etc/default/etcd",
+    ...turn.goal.origins.flatMap(({ checksums }) => Object.keys(checksums)),
+  ]);
+  return `A snapshot is saved first. To go back later, run: ${turn.goal.command} --back
+Ansible and similar tools must no longer install or restart etcd, or manage these files:
+${[...paths].map((path) => `  ${path}\n`).join("")}${PATRONI}`;
+}
+
+function describeWayBack(turn: Turn): string {
+  const { goal, facts } = turn;
+  const downgrade = needsDowngrade(turn)
+    ? [`stop it with all others, and convert its data for etcd ${olderVersion(goal)}`]
+    : [];
+  const changes = [...downgrade, "put back its former unit, settings and program", "restart the member"];
+  const sections = goal.wanted.map((one) => section(one, facts.machineAt(one.host)?.phase ? changes : []));
+  return `Plan:\n${sections.join("")}${PATRONI}\n`;
 }
 
 function noteOn(goal: Goal, facts: Facts): string {
@@ -60,8 +89,16 @@ function changesOf(wanted: Wanted, goal: Goal, facts: Facts): string[] {
   if (machine === undefined) return ["unknown, because the machine cannot be inspected"];
   const { newPackage, release } = machine;
   const replaced = release === undefined ? "" : ` in place of ${release}`;
+  const installation = newPackage ? [`install the package ${newPackage.version}${replaced}`] : [];
+  if (goal.origins.some(({ host }) => host === wanted.host) && awaitsAdoption(machine))
+    return [
+      ...(machine.phase === undefined ? ["keep a copy of its unit, settings and program"] : []),
+      ...installation,
+      "install its settings and certificates",
+      "restart the member with etcd-ts",
+    ];
   return [
-    ...(newPackage ? [`install the package ${newPackage.version}${replaced}`] : []),
+    ...installation,
     ...(isOfCluster(machine, goal.token)
       ? fileChanges(machine, wanted)
       : ["install its settings and certificates"]),

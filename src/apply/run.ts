@@ -11,11 +11,13 @@ import { observe, type World } from "./observe.js";
 import { type Cluster, OperationFailed } from "./ports.js";
 import { describePlan } from "./preview.js";
 import type { Place, StepName } from "./steps.js";
-import { type Action, type ClusterChange, fail, kindOf, type Objection, wait } from "./turn.js";
+import { type Action, type ClusterChange, fail, kindOf, type Objection, type Turn, wait } from "./turn.js";
 
 export interface Surroundings extends World {
   /** Records in the setup directory that its change is complete. */
   complete(): void;
+  /** Resolves to whether the operator agrees. */
+  confirm(question: string): Promise<boolean>;
   print(text: string): void;
   warn(text: string): void;
   nowMs(): number;
@@ -42,7 +44,8 @@ export class Run {
   /** Whether nothing has happened since `facts` were observed. */
   private isFresh = false;
   private hasPrintedPlan = false;
-  private hasSkippedChange = false;
+  /** The step in which a dry run has met its first change. */
+  private skippedIn: StepName | undefined;
   private installedAtMs = Number.NEGATIVE_INFINITY;
   private lastNews = "";
 
@@ -64,7 +67,7 @@ export class Run {
     let done = ["network"];
     for (const { name, places } of this.goal.steps)
       for (const place of places) {
-        if (this.hasSkippedChange && name !== "check") break;
+        if (this.skippedIn !== undefined && (this.skippedIn !== "check" || name !== "check")) break;
         await this.takeTurn(name, place, done);
         done = [];
       }
@@ -92,12 +95,13 @@ export class Run {
         waitedMs: world.nowMs() - sinceMs,
         sinceInstallMs: world.nowMs() - this.installedAtMs,
       };
-      const decision = decide({ ...progress, step, place, goal, facts }, this.checks);
-      this.announce(facts, decision.kind === "wait" ? decision : undefined);
+      const turn = { ...progress, step, place, goal, facts };
+      const decision = decide(turn, this.checks);
+      this.announce(turn, decision.kind === "wait" ? decision : undefined);
       if (decision.kind === "done")
         return decision.warning === undefined ? undefined : world.warn(decision.warning);
       if (decision.kind === "act" && goal.isDryRun && !decision.actions.every(isHarmless))
-        return this.skip(place, decision.actions[0]);
+        return this.skip(step, place, decision.actions[0]);
       if (decision.kind === "act" && decision.news !== undefined)
         this.tell(`${place.name}: ${decision.news}\n`);
       this.isFresh = false;
@@ -110,21 +114,22 @@ export class Run {
   }
 
   /** Ends a turn of a dry run. A package is tried, because its installation may still be rejected without a change. */
-  private async skip(place: Place, action: Action): Promise<void> {
-    this.hasSkippedChange = true;
+  private async skip(step: StepName, place: Place, action: Action): Promise<void> {
+    this.skippedIn = step;
     if (action.on !== "machine" || action.operation.kind !== "package") return;
     const objection = await this.attempt({ ...action, operation: { kind: "tryPackage" } });
     if (objection !== undefined) throw await this.failure(place, objection);
   }
 
   /** The plan is printed once the machines are locked, because another run may change them until then. */
-  private announce(facts: Facts, objection: Objection | undefined): void {
+  private announce(turn: Turn, objection: Objection | undefined): void {
+    const { facts } = turn;
     if (this.hasPrintedPlan) return;
     const known = [...facts.machines.values()].filter((one) => one.state === "known");
     const isLastChance = this.goal.isDryRun && objection?.patienceMs === 0;
     if (isLastChance || (known.length > 0 && known.every((one) => facts.isLocked(one)))) {
       this.hasPrintedPlan = true;
-      this.world.print(describePlan(this.goal, facts));
+      this.world.print(describePlan(turn));
     } else if (objection !== undefined && objection.patienceMs !== 0) {
       const holder = known.find((one) => one.holder !== undefined && !facts.isLocked(one))?.holder;
       if (holder !== undefined) this.tell(`Waiting for the run of ${holder.author}.\n`);
@@ -160,6 +165,8 @@ export class Run {
 
   private async attempt(action: Action): Promise<Objection | undefined> {
     const { cluster, machines } = this.world;
+    if (action.on === "operator")
+      return (await this.world.confirm(action.question)) ? undefined : fail(action.otherwise);
     try {
       if (action.on === "cluster") await send(cluster, action.via, action.change);
       else if (action.on === "directory") this.world.complete();
@@ -167,7 +174,12 @@ export class Run {
       else await machines.get(action.host)?.perform(action.operation);
       return undefined;
     } catch (error) {
-      if (action.on === "cluster") return wait(`${FAILURES[action.change.kind]}: ${errorText(error)}`);
+      if (action.on === "cluster") {
+        const problem = `${FAILURES[action.change.kind]}: ${errorText(error)}`;
+        return action.change.kind === "compare" && error instanceof OperationFailed
+          ? fail(problem)
+          : wait(problem);
+      }
       const logAt = kindOf(action) === "start" ? hostIn(action) : undefined;
       // A restore that has lost its response may still be at work.
       const isFinal =
@@ -192,6 +204,8 @@ const FAILURES: Readonly<Record<ClusterChange["kind"], string>> = {
   moveLeader: "it has not transferred its leadership",
   setPeerUrls: "the cluster has not recorded its new address",
   rbac: "RBAC cannot be enabled",
+  snapshot: "no snapshot was saved, so nothing was changed",
+  compare: "the members' data cannot be shown to be equal, so no further member is changed",
 };
 
 function send(cluster: Cluster, via: string, change: ClusterChange): Promise<void> {
@@ -202,13 +216,17 @@ function send(cluster: Cluster, via: string, change: ClusterChange): Promise<voi
       return cluster.setPeerUrls(via, change.id, change.peerUrls);
     case "rbac":
       return cluster.enableRbac(via);
+    case "snapshot":
+      return cluster.saveSnapshot(via);
+    case "compare":
+      return cluster.compareHashes(via, change.urls);
     default:
       return cluster[change.kind](via, change.id);
   }
 }
 
 function isHarmless(action: Action): boolean {
-  return ["network", "lock", "check"].includes(kindOf(action));
+  return ["network", "lock", "check", "survey", "compare"].includes(kindOf(action));
 }
 
 function hostIn(action: Action): string | undefined {

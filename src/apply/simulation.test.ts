@@ -3,8 +3,9 @@
 import { expect, test } from "vitest";
 import type { Random } from "#base";
 import { type Change, Directory } from "./testing/administrator.js";
+import { death } from "./testing/death.js";
 import { RELEASE, Simulation } from "./testing/simulation.js";
-import type { Box, Site } from "./testing/site.js";
+import type { Site } from "./testing/site.js";
 
 const [FIRST_SEED, LAST_SEED = FIRST_SEED] = (process.env["SEEDS"] ?? "1-40").split("-").map(Number);
 const CHANGES = 4;
@@ -46,25 +47,6 @@ function drawChange({ random, site }: Simulation, directory: Directory, round: n
     return { machines: words.map((word, i) => (wanted[i].isStandby ? `(${word})` : word)).join(" ") };
   }
   return { env: { SETTING: `${round}` } };
-}
-
-/**
- * Makes a machine die before a request. No run can prevent a death between its last observation and its action,
- * so the harms of that one action are not counted.
- */
-function death(site: Site, box: Box, at: number): (count: number, what: string) => void {
-  let phase: "alive" | "unseen" | "observing" | "seen" = "alive";
-  let [harms, last] = [0, ""];
-  return (count, what) => {
-    if (count === at) {
-      site.powerOff(box);
-      [phase, harms] = ["unseen", site.harms.length];
-    } else if (phase === "unseen" && what === "probe" && last !== "probe") {
-      site.harms.splice(harms, Infinity, ...site.harms.slice(harms).filter(({ kind }) => kind !== "quorum"));
-      phase = "seen";
-    }
-    last = what;
-  };
 }
 
 /** A sole voter that has lost its address cannot be replaced before it has moved. */

@@ -41,7 +41,13 @@ export type StepName =
   | "remove"
   | "standby"
   | "finish"
-  | "restore";
+  | "restore"
+  | "survey"
+  | "snapshot"
+  | "adopt"
+  | "halt"
+  | "downgrade"
+  | "revert";
 
 export interface Step {
   readonly name: StepName;
@@ -85,6 +91,24 @@ export function planSteps({ applied, begun }: Earlier, wanted: readonly Place[])
     { name: "finish", places: wanted },
   ];
   return steps.filter(({ places }) => places.length > 0);
+}
+
+/** The steps that precede all others in an adopted cluster. They have nothing to do once its adoption is complete. */
+export function adoptionSteps(places: readonly Place[]): Step[] {
+  if (places.length === 0) return [];
+  return [
+    { name: "survey", places },
+    { name: "snapshot", places: places.slice(0, 1) },
+    { name: "adopt", places },
+  ];
+}
+
+/** The way back begins with the member that was changed last, which may be the one that does not start. */
+export function stepsBack(wanted: readonly Place[]): Step[] {
+  const places = [...wanted].reverse();
+  // After a downgrade, the first round only starts the members, because none gets ready without the others.
+  const rounds = ["downgrade", "revert", "revert"] as const;
+  return [{ name: "halt", places: places.slice(0, 1) }, ...rounds.map((name) => ({ name, places }))];
 }
 
 /** The steps for one that the operator has named. */

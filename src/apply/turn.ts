@@ -9,13 +9,16 @@ export type ClusterChange =
   | { readonly kind: "add"; readonly peerUrls: readonly string[] }
   | { readonly kind: "promote" | "remove" | "moveLeader"; readonly id: bigint }
   | { readonly kind: "setPeerUrls"; readonly id: bigint; readonly peerUrls: readonly string[] }
-  | { readonly kind: "rbac" };
+  | { readonly kind: "rbac" | "snapshot" }
+  | { readonly kind: "compare"; readonly urls: readonly string[] };
 
 export type Action =
   | { readonly on: "machine"; readonly host: string; readonly operation: Operation }
   | { readonly on: "cluster"; readonly via: string; readonly change: ClusterChange }
   /** Tries again to reach a machine. */
   | { readonly on: "network"; readonly host: string }
+  /** Goes on only if the operator agrees. */
+  | { readonly on: "operator"; readonly question: string; readonly otherwise: string }
   /** Records in the setup directory that the machines are as it describes them. */
   | { readonly on: "directory" };
 

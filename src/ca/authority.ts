@@ -181,6 +181,10 @@ export class Authority {
     const [own, combined] = [`${this.name}.key`, `${this.name}.pem`];
     const file = !this.files.has(own) && this.files.read(combined).privateKeys.length > 0 ? combined : own;
     const keyPath = this.files.path(file);
+    if (!this.files.has(file))
+      throw failure(
+        `${keyPath} does not exist, so no certificate can be issued: copy the key of the CA in ${combined} there, or replace the CA with "etcdctl certificates authority --next"`,
+      );
     const [pem] = this.files.readIntact(file).privateKeys;
     if (pem === undefined) throw failure(`${keyPath} contains no private key`);
     if (pem.includes("ENCRYPTED"))

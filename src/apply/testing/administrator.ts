@@ -1,9 +1,17 @@
 // An administrator with a copy of the setup directory, which is a model of what `etcdutl setup` writes.
 
-import { CA_FILES, type Goal, ownCertificates, SETTINGS_FILE, type Wanted } from "../goal.js";
+import { CA_FILES, type Goal, type Origin, ownCertificates, SETTINGS_FILE, type Wanted } from "../goal.js";
 import { NO_HISTORY, withRevision } from "../history.js";
 import type { History, Variables } from "../ports.js";
-import { afterStart, contactsOf, type Earlier, type Place, planSteps, type Step } from "../steps.js";
+import {
+  adoptionSteps,
+  afterStart,
+  contactsOf,
+  type Earlier,
+  type Place,
+  planSteps,
+  type Step,
+} from "../steps.js";
 import { variablesOf } from "./site.js";
 
 export const TOKEN = "ours";
@@ -24,6 +32,7 @@ export class Directory {
   history: History = NO_HISTORY;
   /** The content of admin/unfinished.json. */
   record: Earlier | undefined;
+  origins: readonly Origin[] = [];
   /** What admin/history has, if that lacks the last change. */
   savedHistory: History | undefined;
   private state: Required<Change> = { machines: "", env: {}, cas: ["first"], serial: 1 };
@@ -54,8 +63,10 @@ export class Directory {
   /** @param steps replaces the whole plan */
   goal(steps?: readonly Step[]): Goal {
     const { wanted, earlier, history } = this;
+    const adopted = wanted.filter(({ host }) => this.origins.some((one) => one.host === host));
     return {
-      steps: steps ?? planSteps(earlier, wanted),
+      origins: this.origins,
+      steps: steps ?? [...adoptionSteps(adopted), ...planSteps(earlier, wanted)],
       wanted,
       places: contactsOf(earlier, wanted).map(
         (place) => wanted.find(({ host }) => host === place.host) ?? place,

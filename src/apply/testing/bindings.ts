@@ -18,6 +18,7 @@ import {
   type Box,
   DB_BYTES,
   dataDirOf,
+  GO,
   type Harm,
   MISSING_FILE_SETTING,
   quotaOf,
@@ -41,7 +42,9 @@ function judged<T>(site: Site, cause: string, change: () => T): T {
     (one) => site.hasQuorum(one) && (one.voters.length > 2 || /^(remove|promote|stop)/.test(cause)),
   );
   const result = change();
-  if (before.some((one) => !site.hasQuorum(one))) site.harms.push({ kind: "quorum", cause });
+  // The operator has agreed to a halt.
+  if (!cause.startsWith("halt") && before.some((one) => !site.hasQuorum(one)))
+    site.harms.push({ kind: "quorum", cause });
   return result;
 }
 
@@ -103,6 +106,16 @@ export class ModelCluster implements Cluster {
   enableRbac(via: string): Promise<void> {
     return this.change("rbac", via, (cluster) => {
       cluster.hasRbac = true;
+    });
+  }
+
+  saveSnapshot(via: string): Promise<void> {
+    return this.change("snapshot", via, (cluster) => void cluster.snapshots++);
+  }
+
+  compareHashes(via: string): Promise<void> {
+    return this.change("compare", via, (cluster) => {
+      if (cluster.hasDiverged) throw new OperationFailed("their hashes differ");
     });
   }
 
@@ -240,12 +253,16 @@ export class ModelMachine implements Machine {
       isRunning: process !== undefined,
       isActive: process?.isActive === true,
       isEnabled: box.isEnabled,
-      needsRestart: process !== undefined && (process.isOutdated || process.release !== release),
+      needsRestart:
+        process !== undefined &&
+        (process.isOutdated || (process.release !== GO && process.release !== release)),
       hasAddress: peerUrlsIn(variables)
         .slice(0, 1)
         .every((url) => box.hosts.includes(hostOf(url))),
       release,
-      hasOtherEtcd: false,
+      hasOtherEtcd: box.former !== undefined && release === undefined,
+      runsOtherEtcd: process?.release === GO,
+      phase: box.phase,
       newPackage:
         this.newPackage === undefined || this.newPackage === release
           ? undefined
@@ -257,8 +274,8 @@ export class ModelMachine implements Machine {
     const { site } = this;
     const harm = (kind: Harm): void =>
       void site.harms.push({ kind, cause: `${operation.kind} on ${this.host}` });
-    const isChange = !["lock", "check", "tryPackage"].includes(operation.kind);
-    if (isChange && !box.isFromSetup) harm("foreign");
+    const isChange = !["lock", "check", "tryPackage", "survey"].includes(operation.kind);
+    if (isChange && !box.isFromSetup && box.phase === undefined && operation.kind !== "keep") harm("foreign");
     if (isChange && (operation.kind !== "clear" || box.disks.size > 0))
       site.changes.push({ kind: operation.kind, host: this.host });
     switch (operation.kind) {
@@ -314,8 +331,50 @@ export class ModelMachine implements Machine {
         return box.disks.clear();
       case "forget":
         Object.assign(box, { files: new Map(), stamp: undefined, isOnTrial: false });
+        return;
+      default:
+        runForAdoption(operation, box, site);
     }
   }
+}
+
+function runForAdoption(operation: Operation, box: Box, site: Site): void {
+  switch (operation.kind) {
+    case "keep":
+      if (box.starts === "ours" || site.clusters[0].snapshots === 0)
+        site.harms.push({ kind: "way back", cause: "it keeps etcd-ts, or there is no snapshot" });
+      box.phase = "kept";
+      return;
+    case "mark":
+      box.phase = operation.phase;
+      return;
+    case "halt":
+      Object.assign(box, { phase: "halted", process: undefined, isEnabled: false });
+      return;
+    case "downgrade":
+      if (site.boxes.some(({ process }) => process && process.release !== GO))
+        site.harms.push({ kind: "data", cause: "a downgrade beside a running member" });
+      Object.assign(box, { phase: "downgraded", isRaised: false });
+      return;
+    case "switch":
+      Object.assign(box, { phase: "switched", starts: "ours", files: operation.files, isFromSetup: true });
+      break;
+    case "revert":
+      if (box.isRaised) site.harms.push({ kind: "way back", cause: "the Go etcd rejects this data" });
+      Object.assign(box, {
+        phase: "reverted",
+        starts: "copy",
+        files: new Map(),
+        isFromSetup: false,
+        stamp: undefined,
+      });
+      break;
+    default:
+      return;
+  }
+  box.isEnabled = true;
+  if (box.process) box.process.isOutdated = true;
+  else site.start(box);
 }
 
 function install(box: Box, files: Files): void {

@@ -1,14 +1,15 @@
 // Runs the real loop and decisions against the model, on a virtual clock. All randomness comes from one seed.
 
-import { SeededRandom } from "#base";
+import { hexId, SeededRandom } from "#base";
 import { CHECKS, type Checks } from "../checks.js";
 import { hostOf } from "../facts.js";
 import { OperationFailed } from "../ports.js";
 import { Run, RunFailed } from "../run.js";
 import type { Step } from "../steps.js";
+import { identityOf } from "../way-back.js";
 import type { Directory } from "./administrator.js";
 import { type Link, ModelCluster, ModelMachine } from "./bindings.js";
-import { Site } from "./site.js";
+import { Site, START_MS } from "./site.js";
 
 export const RELEASE = "0.10.0";
 const TIMEOUT_MS = 40_000;
@@ -21,6 +22,8 @@ export interface RunOptions {
   readonly steps?: readonly Step[];
   readonly overwrites?: boolean;
   readonly isDryRun?: boolean;
+  /** The value of --yes. */
+  readonly agrees?: boolean;
   /** The probability that a request or its response is lost, or that an operation fails. */
   readonly faultRate?: number;
   /** The run is killed before or after this request. */
@@ -125,6 +128,7 @@ export class Simulation {
       complete: () => {
         directory.record = undefined;
       },
+      confirm: async () => options.agrees === true,
       print,
       warn: (text: string) => print(`Warning: ${text}\n`),
       nowMs: () => site.nowMs,
@@ -151,6 +155,24 @@ export class Simulation {
     const { result, error } = await this.apply(directory, { release: RELEASE });
     if (result !== "finished") throw new Error(`the installation has failed: ${error}`);
     return directory;
+  }
+
+  /** Starts the directory's members with the Go etcd, and records them as `etcdutl adopt` does. */
+  async startFormer(directory: Directory, version: string, sharesPath: boolean): Promise<void> {
+    const { site } = this;
+    for (const { host, variables } of directory.wanted) {
+      const former = { variables, sharesPath };
+      site.start(
+        Object.assign(site.addBox(host), { former, starts: "former", isFromSetup: false, isEnabled: true }),
+      );
+    }
+    for (let i = 0; i < 2; i++) await this.sleep(START_MS);
+    site.clusters[0].hasRbac = true;
+    directory.record = undefined;
+    directory.origins = directory.wanted.map((one, i) => {
+      const id = hexId(site.clusters[0].members[i].id);
+      return { host: one.host, id, version, checksums: {}, identity: identityOf(one) };
+    });
   }
 
   provide({ wanted }: Directory): void {

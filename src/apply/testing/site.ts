@@ -5,7 +5,7 @@ import { splitAddresses } from "#base";
 import type { Alarm, Member } from "#client";
 import { hostOf, peerUrlsIn } from "../facts.js";
 import { SETTINGS_FILE } from "../goal.js";
-import type { Files, Stamp, Variables } from "../ports.js";
+import type { Files, Phase, Stamp, Variables } from "../ports.js";
 
 export const DB_BYTES = 1_000_000;
 export const START_MS = 1500;
@@ -17,13 +17,25 @@ export const MISSING_FILE_SETTING = "MISSING";
 /** With this setting, a member starts and raises an alarm, as with a WAL on a full disk. */
 export const ALARM_SETTING = "FULL";
 
-export type Harm = "quorum" | "writes" | "data" | "second cluster" | "foreign" | "undone";
+export type Harm = "quorum" | "writes" | "data" | "second cluster" | "foreign" | "undone" | "way back";
+
+/** The release of a process that is not etcd-ts. */
+export const GO = "go";
+
+/** The etcd that a machine has before its adoption. */
+export interface Former {
+  readonly variables: Variables;
+  /** Whether our package replaces its program, as that of Debian. */
+  readonly sharesPath: boolean;
+}
 
 export class SimCluster {
   members: Member[] = [];
   alarms: Alarm[] = [];
   leader = 0n;
   hasRbac = false;
+  snapshots = 0;
+  hasDiverged = false;
 
   get voters(): Member[] {
     return this.members.filter(({ isLearner }) => !isLearner);
@@ -68,6 +80,12 @@ export class Box {
   holder: Session | undefined;
   readonly sessions = new Set<Session>();
   restarts = 0;
+  former: Former | undefined;
+  phase: Phase | undefined;
+  /** Which program the unit names: the former one at its path, etcd-ts, or the kept copy. */
+  starts: "former" | "ours" | "copy" = "ours";
+  /** Whether its data has a cluster version that the Go etcd rejects. */
+  isRaised = false;
 
   constructor(public hosts: string[]) {}
 
@@ -128,8 +146,12 @@ export class Site {
   }
 
   start(box: Box): void {
-    const { variables, release, hosts } = box;
+    const { hosts, former, starts } = box;
+    const isGo = starts === "copy" || (starts === "former" && !(former?.sharesPath && box.release));
+    const release = isGo ? GO : box.release;
+    const variables = starts === "ours" ? box.variables : (former?.variables ?? {});
     box.process = undefined;
+    if (isGo && box.isRaised) return;
     const canRun = release !== undefined && release !== BAD_PACKAGE && !(BAD_SETTING in variables);
     if (!box.isUp || !canRun || !hosts.includes(hostOf(peerUrlsIn(variables)[0] ?? ""))) return;
     box.process = { variables, release, startedAtMs: this.nowMs, isActive: false, isOutdated: false };
@@ -166,6 +188,9 @@ export class Site {
       const running = cluster.voters.filter((one) => this.boxOf(cluster, one));
       if (!this.hasQuorum(cluster)) cluster.leader = 0n;
       else if (!running.some(({ id }) => id === cluster.leader)) cluster.leader = running[0].id;
+      const boxes = cluster.members.map((one) => this.boxOf(cluster, one));
+      if (boxes.every((box) => box && box.process?.release !== GO))
+        for (const box of boxes) Object.assign(box ?? {}, { isRaised: true });
     }
   }
 
@@ -216,8 +241,9 @@ export class Site {
     if (this.clusters.length > 0) this.harms.push({ kind: "second cluster", cause: `bootstrap of ${list}` });
     const cluster = new SimCluster();
     for (const one of boxes) {
-      cluster.members.push(this.newMember(peerUrlsIn(one.variables), false));
-      one.disks.set(dataDirOf(one.variables), { cluster, id: this.lastId });
+      const own = one.process?.variables ?? {};
+      cluster.members.push(this.newMember(peerUrlsIn(own), false));
+      one.disks.set(dataDirOf(own), { cluster, id: this.lastId });
     }
     this.clusters.push(cluster);
   }

@@ -86,6 +86,11 @@ export const ROOT: Command<Context> = {
       load: async () => (await import("./apply/command.js")).APPLY,
     },
     {
+      name: "adopt",
+      short: "Writes a directory of setup for a running etcd cluster, which apply then moves to etcd-ts",
+      load: async () => (await import("./adopt/command.js")).ADOPT,
+    },
+    {
       name: "rebuild-setup",
       short: "Writes a lost directory of setup again, from the files on the machines",
       load: async () => (await import("./setup/rebuild.js")).REBUILD_SETUP,

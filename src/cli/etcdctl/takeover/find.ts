@@ -93,7 +93,7 @@ export function ofUnit(
   const files = unitFiles(machine);
   const started = startedBy(
     files.map((path) => read(path) ?? ""),
-    hostname(),
+    textOf(machine, "/proc/sys/kernel/hostname")?.trim() ?? hostname(),
     read,
   );
   if (started === undefined) return undefined;

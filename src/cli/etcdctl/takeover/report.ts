@@ -4,6 +4,7 @@
 import { withoutPassword, withoutPasswords } from "#config";
 import { SOUND_3_5 } from "#proto";
 import type { Found } from "./find.js";
+import { UNIT } from "./unit-files.js";
 
 /** What is known about the member besides how it is started. */
 export interface Member {
@@ -26,6 +27,7 @@ const UNKNOWN_VERSION =
 const KUBEADM_CERTIFICATE = /^--peer-cert-file=.*\/(pki|certs|ssl)\/etcd\/peer\.crt$/;
 const KUBEADM =
   "these are the flags of its static pod, so follow docs/kubernetes.md. If you change only the manifest, the next kubeadm upgrade puts the Go image back";
+const ADOPT = '"etcdutl adopt" replaces all members for you, in place of the steps below';
 
 export interface Report {
   readonly text: string;
@@ -92,7 +94,12 @@ function adviceFor(found: Found): string[] {
   if (found.unit === undefined && found.args.some((arg) => KUBEADM_CERTIFICATE.test(arg)))
     return [`  kubeadm:   ${KUBEADM}`];
   const steps = stepsOf(found).map((step, i) => `  ${i + 1}. ${step}`);
-  return ["  etcd-ts keeps the user, the data and the flags:", ...steps, `  back:      ${wayBack(found)}`];
+  return [
+    ...(found.unit === UNIT && found.container === undefined ? [`  adopt:     ${ADOPT}`] : []),
+    "  etcd-ts keeps the user, the data and the flags:",
+    ...steps,
+    `  back:      ${wayBack(found)}`,
+  ];
 }
 
 function stepsOf({ container, unit, program }: Found): string[] {

@@ -184,6 +184,7 @@ test("the report names what must be done first, and the steps", () => {
       first:     --enable-v2: leave it out
       first:     update all members to etcd 3.5.26 or later: earlier ones may list removed members
       first:     add NotifyAccess=all to the unit: systemd would not learn that the member is ready
+      adopt:     "etcdutl adopt" replaces all members for you, in place of the steps below
       etcd-ts keeps the user, the data and the flags:
       1. etcdctl snapshot save before.db
       2. apt install ./etcd-ts_VERSION_ARCH.deb, or replace the unit's program with etcd-ts

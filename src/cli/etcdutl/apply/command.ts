@@ -6,6 +6,7 @@ import { readFileSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { basename } from "node:path";
 import {
+  adoptionSteps,
   ClientCluster,
   contactsOf,
   type Goal,
@@ -16,11 +17,14 @@ import {
   STEPS_FOR_ANY_MACHINE,
   type Step,
   singleStep,
+  stepsBack,
 } from "#apply";
 import { ExitCode, ExitError, errorCode, NODE_CLOCK, parseDuration, sleep } from "#base";
 import { shellWord } from "#text";
 import type { CommandBody } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
+import { askOperator } from "../adopt/question.js";
+import { storeSnapshot } from "../adopt/snapshot.js";
 import type { Context } from "../context.js";
 import { commandFor, DEFAULT_DIRECTORY } from "../setup/apply-script.js";
 import { Description } from "../setup/description.js";
@@ -54,6 +58,8 @@ after "--" to "etcdutl snapshot restore". "remove" removes a member, and stops i
     flag("user", "", "user for ssh, who must be root or able to run sudo without a password (default: ssh's User, or root)"),
     flag("accept-new-hosts", false, "trust and remember the host keys that ssh does not know yet"),
     flag("overwrite", false, "apply a copy of the directory that does not descend from the last one applied"),
+    flag("yes", false, "agree to replace the last Go member of an adopted cluster, or to stop all members for --back"),
+    flag("back", false, "undo an adoption: give every machine its former unit, settings and program"),
     flag("timeout", "120", "how long each step may wait, in seconds or as a duration"),
     flag("at", "", "with the step restore: the time to restore"),
     flag("identity", "", "with the step restore: the file on that machine with the key of encrypted backups"),
@@ -83,7 +89,7 @@ async function apply(context: Context): Promise<undefined> {
         host,
         login: { user, acceptsNewHosts: flags.bool("accept-new-hosts") },
         files: goal.wanted.find((one) => one.host === host)?.files,
-        packageFile: named.some((one) => one.host === host) ? packageFile : undefined,
+        packageFile: !flags.bool("back") && named.some((one) => one.host === host) ? packageFile : undefined,
         author: goal.author,
         commands: { apply: goal.command, setup: goal.setupCommand },
         timeoutMs,
@@ -94,11 +100,15 @@ async function apply(context: Context): Promise<undefined> {
     }),
   );
   const run = new Run(goal, {
-    cluster: new ClientCluster(
-      description.tls,
-      () => description.rootPassword(),
-      detourThrough(machines, goal.wanted),
-    ),
+    cluster: new ClientCluster({
+      tls: description.tls,
+      login: description.login,
+      detour: detourThrough(machines, goal.wanted),
+      rootPassword: () => description.rootPassword(),
+      store: async (chunks) =>
+        streams.out(`Saved and verified ${await storeSnapshot(flags.text("dir"), chunks)}.\n`),
+    }),
+    confirm: (question) => (flags.bool("yes") ? Promise.resolve(true) : askOperator(question)),
     machines,
     complete: () => description.complete(),
     print: streams.out,
@@ -127,10 +137,14 @@ function goalOf({ args, flags }: Context, description: Description): Goal {
   const given = RESTORE_FLAGS.filter((name) => flags.has(name));
   if (given.length > 0 && !isRestore) throw usageError(`--${given[0]} needs the step restore`);
   const contacts = contactsOf(earlier, wanted);
-  const steps =
-    args.length === 0
-      ? planSteps(earlier, wanted)
-      : stepsOf(isRestore ? args.slice(0, 2) : args, description);
+  const { origins } = description;
+  if (flags.bool("back") && (origins.length === 0 || args.length > 0))
+    throw usageError('--back needs a directory that "etcdutl adopt" has written, and takes no step');
+  const adopted = wanted.filter(({ host }) => origins.some((one) => one.host === host));
+  const whole = flags.bool("back")
+    ? stepsBack(wanted)
+    : [...adoptionSteps(adopted), ...planSteps(earlier, wanted)];
+  const steps = args.length === 0 ? whole : stepsOf(isRestore ? args.slice(0, 2) : args, description);
   const checked = steps.find(({ name }) => name === "check")?.places ?? [];
   for (const one of wanted) if (checked.includes(one)) description.requireDistributed(one);
   // The name at an address is the present one, although an earlier description may have had another.
@@ -145,6 +159,7 @@ function goalOf({ args, flags }: Context, description: Description): Goal {
     ...(flags.bool("accept-new-hosts") ? ["--accept-new-hosts"] : []),
   ];
   return {
+    origins,
     steps,
     wanted,
     places,
@@ -182,6 +197,7 @@ function stepsOf([word, ...entries]: readonly string[], { wanted }: Description)
 
 function summaryOf({ steps, command }: Goal, members: number): string {
   const { name, places } = steps[steps.length - 1];
+  if (name === "revert") return `All members run their former etcd, and are healthy (members: ${members}).\n`;
   if (name === "restore")
     return `${places[0].name}: is restored and running. To add the other members, run: ${command}\n`;
   return name === "finish" ? `The cluster is healthy and up to date (members: ${members}).\n` : "";

@@ -1,6 +1,6 @@
 // Parses what the operation `inspect` of operations.sh prints. Each line is a word, which may be followed by a value.
 
-import { type MachineState, OperationFailed, parseHistory, SETTINGS_FILE } from "#apply";
+import { type MachineState, OperationFailed, type Phase, parseHistory, SETTINGS_FILE } from "#apply";
 
 /** The file of --package. */
 export interface PackageFile {
@@ -53,6 +53,8 @@ export function parseInspection(output: string, packageFile: PackageFile | undef
     hasAddress: has("address"),
     release,
     hasOtherEtcd: has("runs") && release === undefined,
+    runsOtherEtcd: has("other-process"),
+    phase: all("phase").at(0) as Phase | undefined,
     newPackage: isNeeded ? { version: offered || packageFile.label } : undefined,
     checksums: new Map(all("file").map((line) => [line.slice(66), line.slice(0, 64)])),
   };

@@ -4,6 +4,7 @@
 . ../setup/machine.sh
 STAMP=/etc/etcd/applied
 TRIAL=/etc/etcd/on-trial
+. ../adopt/adoption.sh
 
 # Prints one fact per line. The arguments are files of a member's directory, whose installed versions are listed too.
 inspect() {
@@ -17,6 +18,7 @@ inspect() {
     ! grep -qsx "$pid" $OUTDATED || echo outdated
     case $(readlink "/proc/$pid/exe") in *" (deleted)") echo outdated ;; esac
   fi
+  inspect_adoption "$pid"
   ! systemctl --quiet is-active etcd || echo active
   ! systemctl --quiet is-enabled etcd 2>/dev/null || echo enabled
   ! has_listen_address $SETTINGS || echo address
@@ -36,6 +38,8 @@ inspect() {
 }
 
 programs() {
+  # This session may have installed the package.
+  prefer_package
   if version=$(timeout 60 etcd --version 2>/dev/null); then echo runs; fi
   echo "$version" | sed -n 's/^etcd-ts Version: /release /p'
   echo "archive $(readlink /usr/local/bin/etcd)"
@@ -52,7 +56,7 @@ wal_dir() {
 log() { journalctl --unit etcd --lines 10 --output cat --no-pager; }
 
 stamp() {
-  install -d /etc/etcd
+  mkdir -p /etc/etcd
   (umask 077; printf '%s' "$1" >$STAMP.part)
   sync $STAMP.part
   mv $STAMP.part $STAMP
@@ -60,7 +64,7 @@ stamp() {
 
 unstamp() { rm -f $STAMP && sync -f /etc; }
 
-begin_trial() { install -d /etc/etcd && : >$TRIAL; }
+begin_trial() { mkdir -p /etc/etcd && : >$TRIAL; }
 end_trial() { rm -f $TRIAL; }
 
 # install_package SECONDS

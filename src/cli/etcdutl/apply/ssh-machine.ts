@@ -155,11 +155,34 @@ export class SshMachine implements Machine {
         ));
       case "stop":
         return void (await this.run(`stop ${seconds}`));
+      case "survey": {
+        const lines = Object.entries(operation.checksums).map(([path, checksum]) => `${checksum}  ${path}\n`);
+        return void (await this.run(`survey ${quoted(lines.join(""))}`));
+      }
+      case "switch":
+        await this.stage(operation.files);
+        return void (await this.run("switch"));
+      case "mark":
+        return void (await this.run(`mark ${operation.phase ?? ""}`));
+      case "halt":
+        return void (await this.run(`halt ${seconds}`));
+      case "downgrade":
+        return void (await this.run(`downgrade ${quoted(operation.version)}`));
+      case "revert":
+        return tell(await this.run("revert"));
       case "clear":
         return tell(await this.run("clear_data"));
       default:
         return void (await this.run(operation.kind));
     }
+  }
+
+  /**
+   * Returns the output of a command that changes nothing.
+   * @throws Disconnected, with its remedy if the login has failed, or OperationFailed
+   */
+  query(command: string, ...args: readonly string[]): Promise<Buffer> {
+    return this.run([command, ...args.map(quoted)].join(" "));
   }
 
   async log(): Promise<string> {
@@ -168,6 +191,14 @@ export class SshMachine implements Machine {
   }
 
   private async install(files: Files, args: readonly string[], isDryRun = false): Promise<Buffer> {
+    await this.stage(files);
+    return this.run(
+      [...(isDryRun ? ["export DRY_RUN=true;"] : []), "install_member", ...args.map(quoted)].join(" "),
+    );
+  }
+
+  /** Makes the session's copy of the member's directory have exactly these files. */
+  private async stage(files: Files): Promise<void> {
     const pathOf = (file: string): string => `"$work"/member/${quoted(file)}`;
     for (const [file, text] of this.staged) {
       if (files.get(file) === text) continue;
@@ -178,9 +209,6 @@ export class SshMachine implements Machine {
       if (!this.staged.has(file)) await this.upload(pathOf(file), bytesOf(text));
       this.staged.set(file, this.remember(text));
     }
-    return this.run(
-      [...(isDryRun ? ["export DRY_RUN=true;"] : []), "install_member", ...args.map(quoted)].join(" "),
-    );
   }
 
   /** @param path a word of shell */
@@ -207,8 +235,8 @@ export class SshMachine implements Machine {
     input?: Buffer,
   ): Promise<Buffer> {
     if (!(this.session instanceof SshSession)) throw new Disconnected(this.session.reason);
-    const isRestore = command.startsWith("install_member '--restore'");
-    const timeoutMs = isRestore ? RESTORE_TIMEOUT_MS : this.options.timeoutMs + GRACE_MS;
+    const isLong = /^(install_member '--restore'|downgrade )/.test(command);
+    const timeoutMs = isLong ? RESTORE_TIMEOUT_MS : this.options.timeoutMs + GRACE_MS;
     const { status, out, err } = await this.session.run(command, timeoutMs, input);
     if (status === 0) {
       if (err !== "" && !this.warnings.has(err))

@@ -2,6 +2,7 @@
 // machine: `etcdutl apply` takes them to that state.
 
 import { randomBytes } from "node:crypto";
+import { join } from "node:path";
 import { afterStart, type Earlier, type Place } from "#apply";
 import { badArgs } from "#base";
 import { shellWord } from "#text";
@@ -48,30 +49,55 @@ machines. It contacts no machine. "etcdutl apply" then installs the files over s
   run: setup,
 };
 
+/** What the command line asks for, before it is checked. */
+export interface Wishes {
+  readonly machines: readonly string[];
+  readonly standby: readonly string[];
+  readonly remove: readonly string[];
+  readonly env: readonly string[];
+  readonly unset: readonly string[];
+  readonly backups: string | undefined;
+}
+
 async function setup({ args, flags, streams }: Context): Promise<undefined> {
+  const root = flags.text("dir");
+  if (root === "") throw badArgs("--dir is empty: give a directory, or omit the flag");
+  const [standby, remove, env, unset] = ["standby", "remove", "env", "unset"].map((name) => flags.list(name));
+  const backups = flags.has("backups") ? flags.text("backups") : undefined;
   const warn = (message: string): void => streams.err(`Warning: ${message}\n`);
-  if (flags.text("dir") === "") throw badArgs("--dir is empty: give a directory, or omit the flag");
-  const description = new Description(flags.text("dir"));
+  const summary = (await writeSetup(root, { machines: args, standby, remove, env, unset, backups }, warn))
+    ? `Wrote ${shellWord(join(root, ""))}. Keep it secret and back it up, because it has the keys of the CAs.`
+    : "The files of all machines are up to date.";
+  streams.out(`${summary}\nTo apply it, run:\n  ${commandFor("apply", root)}\n`);
+}
+
+/** Resolves to whether the files of a machine have changed. */
+export async function writeSetup(
+  root: string,
+  wishes: Wishes,
+  warn: (message: string) => void,
+): Promise<boolean> {
+  const description = new Description(root);
   const directory = new SetupDirectory(description, warn);
   const { settings, history } = description;
   const earlier = description.earlier();
   description.files.protect(warn);
-  const removed = removedNames(flags.list("remove"));
+  const removed = removedNames(wishes.remove);
   const kept = description.wanted
     .filter(({ name }) => !removed.includes(name))
     .map(({ name, host, isStandby }) => ({ name, hosts: [host], isStandby }));
-  const extra = extraVariables(flags.list("env"), process.env, warn);
+  const extra = extraVariables(wishes.env, process.env, warn);
   const request = {
-    machines: machinesOf(args, flags.list("standby"), kept).map((one) => directory.withNewAddresses(one)),
-    backups: flags.has("backups") ? backupVariables(flags.text("backups").trim()) : {},
+    machines: machinesOf(wishes.machines, wishes.standby, kept).map((one) => directory.withNewAddresses(one)),
+    backups: wishes.backups === undefined ? {} : backupVariables(wishes.backups.trim()),
     extra,
-    unset: unsetNames(flags.list("unset"), extra),
+    unset: unsetNames(wishes.unset, extra),
     token: randomBytes(8).toString("hex"),
   };
   const wanted = request.machines.map(({ name, hosts: [host], isStandby }) => ({ name, host, isStandby }));
   directory.requireAllNamed(request.machines, removed);
   requireRemovable(removed, wanted, (name) => directory.knows(name) || isNamedIn(earlier, name));
-  requireFreeAddresses(earlier, wanted, commandFor("apply", flags.text("dir")));
+  requireFreeAddresses(earlier, wanted, commandFor("apply", root));
   const members = planMembers(request, settings, warn);
   for (const { name, variables } of members) {
     // A member may keep a part of its earlier value, such as the feature gate for its source address.
@@ -81,7 +107,7 @@ async function setup({ args, flags, streams }: Context): Promise<undefined> {
   const changed = await directory.write(members, filesForApply(earlier, wanted));
   for (const name of removed) directory.setAside(name);
   // The state before this command may have been applied, by an earlier release or from a colleague's copy.
-  await new Description(flags.text("dir"), history).saveHistory();
+  await new Description(root, history).saveHistory();
 
   const voters = members.filter(({ isStandby }) => !isStandby).length;
   if (voters % 2 === 0) warn(`${voters} members tolerate no more failures than ${voters - 1}`);
@@ -90,11 +116,7 @@ async function setup({ args, flags, streams }: Context): Promise<undefined> {
     warn(
       "the members start only once they can read the bucket: give them AWS_REGION and credentials with --env",
     );
-  const summary =
-    changed.length === 0
-      ? "The files of all machines are up to date."
-      : `Wrote ${shellWord(directory.path(""))}. Keep it secret and back it up, because it has the keys of the CAs.`;
-  streams.out(`${summary}\nTo apply it, run:\n  ${commandFor("apply", flags.text("dir"))}\n`);
+  return changed.length > 0;
 }
 
 function requireRemovable(

@@ -9,6 +9,7 @@ import {
   type Earlier,
   formatHistory,
   type History,
+  type Origin,
   parseHistory,
   SETTINGS_FILE,
   type Wanted,
@@ -25,6 +26,9 @@ import { isOwnFile, readOwnFiles, systemdText } from "./own-files.js";
 import { requireEffective } from "./settings.js";
 import { StoredFiles } from "./stored-files.js";
 
+export const ORIGINS = "admin/adoption.json";
+/** NAME:PASSWORD of an administrator whom no certificate identifies. */
+export const LOGIN = "admin/login";
 export const HISTORY = "admin/history";
 const HISTORY_HEADER =
   "# The revisions of this directory, by which etcdutl apply recognizes an outdated copy.\n";
@@ -118,6 +122,22 @@ export class Description {
     };
   }
 
+  get login(): { username: string; password: string } | undefined {
+    return this.has(LOGIN) ? loginOf(new TextDecoder().decode(this.read(LOGIN)), LOGIN) : undefined;
+  }
+
+  /** The members as `etcdutl adopt` has found them. */
+  get origins(): Origin[] {
+    try {
+      return this.has(ORIGINS) ? JSON.parse(new TextDecoder().decode(this.read(ORIGINS))) : [];
+    } catch (error) {
+      if (!(error instanceof SyntaxError)) throw error;
+      throw failure(
+        `${ORIGINS} is corrupt: restore it from a copy. If the adoption is complete, and you will not go back, delete it`,
+      );
+    }
+  }
+
   rootPassword(): string {
     const password = new TextDecoder().decode(this.read("admin/root-password")).trim();
     if (!/^[^\r\n]+$/.test(password))
@@ -165,6 +185,12 @@ export class Description {
   private read(file: string): Buffer {
     return this.files.read(file);
   }
+}
+
+export function loginOf(text: string, source: string): { username: string; password: string } {
+  const [, username, password] = /^([^:\r\n]+):([^\r\n]+)\r?\n?$/.exec(text) ?? [];
+  if (username === undefined) throw badArgs(`${source} must be NAME:PASSWORD`);
+  return { username, password };
 }
 
 function listedIn({ variables }: Wanted): string[] {

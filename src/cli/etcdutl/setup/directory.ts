@@ -20,7 +20,7 @@ import {
 } from "#ca";
 import { allOrNothing } from "#storage";
 import { shellWord } from "#text";
-import type { Description } from "./description.js";
+import { type Description, LOGIN } from "./description.js";
 import { certificateFiles, installScript } from "./install-script.js";
 import { isOwnFile, readOwnFiles } from "./own-files.js";
 import type { Machine } from "./request.js";
@@ -175,12 +175,13 @@ export class SetupDirectory {
       one.isStandby ? [] : one.variables["ETCD_ADVERTISE_CLIENT_URLS"],
     );
     const absolute = (file: string): string => shellWord(resolve(this.path(`admin/${file}`)));
-    const variables = `# Makes etcdctl connect as the user root. Load this file with the shell's "." command.
-export ETCDCTL_ENDPOINTS=${shellWord(endpoints.join())}
-export ETCDCTL_CACERT=${absolute("ca.pem")}
+    const tls = `export ETCDCTL_CACERT=${absolute("ca.pem")}
 export ETCDCTL_CERT=${absolute("root.pem")}
 export ETCDCTL_KEY=${absolute("root.key")}
 `;
+    const variables = `# Makes etcdctl connect as the user root. Load this file with the shell's "." command.
+export ETCDCTL_ENDPOINTS=${shellWord(endpoints.join())}
+${endpoints.join().includes("https:") ? tls : ""}${this.has(LOGIN) ? `export ETCDCTL_USER="$(cat ${absolute("login")})"\n` : ""}`;
     const files = new Map<string, Buffer>([[CLIENT_VARIABLES, Buffer.from(variables)]]);
     for (const { name } of members) {
       for (const file of certificateFiles(name))

@@ -5,7 +5,7 @@
 # It starts and restarts nothing, and changes nothing if the machine has this package already. It tries the new
 # programs before it replaces any, and needs none of the installed ones, so it can go back after a broken package.
 # SECONDS limits the wait for other users of apt and dpkg, such as the jobs of a machine's first boot.
-# If DRY_RUN is set, it ends before its first change.
+# If DRY_RUN is set, it ends before its first change. With SURVEY, it also prints what its doctor says of a takeover.
 set -eu
 . ./machine.sh
 umask 022
@@ -49,6 +49,7 @@ begin_unpacking() {
 accept() {
   output=$("$1" --version 2>&1) ||
     fail "the programs of this package do not run on this machine ($(uname -m)), so it was not installed. $output"
+  [ -z "${SURVEY-}" ] || timeout 100 "${1}ctl" doctor --takeover || [ $? = 1 ]
   end_dry_run
   if [ "$(main_pid)" != 0 ]; then mkdir -p /etc/etcd && main_pid >$OUTDATED; fi
 }
@@ -76,6 +77,14 @@ remove_archives_except() {
   for old in "$ARCHIVES"/sha256-*; do [ "$old" = "$ARCHIVES/$1" ] || rm -rf "$old"; done
 }
 
+# Our package replaces Debian's own. Any other package with these files stays installed, and gets other names for them.
+divert_other_programs() {
+  for path in /usr/bin/etcd /usr/bin/etcdctl /usr/bin/etcdutl /usr/lib/systemd/system/etcd.service; do
+    dpkg-query --search $path 2>/dev/null | grep -qvE '^(etcd-(ts|server|client):|diversion|local diversion)' || continue
+    when_unlocked dpkg-divert --quiet --package etcd-ts --add --rename --divert $path.before-adoption $path || fail "$output"
+  done
+}
+
 install_debian() {
   command -v dpkg >/dev/null || fail "this machine has no dpkg. Use the release's tarball, etcd-VERSION-linux-ARCH.tar.gz"
   name=$(dpkg-deb --field "$package" Package) || fail "the package is corrupt. Download it again"
@@ -87,6 +96,7 @@ install_debian() {
     dpkg-deb --extract "$package" $UNPACKED || fail "cannot unpack the package: it is corrupt, or $ARCHIVES is full"
     accept $UNPACKED/usr/bin/etcd
     rm -r $UNPACKED
+    ! is_adopting || divert_other_programs
     # The package would restart an enabled member. With this variable, its calls of systemctl have no effect.
     when_unlocked env SYSTEMD_OFFLINE=1 dpkg --install "$package" || fail "dpkg cannot install the package. $output"
   fi
@@ -136,7 +146,7 @@ install_archive() {
     fail "the package is installed, but etcd.service starts $program. Change its ExecStart to /usr/local/bin/etcd"
 }
 
-if [ "$(main_pid)" != 0 ] && etcd --version >/dev/null 2>&1 && ! runs etcd; then
+if [ -z "${SURVEY-}" ] && ! is_adopting && [ "$(main_pid)" != 0 ] && etcd --version >/dev/null 2>&1 && ! runs etcd; then
   fail "another etcd is running on this machine. To replace it, see migrating-from-etcd.md"
 fi
 if [ "$(head -c 7 "$package" | tr -d '\0')" = '!<arch>' ]; then install_debian; else install_archive; fi

@@ -21,6 +21,8 @@ NAME=member
 IFS='
 '
 lines() { printf '%s\n' "$@"; }
+# A new machine of an adopted cluster gets the others' user from the drop-in.
+if grep -qsx User=root systemd.conf; then as_service() { "$@"; }; fi
 
 [ $# = 0 ] || [ "$1" = --restore ] || [ "$*" = --check ] || [ "$*" = --certificates ] ||
   fail "usage: sh install.sh [--check | --certificates | --restore [--at TIME] [--identity FILE]]"
@@ -81,7 +83,7 @@ require_file() {
     fail "$1 names $2, which is no longer in $NAME/files. Put the file back, or remove the setting: etcdutl setup --unset $1"
   # Only a new setting is checked, because the service may have access that this check lacks.
   [ "$(setting "$1" etcd.env)" != "$(setting "$1" $SETTINGS)" ] || return 0
-  runuser -u etcd -- test -r "$2" ||
+  as_service test -r "$2" ||
     fail "$1 names $2, which is missing on this machine, or which the user etcd cannot read. Put the file into admin/files of the setup directory, name it /etc/etcd/files/$(basename "$2") in the setting, and run etcdutl setup"
 }
 
@@ -110,7 +112,7 @@ for file in $FILES; do
   old=$(target "$file")
   [ ! -d "$old" ] || fail "$old is a directory on this machine: give $NAME/$file another name"
   case $file in files/*) [ -e "$old" ] ;; *) grep -qs '^[[:space:]]*[^#[:space:]]' "$old" ;; esac || continue
-  is_same "$file" "$old" || is_as_installed "$old" || case $file in
+  is_same "$file" "$old" || is_as_installed "$old" || is_adopting || case $file in
   /*) fail "$old was written or edited on this machine: copy what you need into $NAME/etcd.env, and delete that file" ;;
   *) fail "$old was written or edited on this machine: copy what you need into $NAME/$file, and make both files equal" ;;
   esac
@@ -118,7 +120,9 @@ done
 
 # Another member's files are replaced only if that member has never had data here.
 owner=$(setting ETCD_NAME $SETTINGS)
-if [ -z "$owner" ]; then
+if is_adopting; then
+  owner=
+elif [ -z "$owner" ]; then
   ! systemctl show --property ActiveState etcd | grep -qx ActiveState=active ||
     fail "etcd is running here without the settings of a member. If nothing uses it, run: systemctl disable --now etcd"
 elif [ "$(setting ETCD_INITIAL_CLUSTER_TOKEN $SETTINGS)" != "$(setting ETCD_INITIAL_CLUSTER_TOKEN etcd.env)" ]; then
@@ -147,12 +151,12 @@ if [ -n "$backups" ]; then
   [ -d "$backups" ] || fail "$backups does not exist: mount the storage for the backups, and create it there"
   if [ "$(stat -Lc %d "$backups")" = "$(stat -c %d /)" ]; then
     echo "Warning: $backups is on the root file system, so its backups are lost with this machine" >&2
-  elif [ "$(stat -Lc %u:%g "$backups")" = 0:0 ] && entries=$(ls -A "$backups") && [ -z "$entries" ]; then
+  elif is_unclaimed "$backups"; then
     # A dry run assumes that this would work.
     [ -z "${DRY_RUN-}" ] || exit 0
-    runuser -u etcd -- test -w "$backups" || chown etcd: "$backups"
+    as_service test -w "$backups" || chown etcd: "$backups"
   fi
-  runuser -u etcd -- test -w "$backups" ||
+  as_service test -w "$backups" ||
     fail "the user etcd cannot write to $backups: check that it is mounted, and give that user access"
 fi
 
@@ -165,7 +169,8 @@ if [ -n "$owner" ] && [ "$(main_pid)" != 0 ] && has_data $SETTINGS && has_listen
     fail "the running member trusts none of these CAs, so they would lock out its peers and clients. Use etcdutl apply, which replaces them in steps"
 fi
 
-install -d /etc/etcd /etc/default
+mkdir -p /etc/etcd /etc/default
+as_service test -x /etc/etcd || chmod 0755 /etc/etcd
 # A member reloads its certificates. Any other change needs a restart.
 for file in $FILES; do
   case $file in ca.pem | ca.peer.pem | "$NAME".*pem | "$NAME".*key) continue ;; esac
@@ -182,6 +187,10 @@ for file in $FILES; do
   case $new in
   /etc/systemd/*) install -D -m 0644 "$file" "$new" ;;
   *) install -D -g etcd -m 0640 "$file" "$new" ;;
+  esac
+  # A client on an adopted machine may have read this file all along.
+  case $file in *.pem | *.key)
+    [ ! -f "$KEPT/files$(target "$file")" ] || { chown --reference "${new%.part}" "$new" && chmod --reference "${new%.part}" "$new"; } ;;
   esac
 done
 # Until 0.10.0, the machine's umask could close these directories to the service.

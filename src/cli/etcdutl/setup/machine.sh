@@ -10,12 +10,15 @@ DROP_IN=/etc/systemd/system/etcd.service.d/etcdutl-setup.conf
 # Behind NAT, these settings override those that name the public address. The drop-in makes the service read them.
 NAT_SETTINGS=/etc/etcd/nat.env
 NAT_DROP_IN=/etc/systemd/system/etcd.service.d/etcdutl-nat.conf
+# An adopted machine keeps its former unit, settings and program here. See ../adopt/adoption.sh.
+KEPT=/usr/local/lib/etcd-before-adoption
 
 # The secure_path of sudo may lack directories in which systemd finds the programs.
 case :$PATH: in *:/usr/local/bin:*) ;; *) PATH=/usr/local/bin:$PATH ;; esac
 PATH=$PATH:/usr/sbin:/sbin
 # The unit of the Debian package starts /usr/bin/etcd, whatever an earlier installation has left in /usr/local/bin.
-if [ -d /usr/share/etcd-ts ] && [ "$(command -v etcd)" = /usr/local/bin/etcd ]; then PATH=/usr/bin:$PATH; fi
+prefer_package() { if [ -d /usr/share/etcd-ts ] && [ "$(command -v etcd)" = /usr/local/bin/etcd ]; then PATH=/usr/bin:$PATH; fi; }
+prefer_package
 
 fail() { echo "Error: $*" >&2; exit 1; }
 setting() { [ ! -f "$2" ] || tr -d "\r\"'" <"$2" | sed -n "s/[[:space:]]*$//; s/^[[:space:]]*$1 *= *//p" | tail -n 1; }
@@ -23,6 +26,13 @@ host_in() { setting "$1" "$2" | sed 's|,.*||; s|.*//||; s|:[0-9]*$||' | tr -d '[
 main_pid() { systemctl show --property MainPID etcd | cut -d= -f2; }
 data_dir() { (cd /var/lib/etcd 2>/dev/null || true; realpath -ms "$(setting ETCD_DATA_DIR "$1" | grep . || echo /var/lib/etcd/default)"); }
 has_data() { [ -e "$(data_dir "$1")/member/snap/db" ]; }
+is_adopting() { grep -qsx -e kept -e switched $KEPT/phase; }
+# An adopted service may run as root.
+as_service() { if systemctl show --property User etcd | grep -qxE 'User=(root|0)?'; then "$@"; else runuser -u etcd -- "$@"; fi; }
+# Succeeds for an empty directory of root on another file system, which install.sh gives to the service.
+is_unclaimed() {
+  [ "$(stat -Lc %d "$1")" != "$(stat -c %d /)" ] && [ "$(stat -Lc %u:%g "$1")" = 0:0 ] && entries=$(ls -A "$1") && [ -z "$entries" ]
+}
 checksum() { sha256sum <"$1" | cut -d' ' -f1; }
 
 # Prints where a file of a member's directory is installed.

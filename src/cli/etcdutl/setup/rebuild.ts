@@ -2,8 +2,8 @@
 // machine. The keys of the CAs were only in that directory, so it also begins a rotation to new CAs.
 
 import { X509Certificate } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import {
   CA_FILES,
   type Files,
@@ -14,7 +14,7 @@ import {
   withoutStaging,
 } from "#apply";
 import { badArgs, ExitCode, ExitError, splitAddresses } from "#base";
-import { AUTHORITY_DAYS, CERTIFICATE_DAYS, CertificateDirectory, holderOf, hostsOf, writeFiles } from "#ca";
+import { AUTHORITY_DAYS, CERTIFICATE_DAYS, CertificateDirectory, holderOf, hostsOf } from "#ca";
 import { allOrNothing } from "#storage";
 import { shellWord } from "#text";
 import type { CommandBody } from "../../command/command.js";
@@ -24,6 +24,7 @@ import { SshMachine } from "../apply/ssh-machine.js";
 import type { Context } from "../context.js";
 import { commandFor, DEFAULT_DIRECTORY } from "./apply-script.js";
 import { HISTORY } from "./description.js";
+import { emptyDirectory, storeFiles } from "./new-directory.js";
 import { isOwnFile } from "./own-files.js";
 import { type Machine, namedMachines } from "./request.js";
 
@@ -54,10 +55,7 @@ The keys of the CAs are lost too, so it creates new CAs, and begins a rotation t
 
 async function rebuildSetup({ args, flags, streams }: Context): Promise<undefined> {
   const warn = (message: string): void => streams.err(`Warning: ${message}\n`);
-  const root = flags.text("dir");
-  if (root === "") throw badArgs("--dir is empty: give a directory, or omit the flag");
-  if (existsSync(root) && readdirSync(root).length > 0)
-    throw badArgs(`${root} is not empty: move it away, or use another --dir`);
+  const root = emptyDirectory(flags.text("dir"));
   const login = { user: flags.text("user") || undefined, acceptsNewHosts: flags.bool("accept-new-hosts") };
   if (login.user?.startsWith("-")) throw badArgs(`--user expects a user's name, not ${login.user}`);
   const machines = namedMachines(args);
@@ -119,13 +117,7 @@ export async function writeRebuilt(
   await allOrNothing(
     created.map((name) => join(root, name)),
     async () => {
-      const files = [...filesOf(members)].map(([file, text]) => ({
-        path: join(root, file),
-        text,
-        isSecret: !/^admin\/[^/]+\.pem$/.test(file),
-      }));
-      for (const { path } of files) mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-      await writeFiles(files);
+      await storeFiles(root, filesOf(members));
       const certificates = new CertificateDirectory(join(root, "admin"), warn);
       await certificates.startRotation(AUTHORITY_DAYS, false);
       // The new certificates keep the further names, such as that of a load balancer.

@@ -40,6 +40,7 @@ const FURTHER_COMMENT =
 const FURTHER = "FURTHER_ADDRESSES";
 
 const NOT_INHERITED = /^(ETCD_(NAME|AUTO_JOIN|INITIAL_CLUSTER(_STATE)?|FORCE_.*)|FURTHER_ADDRESSES)$/;
+const OPTIONAL = /_FILE$|_CERT_AUTH$|_METRICS_URLS$|_COMPACTION_/;
 const GATES = "ETCD_FEATURE_GATES";
 /** Makes a member connect from the address in its certificate, which the kernel may not choose among several. */
 const OWN_SOURCE = "SetMemberLocalAddr=true";
@@ -63,7 +64,7 @@ export function planMembers(
     if (old !== undefined) requireConsistent(machine, environmentFile(old), backups, existing.size === 1);
     const draft =
       old === undefined
-        ? withVariables(template(machine), {
+        ? withVariables(templateLike(models, machine), {
             ETCD_INITIAL_CLUSTER_TOKEN: token,
             ...inherited(models, machine, warn),
             ...backups,
@@ -137,7 +138,7 @@ function withInitialValue(text: string, name: string, machine: Machine): string 
       ? OWN_SOURCE
       : environmentFile(template(machine))[name];
   if (initial !== undefined) return withVariables(text, { [name]: initial });
-  return text.replace(new RegExp(`${assignmentOf(name)}(\\r?\\n)?`, "gms"), "");
+  return withoutVariable(text, name);
 }
 
 function warnOfUnset(
@@ -208,6 +209,18 @@ ETCD_LISTEN_METRICS_URLS=http://${listen}:2381
 ETCD_AUTO_COMPACTION_RETENTION=1h
 ETCD_BACKUP_CONTINUOUS=true
 `;
+}
+
+/** Returns the template without the optional settings that the other members do without, as those of an adopted cluster may. */
+function templateLike(models: readonly Variables[], machine: Machine): string {
+  const isUnused = (name: string): boolean =>
+    OPTIONAL.test(name) && models.length > 0 && models.every((model) => !(name in model));
+  const text = template(machine);
+  return Object.keys(environmentFile(text)).filter(isUnused).reduce(withoutVariable, text);
+}
+
+function withoutVariable(text: string, name: string): string {
+  return text.replace(new RegExp(`${assignmentOf(name)}(\\r?\\n)?`, "gms"), "");
 }
 
 export function isOfStandby(variables: Variables): boolean {
@@ -323,7 +336,7 @@ function isDefault(variable: string, model: Variables): boolean {
 }
 
 /** Replaces or appends the assignments whose values differ, and keeps the rest of the text. */
-function withVariables(text: string, variables: Variables): string {
+export function withVariables(text: string, variables: Variables): string {
   const current = environmentFile(text);
   let result = text;
   for (const [name, value] of Object.entries(variables)) {

@@ -12,7 +12,7 @@ import { errorCode } from "#base";
 export const CHECKSUMS = "admin/setup.sha256";
 const DIGITS = 64;
 /** What has a private key, a password or the settings, which may hold credentials. */
-const SECRET = /^[^/]+\/(files\/.+|(.+\/)?([^/]+\.key|etcd\.env|root-password))$/;
+const SECRET = /^[^/]+\/(files\/.+|(.+\/)?([^/]+\.key|etcd\.env|root-password|login))$/;
 
 export class StoredFiles {
   /** The lines of admin/setup.sha256 when this object was created. */

@@ -1,0 +1,180 @@
+// The steps that replace another etcd by etcd-ts, one member at a time. way-back.ts undoes them.
+//
+// A machine records its phase, so a repeated run continues there. Nothing is replaced before a copy of it is kept.
+
+import { hexId } from "#base";
+import { changedCertificates, hostOf, isDown, isOutdated, nameOf } from "./facts.js";
+import type { Origin } from "./goal.js";
+import { BRIEF_MS } from "./limits.js";
+import { change } from "./membership.js";
+import type { MachineState } from "./ports.js";
+import { installPackage } from "./preparation.js";
+import {
+  act,
+  after,
+  type Decision,
+  DONE,
+  fail,
+  here,
+  type MemberTurn,
+  memberTurn,
+  type Objection,
+  type Turn,
+  wait,
+} from "./turn.js";
+
+/** Whether the machine of an origin has a member whose adoption has not begun, or is not complete. */
+export function awaitsAdoption({ phase, isFromSetup, isRunning, hasData }: MachineState): boolean {
+  return phase === undefined ? !isFromSetup && (isRunning || hasData) : phase !== "adopted";
+}
+
+export function isReverting({ phase }: MachineState): boolean {
+  return phase === "reverting" || phase === "reverted";
+}
+
+export function isHalted({ phase }: MachineState): boolean {
+  return phase === "halted" || phase === "downgraded";
+}
+
+/** The turns of the origins that the directory still has. */
+export function originTurns(turn: Turn): MemberTurn[] {
+  return turn.goal.origins.flatMap(({ host }) => memberTurn(turn, host) ?? []);
+}
+
+export function originOf({ goal, place }: Turn): Origin | undefined {
+  return goal.origins.find(({ host }) => host === place.host);
+}
+
+/** Whether this is the run that makes the first change. */
+export function isUnbegun(turn: Turn): boolean {
+  const machines = originTurns(turn).map(({ machine }) => machine);
+  return machines.some(awaitsAdoption) && machines.every(({ phase }) => phase === undefined);
+}
+
+/** Rejects what can be known to go wrong, on all machines before the first one is changed. */
+export function survey(turn: MemberTurn): Decision {
+  const { goal, machine, place, done } = turn;
+  // An operator who has started a halted member again has given up its downgrade.
+  if (isReverting(machine) || (isHalted(machine) && !machine.isRunning))
+    return fail(`it is on its way back. To finish that, run: ${goal.command} --back`);
+  if (machine.phase !== undefined || !awaitsAdoption(machine)) return DONE;
+  const taken = changedCertificates(machine, place).find((file) => machine.files.has(file));
+  if (taken !== undefined)
+    return fail(`/etc/etcd/${taken} would be replaced by another file, and a client may use it. Rename it`);
+  const operation = { kind: "survey", checksums: originOf(turn)?.checksums ?? {} } as const;
+  const objection = findsData(turn) ?? (isUnbegun(turn) ? isAsDiscovered(turn) : undefined);
+  return objection ?? (done.includes("survey") ? DONE : act(undefined, ...here(turn, operation)));
+}
+
+function findsData({ machine }: MemberTurn): Objection | undefined {
+  return machine.keepsData ? undefined : fail("its ETCD_DATA_DIR has no data. Correct that setting");
+}
+
+/** The cluster has exactly the members that `etcdutl adopt` has found, and all are healthy. */
+function isAsDiscovered(turn: Turn): Objection | undefined {
+  const { facts, goal } = turn;
+  const briefly = { patienceMs: BRIEF_MS, isAboutAll: true };
+  for (const member of facts.members) {
+    const fault = facts.outageOf(member) ?? facts.writeFaultOf(member);
+    if (fault !== undefined)
+      return wait(`${nameOf(member)} is not healthy, so the cluster is not adopted: ${fault}`, briefly);
+  }
+  if (hasOriginalMembers(turn)) return undefined;
+  const names = goal.wanted.map(({ name }) => name).join(", ");
+  return wait(
+    `the cluster or this directory (${names}) has other members than "etcdutl adopt" has found. Run that command again, with another --dir`,
+    briefly,
+  );
+}
+
+/** Without a quorum, this goes by the directory alone. */
+export function hasOriginalMembers({ facts, goal }: Turn): boolean {
+  const [wanted, origins] = [goal.wanted, goal.origins].map((all) =>
+    all
+      .map(({ host }) => host)
+      .sort()
+      .join(),
+  );
+  const actual = facts.members.map(({ id, peerUrls }) => `${hexId(id)} ${hostOf(peerUrls[0])}`);
+  const expected = goal.origins.map(({ id, host }) => `${id} ${host}`);
+  return (
+    wanted === origins && (facts.quorum === undefined || actual.sort().join() === expected.sort().join())
+  );
+}
+
+export function snapshot(turn: Turn): Decision {
+  if (!isUnbegun(turn) || turn.done.includes("snapshot")) return DONE;
+  return compareHashes(turn) ?? change(turn, "saving a snapshot", { kind: "snapshot" });
+}
+
+/** Returns undefined once this turn has compared the data of all members that serve. */
+function compareHashes(turn: Turn): Decision | undefined {
+  const { facts, done } = turn;
+  const probes = facts.voters.flatMap((one) => facts.probeOf(one) ?? []);
+  const urls = probes.filter(({ state }) => state === "serving").map(({ url }) => url);
+  return done.includes("compare") ? undefined : change(turn, undefined, { kind: "compare", urls });
+}
+
+export function adopt(turn: MemberTurn): Decision {
+  const { machine, place, done } = turn;
+  const { phase } = machine;
+  if (!awaitsAdoption(machine)) return DONE;
+  if (phase === undefined && isDown(machine))
+    return wait('its etcd is not ready. Start it with "systemctl start etcd"', { logAt: place.host });
+  if (done.includes("switch") && !machine.isActive) return act(undefined, ...here(turn, { kind: "start" }));
+  const isSwitched = phase === "switched" && !isOutdated(machine, place);
+  if (isSwitched) return machine.isActive ? verify(turn) : act(undefined, ...here(turn, { kind: "start" }));
+  if (machine.release === undefined && machine.newPackage === undefined)
+    return fail("etcd-ts is not installed. Give --package the release's .deb");
+  const operations = here(
+    turn,
+    { kind: "switch", files: place.files },
+    machine.isRunning && { kind: "restart" },
+  );
+  const keeping =
+    phase === undefined
+      ? act("keeping its unit, settings and program", ...here(turn, { kind: "keep" }))
+      : undefined;
+  return (
+    findsData(turn) ??
+    after(askIfLast(turn) ?? keeping ?? installPackage(turn), act("switching to etcd-ts", ...operations))
+  );
+}
+
+/** The leader raises the cluster's version as soon as no member runs the older etcd. */
+function askIfLast(turn: MemberTurn): Decision | undefined {
+  const { goal, machine, place, done } = turn;
+  const others = originTurns(turn).filter((one) => one.place.host !== place.host);
+  const isOlder = (one: MemberTurn): boolean => awaitsAdoption(one.machine) && one.machine.runsOtherEtcd;
+  if (!machine.runsOtherEtcd || others.some(isOlder) || done.includes("operator")) return undefined;
+  const isFinal = originOf(turn)?.version !== "3.7";
+  return act(undefined, {
+    on: "operator",
+    question: `${place.name} is the last member that runs the Go etcd.${isFinal ? " Once it is replaced, going back stops the cluster for some seconds." : ""} Replace it?`,
+    otherwise: `it is the last member that runs the Go etcd, and was not replaced. To go on, run "${goal.command} --yes". To go back, run "${goal.command} --back"`,
+  });
+}
+
+function verify(turn: MemberTurn): Decision {
+  const { goal, machine, place } = turn;
+  const back = `No further member was changed. To go back, run: ${goal.command} --back`;
+  // A health check would also pass on the former program.
+  if (machine.runsOtherEtcd)
+    return fail(`the service still starts the former etcd. See "systemctl cat etcd" there. ${back}`);
+  const fault = faultOf(turn);
+  if (fault !== undefined)
+    return wait(`it is not healthy with etcd-ts: ${fault}. ${back}`, { logAt: place.host });
+  return (
+    compareHashes(turn) ??
+    act(
+      "runs etcd-ts, and has the same data as the others",
+      ...here(turn, { kind: "mark", phase: "adopted" }),
+    )
+  );
+}
+
+/** Returns why writes do not work through the turn's member, or undefined if they do. */
+export function faultOf({ facts, place }: Turn): string | undefined {
+  const member = facts.memberAt(place.host);
+  return member === undefined ? "no quorum lists it" : (facts.outageOf(member) ?? facts.writeFaultOf(member));
+}
