@@ -175,6 +175,14 @@ async function checkOneMember() {
   service = startService();
   check("with every key", (await keys(service)) === "new old");
   await stop(service);
+
+  // apt runs the purge only after it has configured our package.
+  apt("install", "--purge", "/tmp/etcd-ts.deb");
+  service = startService();
+  check("an installation with --purge leaves data, settings and user", (await keys(service)) === "new old");
+  await stop(service);
+  apt("-o", "Dpkg::Options::=--force-confold", "install", "etcd-server", "etcd-client");
+  apt("purge", "etcd-ts");
 }
 
 async function checkThreeMembers() {
