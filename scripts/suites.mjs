@@ -267,6 +267,15 @@ export const SUITES = {
     command: "scripts/current-node node test/packaging/years/run.mjs",
     short: "--seeds 1 --changes upgrade,shrink",
   },
+  adoption: {
+    shows:
+      "etcdutl adopt and apply move clusters of the Go etcd 3.4, 3.5 and 3.7 in four layouts to etcd-ts and back, and lose no write.",
+    needs: "root, Debian 12, debootstrap and Patroni (scripts/test-packages), PyPI, the Go etcd",
+    takes: "20 minutes; 1 with --short",
+    prepare: "scripts/current-node node scripts/build.mjs --precompile",
+    command: "scripts/current-node node test/packaging/adoption/run.mjs",
+    short: "--layouts debian --no-back --changes 0",
+  },
   release: {
     shows: "The release packages work on Debian without Node. Those for arm64 run in an emulator.",
     needs: "root, debootstrap, qemu-user-static, the files of npm run release",

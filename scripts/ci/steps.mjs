@@ -124,15 +124,28 @@ export const STEPS = [
   check("exploration", SPARE, "node tools/explore.mjs"),
 
   short("walkthrough", 0.8, ifChanged(2, [...SETUP, "test/packaging/walkthrough/"])),
+  // This step and the next fill the same cache.
   short(
     "years",
     1.5,
-    ifChanged(3, [
-      ...SETUP,
-      "test/packaging/years/",
-      "test/packaging/walkthrough/",
-      "test/ecosystem/applications/patroni/",
-    ]),
+    ifChanged(
+      3,
+      [
+        ...SETUP,
+        "test/packaging/years/",
+        "test/packaging/walkthrough/",
+        "test/ecosystem/applications/patroni/",
+      ],
+      { lock: "years" },
+    ),
+  ),
+  short(
+    "adoption",
+    1,
+    ifChanged(1, [...SETUP, "test/packaging/adoption/", "test/packaging/years/"], {
+      needs: ["etcd-3.7"],
+      lock: "years",
+    }),
   ),
   check("all-walkthrough", 0.8, commandOf("walkthrough", []), {
     when: "release",
@@ -217,6 +230,11 @@ export const STEPS = [
     ].join("; "),
     { when: "release", onSystemNode: true, includes: ["oldest-node"] },
   ),
+  check("all-adoption", ALONE, commandOf("adoption", []), {
+    when: "release",
+    needs: ["etcd-3.7"],
+    includes: ["adoption"],
+  }),
   check("all-helm", ALONE, commandOf("helm", ["--jobs=2"]), {
     when: "release",
     minutes: 17,

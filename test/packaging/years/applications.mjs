@@ -52,11 +52,19 @@ export class Applications {
   }
 
   /**
+   * Gives this process an address on the machines' network.
+   * @returns {void}
+   */
+  connect() {
+    execFileSync("sh", ["-ec", "ip link set lo up; ip address replace 10.0.0.100/24 dev switch"]);
+  }
+
+  /**
    * @param {readonly string[]} endpoints Patroni gets no others all year, and has to discover the later members
    * @returns {Promise<void>}
    */
   async start(endpoints) {
-    execFileSync("sh", ["-ec", "ip link set lo up; ip address add 10.0.0.100/24 dev switch"]);
+    this.connect();
     const [cacert, cert, key] = ["ca.pem", "patroni.pem", "patroni.key"].map((one) =>
       join(this.directory, one),
     );
@@ -67,7 +75,18 @@ export class Applications {
     this.#patroni.start();
     await eventually("PostgreSQL is the primary", () => this.#patroni.is("primary"), INITDB_MS_MAX);
     await this.acceptRestart();
-    const workerData = { directory: this.directory, endpoints };
+    this.startWriter(endpoints);
+  }
+
+  /**
+   * Starts the clients without Patroni.
+   * @param {readonly string[]} endpoints
+   * @param {{ username: string, password: string }} [login]
+   * @returns {void}
+   */
+  startWriter(endpoints, login) {
+    this.connect();
+    const workerData = { directory: this.directory, endpoints, login };
     this.#worker = new Worker(join(import.meta.dirname, "clients.mjs"), { workerData });
   }
 

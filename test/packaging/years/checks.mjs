@@ -5,10 +5,14 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import * as http from "node:http";
+import * as https from "node:https";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { connect } from "node:tls";
 import { Client } from "../../../dist/client/index.js";
 import { eventually } from "../../support/harness.mjs";
+import { HAS_TLS, INPUT, LAYOUT } from "./input.mjs";
 import { membersOf } from "./plan.mjs";
 
 /**
@@ -21,7 +25,9 @@ import { membersOf } from "./plan.mjs";
 const TIMEOUT_MS = 30_000;
 
 /** @type {(member: Member) => string} */
-export const endpointOf = ({ address }) => `https://${address}:2379`;
+export const endpointOf = ({ address }) => `${LAYOUT.scheme}://${address}:${LAYOUT.ports[0]}`;
+/** @type {(member: Member) => string} */
+export const peerUrlOf = ({ address }) => `${LAYOUT.scheme}://${address}:${LAYOUT.ports[1]}`;
 
 /** @type {(directory: string) => Credentials} */
 export function rootCredentials(directory) {
@@ -33,7 +39,8 @@ export function rootCredentials(directory) {
 
 /** @type {<T>(member: Member, tls: Credentials, use: (client: Client) => Promise<T>) => Promise<T>} */
 function through(member, tls, use) {
-  const client = new Client({ endpoints: [endpointOf(member)], tls, callTimeoutMs: TIMEOUT_MS });
+  const access = { tls: HAS_TLS ? tls : undefined, ...LAYOUT.login };
+  const client = new Client({ endpoints: [endpointOf(member)], callTimeoutMs: TIMEOUT_MS, ...access });
   return use(client).finally(() => client.close());
 }
 
@@ -43,10 +50,7 @@ export async function expectMembers(cluster, tls) {
   assert.deepEqual(
     members.map((one) => `${one.name} ${one.peerUrls} ${one.clientUrls} learner=${one.isLearner}`).sort(),
     membersOf(cluster)
-      .map(
-        (one) =>
-          `${one.name} https://${one.address}:2380 ${endpointOf(one)} learner=${one === cluster.standby}`,
-      )
+      .map((one) => `${one.name} ${peerUrlOf(one)} ${endpointOf(one)} learner=${one === cluster.standby}`)
       .sort(),
   );
 }
@@ -71,14 +75,15 @@ export async function expectWrites(cluster, tls, acknowledged) {
   }
 }
 
-/** @type {(cluster: Cluster, build: string) => Promise<void>} */
-export async function expectBuildAndSetting(cluster, build) {
-  for (const { name, address } of membersOf(cluster)) {
-    const response = await fetch(`http://${address}:2381/metrics`, {
-      headers: { connection: "close" },
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-    });
-    const metrics = await response.text();
+/** @type {(cluster: Cluster, tls: Credentials, build: string) => Promise<void>} */
+export async function expectBuildAndSetting(cluster, tls, build) {
+  for (const member of membersOf(cluster)) {
+    const { name, address } = member;
+    // An adopted member has no port for metrics.
+    const url = `${INPUT.title ? endpointOf(member) : `http://${address}:2381`}/metrics`;
+    const options = { ...tls, agent: false, signal: AbortSignal.timeout(TIMEOUT_MS) };
+    const [response] = await once((url.startsWith("https:") ? https : http).get(url, options), "response");
+    const metrics = await text(response);
     assert.deepEqual(
       {
         name,
@@ -111,8 +116,8 @@ export async function expectCertificates(cluster, site) {
   const certificates = [];
   for (const { name, machine, address } of membersOf(cluster)) {
     for (const [port, suffix] of [
-      [2379, "pem"],
-      [2380, "peer.pem"],
+      [LAYOUT.ports[0], "pem"],
+      [LAYOUT.ports[1], "peer.pem"],
     ]) {
       const issued = new X509Certificate(
         site.run("admin", `cat etcd-cluster/admin/${name}.${suffix}`).output,

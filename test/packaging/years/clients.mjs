@@ -23,13 +23,14 @@ const TIMEOUT_MS = 5000;
  * @property {string[]} strangers the responses that came from another cluster
  */
 
-const { directory, endpoints } = workerData;
+const { directory, endpoints, login } = workerData;
 /** @type {(file: string) => Buffer} */
 const read = (file) => readFileSync(join(directory, file));
 const tls = {
   certificates: () => ({ ca: read("ca.pem"), cert: read("writer.pem"), key: read("writer.key") }),
 };
-const writer = new Client({ endpoints, tls });
+const access = { tls: endpoints[0].startsWith("https:") ? tls : undefined, ...login };
+const writer = new Client({ endpoints, ...access });
 /** @type {Map<string, { client: Client, isBusy: boolean }>} */
 const readers = new Map();
 
@@ -93,7 +94,7 @@ setInterval(() => {
 parentPort.on("message", ({ endpoints, watched }) => {
   writer.setEndpoints(endpoints);
   for (const endpoint of watched.filter((one) => !readers.has(one)))
-    readers.set(endpoint, { client: new Client({ endpoints: [endpoint], tls }), isBusy: false });
+    readers.set(endpoint, { client: new Client({ endpoints: [endpoint], ...access }), isBusy: false });
   notePause();
   parentPort.postMessage(report);
   report = emptyReport();

@@ -110,27 +110,31 @@ export const KINDS = {
 
 /**
  * @param {number} seed
- * @param {{ count: number, script?: readonly string[] }} options `script` prescribes the changes, and starts the year
- *   with three members of a release
+ * @param {{ count: number, script?: readonly string[], adopted?: import("../adoption/layouts.mjs").Layout }} options
+ *   `script` prescribes the changes, and starts the year with three members of a release. With `adopted`, it starts with
+ *   three members in that layout.
  * @returns {{ first: Cluster, changes: Change[] }}
  */
-export function planYear(seed, { count, script }) {
+export function planYear(seed, { count, script, adopted }) {
   const random = new SeededRandom(seed);
   const isFree = script === undefined;
   const addresses = Object.fromEntries(Object.entries(NUMBERS).map(([name, n]) => [name, `10.0.0.${n}`]));
   const released = SEEDS_OF_0_9.includes(seed % 8) ? "0.9.0" : "0.10.0";
-  const release = isFree && seed % 2 === 0 ? "current" : released;
-  const first = { voters: [], standby: undefined, release, quotaBytes: DEFAULT_QUOTA_BYTES, addresses };
+  const release = adopted || (isFree && seed % 2 === 0) ? "current" : released;
+  const quotaBytes = adopted?.quotaBytes ?? DEFAULT_QUOTA_BYTES;
+  const first = { voters: [], standby: undefined, release, quotaBytes, addresses };
   first.voters = newMembers(first, "a", 3, random);
   const isUpgradeLate = isFree && seed % 4 === 3;
-  if (isFree && random.below(2) === 0 && !isUpgradeLate) [first.standby] = newMembers(first, "b", 1, random);
+  if (isFree && random.below(2) === 0 && !isUpgradeLate && !adopted)
+    [first.standby] = newMembers(first, "b", 1, random);
 
   const changes = [];
   for (let before = first; changes.length < (script?.length ?? count); before = changes.at(-1).after) {
     const mayUpgrade = !isUpgradeLate || changes.length >= CHANGES_BEFORE_LATE_UPGRADE;
     const possible = Object.keys(KINDS)
       .flatMap((kind) => Array(KINDS[kind].weight(before)).fill(kind))
-      .filter((kind) => kind !== "upgrade" || mayUpgrade);
+      .filter((kind) => kind !== "upgrade" || mayUpgrade)
+      .filter((kind) => adopted?.scheme !== "http" || !["renewal", "CA rotation"].includes(kind));
     const kind = script?.[changes.length] ?? pick(random, possible);
     if (!possible.includes(kind)) throw new Error(`change ${changes.length + 1} cannot be "${kind}"`);
     const { member, ...changed } = KINDS[kind].draw(before, random);

@@ -23,9 +23,10 @@ const CACHE = join(ROOT, ".cache/years");
 
 /**
  * @param {string} work a directory that every user can read
+ * @param {readonly (typeof LAST_RELEASE)[]} releases those whose packages are needed
  * @returns {Promise<Supplies>}
  */
-export async function prepareSupplies(work) {
+export async function prepareSupplies(work, releases = [LAST_RELEASE, RELEASE_BEFORE]) {
   const debian = process.env.DEBIAN_ROOT ?? (await cached("debian-with-sudo", installDebian));
   const patroni = join(work, "patroni");
   fs.cpSync(await cached(`patroni-${PATRONI}`, installPatroni), patroni, { recursive: true });
@@ -33,7 +34,7 @@ export async function prepareSupplies(work) {
   writeLayer(layer);
 
   const packages = {};
-  for (const { commit, version, build } of [LAST_RELEASE, RELEASE_BEFORE]) {
+  for (const { commit, version, build } of releases) {
     const released = await cached(`${commit}-${process.version}`, (directory) => {
       const checkout = join(work, commit);
       buildRelease(commit, checkout, build);
@@ -59,7 +60,7 @@ const packageIn = (directory) => join(directory, fs.readdirSync(directory)[0]);
  * Returns a directory of the cache, which `create` fills unless an earlier run has completed that.
  * @type {(name: string, create: (directory: string) => unknown) => Promise<string>}
  */
-async function cached(name, create) {
+export async function cached(name, create) {
   const path = join(CACHE, name);
   if (fs.existsSync(path)) return path;
   fs.mkdirSync(CACHE, { recursive: true });

@@ -1,5 +1,5 @@
 // Lives through the year of one seed. run.mjs starts this as the first process of new namespaces, so that its machines,
-// mounts and network end with it.
+// mounts and network end with it. The suite adoption imports it, and begins the year in its own way.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -11,6 +11,7 @@ import { Administrator } from "./administrator.mjs";
 import { Applications, ENROLMENT, HAND_OVER } from "./applications.mjs";
 import * as checks from "./checks.mjs";
 import { firstCommands, packageOf, roundsOf } from "./commands.mjs";
+import { HAS_TLS, INPUT, LAYOUT } from "./input.mjs";
 import { membersOf, NUMBERS, planYear } from "./plan.mjs";
 
 /**
@@ -21,19 +22,19 @@ import { membersOf, NUMBERS, planYear } from "./plan.mjs";
  */
 
 const COMMANDS_MAX = 3;
-const PAUSE_MS_MAX = 3000;
+export const PAUSE_MS_MAX = 3000;
 /** A cluster that acknowledges no write for so long after a change will not recover by itself. */
 const OUTAGE_MS = 30_000;
 const SWITCHES = ["switch", "way back"];
 
-const { seed, count, script, supplies, work, logFile } = JSON.parse(process.argv[2]);
-const { first, changes } = planYear(seed, { count, script });
+const { seed, count, script, supplies, work, logFile, title } = INPUT;
+export const { first, changes } = planYear(seed, { count, script, adopted: title && LAYOUT });
 
 /** @type {(text: string) => void} */
 const log = (text) => appendFileSync(logFile, `${new Date().toISOString()} ${text}\n`);
 /** @type {(text: string) => void} */
-function print(text) {
-  console.log(`seed ${seed}: ${text}`);
+export function print(text) {
+  console.log(`${title ?? `seed ${seed}`}: ${text}`);
   log(text);
 }
 /** @type {(ms: number) => string} */
@@ -43,18 +44,19 @@ const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
 mkdirSync(work);
 execFileSync("mount", ["-t", "tmpfs", "-o", "mode=755", "tmpfs", work]);
 const options = { numbers: NUMBERS, layers: [supplies.layer] };
-const site = new Site(work, supplies.debian, supplies.packages.current.path, options);
+export const site = new Site(work, supplies.debian, supplies.packages.current.path, options);
 for (const [release, { path }] of Object.entries(supplies.packages))
   copyFileSync(path, join(work, "shared", `${release}.deb`));
-const administrator = new Administrator(site, log);
-const applications = new Applications(work);
+export const administrator = new Administrator(site, log);
+export const applications = new Applications(work);
 /** What the members served after the last change. @type {import("node:crypto").X509Certificate[]} */
 let certificates = [];
 
-/** @type {(machine: string, command: string) => void} */
-function run(machine, command) {
+/** @type {(machine: string, command: string) => string} */
+export function run(machine, command) {
   const { status, output } = site.run(machine, command);
   assert.equal(status, 0, `${command} failed on ${machine}:\n${output}`);
+  return output;
 }
 
 /** @type {(member: Member) => void} */
@@ -67,11 +69,12 @@ function setAddress({ machine, address }) {
  * Starts the machines that do not run yet. The tools of 0.9.0 need them prepared by hand.
  * @type {(cluster: Cluster, tools: Cluster["release"]) => Promise<void>}
  */
-async function provideMachines(cluster, tools) {
+export async function provideMachines(cluster, tools) {
   const missing = membersOf(cluster).filter(({ machine }) => !site.names.includes(machine));
   await Promise.all(missing.map(({ machine }) => site.boot(machine)));
   for (const member of missing) {
     setAddress(member);
+    if (LAYOUT.prepare !== undefined) run(member.machine, LAYOUT.prepare);
     if (tools !== "0.9.0") continue;
     site.prepare(member.machine);
     site.trust(member.machine, [member.address]);
@@ -100,7 +103,7 @@ async function changeMachines({ kind, member, after }) {
 }
 
 /** @type {(...clusters: Cluster[]) => string[]} */
-const endpointsOf = (...clusters) => [
+export const endpointsOf = (...clusters) => [
   ...new Set(clusters.flatMap(({ voters }) => voters.map(checks.endpointOf))),
 ];
 
@@ -108,7 +111,7 @@ const endpointsOf = (...clusters) => [
  * Waits for an acknowledged write, and adds the clients' reports until then to `reports`.
  * @type {(endpoints: string[], reports: Report[]) => Promise<void>}
  */
-async function untilWritten(endpoints, reports) {
+export async function untilWritten(endpoints, reports) {
   reports.push(await applications.report(endpoints));
   const isWritten = async () => {
     reports.push(await applications.report(endpoints));
@@ -127,26 +130,18 @@ async function expectCluster(cluster) {
   const credentials = checks.rootCredentials(applications.directory);
   await checks.expectMembers(cluster, credentials);
   await checks.expectWrites(cluster, credentials, applications.acknowledged);
-  await checks.expectBuildAndSetting(cluster, supplies.packages[cluster.release].build);
+  await checks.expectBuildAndSetting(cluster, credentials, supplies.packages[cluster.release].build);
   checks.expectServices(cluster, site);
-  certificates = await checks.expectCertificates(cluster, site);
+  if (HAS_TLS) certificates = await checks.expectCertificates(cluster, site);
 }
 
 /** @returns {Promise<void>} */
 async function beginYear() {
-  const start = Date.now();
-  await site.boot("admin");
-  site.prepare("admin");
-  run("admin", `dpkg -i ${packageOf(first.release)}`);
   await provideMachines(first, first.release);
   await administrator.type(firstCommands(first));
   await administrator.run(`${ENROLMENT}\n${HAND_OVER}`);
   await applications.start(endpointsOf(first));
   await untilWritten(endpointsOf(first), []);
-  await eventually("all members have started", () => expectCluster(first));
-  print(
-    `${describe(first)} run ${supplies.packages[first.release].build} after ${seconds(Date.now() - start)}`,
-  );
 }
 
 /**
@@ -181,11 +176,14 @@ async function live(change) {
       assert.notEqual(serialNumber, former.certificates[i].serialNumber, "a certificate was not renewed");
   if (kind === "CA rotation")
     await checks.expectLockedOut(after, former.credentials, checks.rootCredentials(applications.directory));
-  const doctor = () => administrator.run(". etcd-cluster/admin/etcdctl.env; etcdctl doctor --quiet");
-  await eventually("doctor finds nothing", doctor);
+  // An adopted cluster keeps the settings that doctor advises against.
+  const examination = `. etcd-cluster/admin/etcdctl.env; etcdctl ${title ? "endpoint health" : "doctor --quiet"}`;
+  await eventually("etcdctl finds nothing", () => administrator.run(examination));
 
-  await applications.untilPatroniLeads(end);
-  await (SWITCHES.includes(kind) ? applications.acceptRestart() : applications.expectNoDemotion());
+  if (LAYOUT.hasPatroni) {
+    await applications.untilPatroniLeads(end);
+    await (SWITCHES.includes(kind) ? applications.acceptRestart() : applications.expectNoDemotion());
+  }
   await untilWritten(endpointsOf(after), reports);
   const strangers = reports.flatMap((report) => report.strangers);
   assert.deepEqual(strangers, [], "there were two clusters");
@@ -224,20 +222,33 @@ function logJournal(machine) {
   );
 }
 
-try {
-  process.env.PYTHONPATH = supplies.patroni;
-  await beginYear();
-  await applications.report(endpointsOf(first), membersOf(first).map(checks.endpointOf));
-  for (const change of changes) if (!(await live(change))) process.exitCode = 1;
-  await expectCluster(changes.at(-1).after);
-  print(`every member has all ${applications.acknowledged.size} acknowledged writes`);
-} catch (error) {
-  print(`FAILED: ${error.message}${error.cause ? `\n${error.cause.message}` : ""}`);
-  log(error.stack);
-  process.exitCode = 1;
-} finally {
-  for (const machine of site.names) logJournal(machine);
-  log(`--- Patroni\n${applications.patroniLog}`);
-  await applications.stop();
-  await site.close();
+/** @type {(begin: () => Promise<void>) => Promise<void>} `begin` starts the first members and the applications */
+export async function liveYear(begin) {
+  try {
+    process.env.PYTHONPATH = supplies.patroni;
+    const start = Date.now();
+    await site.boot("admin");
+    site.prepare("admin");
+    run("admin", `dpkg -i ${packageOf(first.release)}`);
+    await begin();
+    await eventually("all members have started", () => expectCluster(first));
+    print(
+      `${describe(first)} run ${supplies.packages[first.release].build} after ${seconds(Date.now() - start)}`,
+    );
+    await applications.report(endpointsOf(first), membersOf(first).map(checks.endpointOf));
+    for (const change of changes) if (!(await live(change))) process.exitCode = 1;
+    await expectCluster(changes.at(-1)?.after ?? first);
+    print(`every member has all ${applications.acknowledged.size} acknowledged writes`);
+  } catch (error) {
+    print(`FAILED: ${error.message}${error.cause ? `\n${error.cause.message}` : ""}`);
+    log(error.stack);
+    process.exitCode = 1;
+  } finally {
+    for (const machine of site.names) logJournal(machine);
+    log(`--- Patroni\n${applications.patroniLog}`);
+    await applications.stop();
+    await site.close();
+  }
 }
+
+if (import.meta.main) await liveYear(beginYear);

@@ -1,0 +1,133 @@
+// Adopts the cluster of one layout under writes, goes back, adopts it again, and then lives through a year with it.
+// run.mjs starts this as the first process of new namespaces.
+
+import assert from "node:assert/strict";
+import { copyFileSync } from "node:fs";
+import { join } from "node:path";
+import { eventually } from "../../support/harness.mjs";
+import { endpointOf, expectWrites, peerUrlOf, rootCredentials } from "../years/checks.mjs";
+import { HAS_TLS, INPUT, LAYOUT } from "../years/input.mjs";
+import * as year from "../years/year.mjs";
+
+/** @typedef {import("../years/plan.mjs").Member} Member */
+
+const { administrator, applications, first, print, run } = year;
+const { voters } = first;
+const endpoints = year.endpointsOf(first);
+const TIMEOUT_MS = 60_000;
+const APPLY = "etcdutl apply --package /mnt/backups/current.deb --accept-new-hosts";
+const CERTIFICATES = "etcdctl certificates --dir own-ca";
+
+/** @type {(members: readonly Member[]) => string} */
+function adopt(members) {
+  const user = LAYOUT.login ? ` --etcd-user ${LAYOUT.login.username}:${LAYOUT.login.password}` : "";
+  return `etcdutl adopt ${members.map(({ address }) => address).join(" ")} --backups /mnt/backups/etcd --accept-new-hosts${user}`;
+}
+
+/** @type {(member: Member) => string} what the service starts, and with which files */
+const filesOf = ({ machine }) =>
+  run(machine, "systemctl cat etcd; cat /etc/default/etcd /etc/etcd/*.conf 2>/dev/null || true");
+/** @type {(member: Member) => boolean} */
+const runsOurs = ({ machine }) =>
+  /node/.test(run(machine, "readlink /proc/$(systemctl show -p MainPID --value etcd)/exe"));
+
+/** @returns {Promise<void>} */
+async function install() {
+  for (const [name, path] of Object.entries(INPUT.former))
+    copyFileSync(path, join(INPUT.work, "shared", name));
+  await year.provideMachines(first, "current");
+  run(
+    "admin",
+    `${CERTIFICATES} authority; ${CERTIFICATES} member server ${voters.map(({ address }) => address).join(" ")}
+    ${voters.map(({ name, address }) => `${CERTIFICATES} member ${name} ${address}`).join("\n")}
+    ${CERTIFICATES} client root; ${CERTIFICATES} client writer; ${CERTIFICATES} client patroni --anonymous
+    install -d /mnt/backups/applications; install -m 644 own-ca/{ca.pem,{server,m?,root,writer,patroni}.{pem,key}} /mnt/backups/applications`,
+  );
+  const list = voters.map((one) => `${one.name}=${peerUrlOf(one)}`).join();
+  for (const member of voters) {
+    const { name, machine } = member;
+    const urls = {
+      "listen-client-urls": `${endpointOf(member)},${endpointOf({ address: "127.0.0.1" })}`,
+      "advertise-client-urls": endpointOf(member),
+      "listen-peer-urls": peerUrlOf(member),
+      "initial-advertise-peer-urls": peerUrlOf(member),
+    };
+    run(
+      machine,
+      `systemctl stop first-boot; hostname ${name}\n${LAYOUT.install({ name, list, urls })}
+      systemctl daemon-reload; systemctl -q enable --now --no-block etcd`,
+    );
+  }
+  for (const { name, machine } of voters)
+    await eventually(`${name} is ready`, () => run(machine, "systemctl is-active etcd"), TIMEOUT_MS);
+  if (LAYOUT.login !== undefined)
+    await administrator.run(`export ETCDCTL_ENDPOINTS=${endpoints} ETCDCTL_CACERT=own-ca/ca.pem ETCDCTL_CERT=own-ca/root.pem ETCDCTL_KEY=own-ca/root.key
+      etcdctl user add root:${LAYOUT.login.password}; etcdctl user grant-role root root; etcdctl auth enable`);
+  if (LAYOUT.hasPatroni) await applications.start(endpoints);
+  else applications.startWriter(endpoints, LAYOUT.login);
+}
+
+/**
+ * Types a command, and checks which members then run etcd-ts, and that each has every acknowledged write.
+ * @type {(title: string, command: string, ours: readonly Member[], mayPause?: boolean) => Promise<string>}
+ */
+async function step(title, command, ours, mayPause = false) {
+  await year.untilWritten(endpoints, []);
+  const start = Date.now();
+  const output = await administrator.run(command);
+  const reports = [];
+  await year.untilWritten(endpoints, reports);
+  const { pause } = reports.reduce((worst, one) => (one.pause.ms > worst.pause.ms ? one : worst));
+  print(`${title}: ${Date.now() - start} ms, longest pause ${pause.ms} ms at load ${pause.load.toFixed(1)}`);
+  assert.deepEqual(voters.filter(runsOurs), ours);
+  await expectWrites(first, rootCredentials(applications.directory), applications.acknowledged);
+  if (LAYOUT.hasPatroni) await applications.expectNoDemotion();
+  if (!mayPause && pause.ms > year.PAUSE_MS_MAX) {
+    print(`FAILED: writes paused until ${new Date(pause.end).toISOString()}`);
+    process.exitCode = 1;
+  }
+  return output;
+}
+
+/** @returns {Promise<void>} */
+async function adoptAndGoBack() {
+  const before = voters.map(filesOf);
+  assert.match(
+    await administrator.run(`! ${adopt(voters.slice(0, 2))} && test ! -e etcd-cluster`),
+    /also has the member m3/,
+  );
+  await step("dry run", `${adopt(voters)}; ${APPLY} --dry-run`, []);
+  assert.deepEqual(voters.map(filesOf), before);
+  assert.match(
+    await step("halfway", `! ${APPLY}`, voters.slice(0, 2)),
+    /Saved and verified.*last member that runs the Go etcd/s,
+  );
+  if (LAYOUT.back === "end") await step("last member", `${APPLY} --yes`, voters);
+  const mayPause = LAYOUT.back === "end" && INPUT.title !== "kubespray";
+  await step(`back from ${LAYOUT.back}`, "etcdutl apply --back --yes; mv etcd-cluster first", [], mayPause);
+  // Where our package has taken the place of the former program, the unit starts the copy.
+  if (["autobase", "kubespray"].includes(INPUT.title)) assert.deepEqual(voters.map(filesOf), before);
+}
+
+await year.liveYear(async () => {
+  await install();
+  if (INPUT.goesBack && LAYOUT.back !== undefined) await adoptAndGoBack();
+  await step("adoption", `${adopt(voters)}; ${APPLY} --yes`, voters);
+  await eventually(
+    "the backups work",
+    () => run(voters[0].machine, "/usr/bin/etcdctl backup list /mnt/backups/etcd --spans | grep span"),
+    TIMEOUT_MS,
+  );
+  // The year issues certificates, and hands the applications theirs from the setup directory.
+  if (HAS_TLS) {
+    assert.match(
+      await administrator.run("! etcdctl certificates --dir etcd-cluster/admin renew"),
+      /copy the key of the CA/,
+    );
+    run(
+      "admin",
+      "for name in authority authority.peer; do cp own-ca/authority.key etcd-cluster/admin/$name.key; done",
+    );
+  }
+  run("admin", "cp own-ca/{writer,patroni}.{pem,key} etcd-cluster/admin");
+});

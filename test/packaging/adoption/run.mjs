@@ -1,0 +1,77 @@
+// npm run suite adoption: adopts clusters of the Go etcd under writes, on Debian machines with systemd and sshd.
+//
+//   --layouts debian,autobase   those of layouts.mjs. The default is all.
+//   --changes 4                 the number of changes in the year that follows, or their kinds, as in the suite years
+//   --seed 1                    of the first layout's year. Each further layout of layouts.mjs has the next one.
+//   --no-back                   leaves out the first adoption, which is undone
+//
+// DEBIAN_ROOT may name the result of an earlier debootstrap, which is only read.
+
+import { execFileSync, spawnSync } from "node:child_process";
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { parseArgs } from "node:util";
+import { cached, prepareSupplies } from "../years/supplies.mjs";
+import { LAYOUTS } from "./layouts.mjs";
+
+const NAMESPACES = ["--net", "--cgroup", "--pid", "--fork", "--kill-child", "--mount-proc"];
+
+const { values } = parseArgs({
+  allowNegative: true,
+  options: {
+    layouts: { type: "string", default: Object.keys(LAYOUTS).join() },
+    changes: { type: "string", default: "4" },
+    seed: { type: "string", default: "1" },
+    back: { type: "boolean", default: true },
+  },
+});
+if (!/^\d+$/.test(values.seed)) throw new Error("--seed expects a number");
+const changes = /^\d+$/.test(values.changes)
+  ? { count: Number(values.changes) }
+  : { script: values.changes.split(",") };
+const layouts = values.layouts.split(",");
+if (layouts.some((name) => !(name in LAYOUTS))) throw new Error(`the layouts are ${Object.keys(LAYOUTS)}`);
+if (process.getuid() !== 0) throw new Error("this suite needs root, to create namespaces");
+
+/** @type {(script: string) => string} */
+const programOf = (script) =>
+  join(
+    execFileSync(join(import.meta.dirname, "../../../scripts", script), { encoding: "utf8" }).trim(),
+    "etcd",
+  );
+
+const [work, logs] = ["etcd-adoption-", "etcd-adoption-logs-"].map((name) =>
+  mkdtempSync(join(tmpdir(), name)),
+);
+// PostgreSQL does not run as root.
+chmodSync(work, 0o755);
+let failed = 0;
+try {
+  const supplies = await prepareSupplies(work, []);
+  const downloaded = await cached("etcd-server", (directory) => {
+    mkdirSync(directory);
+    execFileSync("apt-get", ["download", "etcd-server"], { cwd: directory });
+  });
+  const former = {
+    "etcd-server.deb": join(downloaded, readdirSync(downloaded)[0]),
+    "etcd-3.5": programOf("reference-etcd"),
+    "etcd-3.7": programOf("reference-etcd-3.7"),
+  };
+  for (const title of layouts) {
+    const seed = Number(values.seed) + Object.keys(LAYOUTS).indexOf(title);
+    const logFile = join(logs, `${title}.log`);
+    // The name of this directory is also that of the site's cgroup.
+    const own = join(work, `${basename(work)}-${title}`);
+    const input = { title, seed, ...changes, goesBack: values.back, supplies, former, work: own, logFile };
+    const command = [process.execPath, join(import.meta.dirname, "adopt.mjs"), JSON.stringify(input)];
+    if (spawnSync("unshare", [...NAMESPACES, ...command], { stdio: "inherit" }).status === 0) continue;
+    failed++;
+    console.log(`${title}: the commands and the members' logs are in ${logFile}`);
+  }
+} finally {
+  rmSync(work, { recursive: true });
+}
+console.log(`${layouts.length - failed} passed, ${failed} failed`);
+if (failed === 0) rmSync(logs, { recursive: true });
+else process.exitCode = 1;
