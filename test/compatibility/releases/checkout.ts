@@ -1,7 +1,7 @@
 // Gets a release out of the git history. It uses today's node_modules, so nothing is downloaded.
 
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 
 export const ROOT = resolve(import.meta.dirname, "../../..");
@@ -28,6 +28,12 @@ export function buildRelease(release: string, directory: string, name?: string):
   const run = (...args: string[]) => execFileSync(process.execPath, args, { cwd: directory });
   const quickly = ["--noCheck", "--declaration", "false", "--sourceMap", "false"];
   run("node_modules/typescript/bin/tsc", "-p", "tsconfig.build.json", ...quickly);
+  // Since 0.10.0, the programs import their shell scripts as modules.
+  if (existsSync(join(directory, "scripts/shell-scripts.mjs")))
+    run(
+      "--eval",
+      'import("./scripts/shell-scripts.mjs").then((one) => one.writeShellModules("src", "dist"))',
+    );
   run("scripts/bundle.mjs");
 }
 
