@@ -6,10 +6,10 @@ import { errorText } from "#base";
 import { dataDirOf, type EtcdConfig, withDefaults } from "#config";
 import { shellWord } from "#text";
 
-const FOR_OTHERS =
-  "On the other members, replace the source and --auto-bump by the arguments that the first restore prints";
 const WITH_SETTINGS =
-  "With a settings file, it is enough to restore one member: replace all arguments by --config-file /etc/default/etcd";
+  "restore one member with `etcdutl snapshot restore --config-file /etc/default/etcd`, which prints the further steps";
+const FOR_OTHERS =
+  "Give the other members that first command, with their own names, directories and URLs, and with the changes that it prints. Do not use the commands in their logs";
 const START_EMPTY = "To start an empty cluster instead, use a backup location without backups";
 
 /** An S3 server may be starting together with the member. */
@@ -51,14 +51,14 @@ export async function restoreInstructions(given: EtcdConfig): Promise<string | u
     `--data-dir ${shellWord(dataDirOf(config))}`,
     ...(config.walDir === "" ? [] : [`--wal-dir ${shellWord(config.walDir)}`]),
     `--initial-cluster ${shellWord(config.initialCluster)}`,
-    // Clients such as Patroni need a new cluster ID. Every member derives the same token.
+    // Clients such as Patroni need a new cluster ID.
     `--initial-cluster-token restored-${inventory.backups[0].madeAt}`,
     `--initial-advertise-peer-urls ${shellWord(config.initialAdvertisePeerUrls.join(","))}`,
     "--auto-bump",
   ].join(" ");
   return (
-    `restore the same backup on every member, then start them again. For this member and ${what}: ` +
-    `\`${command}\`. ${FOR_OTHERS}. ${WITH_SETTINGS}. ${START_EMPTY}`
+    `${WITH_SETTINGS}. Without a settings file, and only if no member has been restored yet, this restores ${what}: ` +
+    `\`${command}\`. ${FOR_OTHERS}. ${START_EMPTY}`
   );
 }
 

@@ -24,7 +24,7 @@ export async function rejectBesideBackups(
       remedy &&
       `its backup location has backups, so it does not start empty. Remedy: if its disk is not mounted, mount it. If the cluster still has a quorum, replace this member. Otherwise ${remedy}`,
     (error: unknown) =>
-      `it cannot check whether the cluster has backups: ${errorText(error)}. Remedy: make the backup location available`,
+      `it cannot check whether the cluster has backups: ${errorText(error)}. Remedy: make the backup location available, and let this member list all of it`,
   );
   if (objection === undefined || (await isAwaited(parts, cluster))) return;
   await new JoinFile(parts.disk, parts.config, parts.logger).removeUnused();
