@@ -247,6 +247,10 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     for (const value of ours) await expect(rejection).rejects.toThrow(`: set ${value}`);
     const values = ours.map((value) => (value.includes("=") ? value : `${value}=a`)).join();
     expect((await renderParent(own, values))["StatefulSet/db-etcd"].spec.replicas).toBe(5);
+    const both = { auth: { rbac: { create: false, enabled: true } } };
+    await expect(renderParent(both, "replicas=3")).rejects.toThrow("auth.rootPassword.secretName");
+    const global = { global: { storageClass: "fast" } };
+    await expect(renderParent(global, "replicas=3")).rejects.toThrow("storage.className=fast");
     await expect(renderParent({ configuration: "a: b" }, "replicas=3")).rejects.toThrow("into env");
   });
 

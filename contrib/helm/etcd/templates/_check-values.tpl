@@ -52,7 +52,8 @@ of the letters, or one letter. Short keys keep all their letters, or `path` woul
 {{- /* Each row has Bitnami's name and value, and then ours. */}}
 {{- $pairs := list
   (list "replicaCount" $values.replicaCount "replicas" $values.replicas)
-  (list "persistence.storageClass" ($values.persistence).storageClass "storage.className" $values.storage.className)
+  (list "persistence.storageClass" (and (not ($values.global).storageClass) ($values.persistence).storageClass) "storage.className" $values.storage.className)
+  (list "global.storageClass" ($values.global).storageClass "storage.className" $values.storage.className)
   (list "service.ports.client" ($service.ports).client "service.port" $service.port)
   (list "service.nodePorts.client" ($service.nodePorts).client "service.nodePort" $service.nodePort)
 }}
@@ -86,7 +87,7 @@ of the letters, or one letter. Short keys keep all their letters, or `path` woul
 {{- $hasTls := ne $values.tls.client.source "none" }}
 {{- $rbac := $auth.rbac | default dict }}
 {{- $features := list
-  (list "auth.rbac" (dig "create" (or $rbac.enabled $rbac.rootPassword $rbac.existingSecret) $rbac) $auth.rootPassword.secretName "set auth.rootPassword.secretName")
+  (list "auth.rbac" (or $rbac.enabled (dig "create" (or $rbac.rootPassword $rbac.existingSecret) $rbac)) $auth.rootPassword.secretName "set auth.rootPassword.secretName")
   (list "auth.client.secureTransport" ($auth.client).secureTransport $hasTls "set tls.client.source")
   (list "auth.client.enableAuthentication" ($auth.client).enableAuthentication (and $hasTls $values.tls.client.requireCertificate) "set tls.client.source and tls.client.requireCertificate")
   (list "auth.peer.secureTransport" ($auth.peer).secureTransport (ne $values.tls.peer.source "none") "set tls.peer.source")
