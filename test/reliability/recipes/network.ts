@@ -216,8 +216,9 @@ class SimConnection extends Wire implements Connection {
       return void network.renewals.set(ID, { sentAt: run.scheduler.now, wire: this });
     if (earlier.wire === this) return;
     run.count("renewal moved");
-    // If the member has reset the connection, a client with one address has only its other connection to use.
-    if (earlier.wire.isReset && run.options.endpoints.length === 1) return;
+    // After a reset, a client with one address has no choice but the connection in use. Its later moves are checked.
+    if (earlier.wire.isReset && run.options.endpoints.length === 1)
+      return void network.renewals.set(ID, { sentAt: earlier.sentAt, wire: this });
     const isBlind = this.isBlocked && this.receivedAt < earlier.sentAt;
     run.check(!isBlind, "a renewal moved to a member that has not responded");
   }
