@@ -38,6 +38,8 @@ test.each<[unknown, string]>([
   [{ data: new Uint8Array(1) }, "the field data is of the type Uint8Array"],
   [{ later: Promise.resolve() }, "the field later is of the type Promise"],
   [{ at: new Date("never") }, "the field at is an invalid Date"],
+  [{ toJSON: () => ({ n: Number.NaN }) }, "the field n is NaN"],
+  [{ a: [{ toJSON: () => new Map() }] }, "the field a.0 is of the type Map"],
   [[1, undefined], "the field 1 is undefined"],
   [{ run: () => {} }, "the field run is a function"],
   [undefined, "the value must be serializable as JSON"],
@@ -51,7 +53,19 @@ test("undefined fields, `toJSON` and instances of classes are written as by JSON
     note = undefined;
   }
   const tags = Object.assign(new Set("a"), { toJSON: () => ["a"] });
-  const value = { order: new Order(), at: new Date(0), tags, bare: Object.create(null) as object };
+  const hidden = { toJSON: () => undefined };
+  const itself = { toJSON: (): object => itself };
+  const named = { toJSON: (key: string) => key.toUpperCase() };
+  Object.defineProperty(itself, "toJSON", { enumerable: false });
+  const value = {
+    hidden,
+    itself,
+    named,
+    order: new Order(),
+    at: new Date(0),
+    tags,
+    bare: Object.create(null) as object,
+  };
   expect(json().encode(value)).toBe(JSON.stringify(value));
 });
 

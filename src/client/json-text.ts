@@ -19,7 +19,7 @@ export function jsonText(value: unknown): string {
   // This comes first because it rejects cycles.
   const written = JSON.stringify(value);
   if (written === undefined) throw mustBe("the value", "serializable as JSON", value);
-  const loss = lossIn(value);
+  const loss = lossIn(converted(value, ""));
   if (loss === undefined) return written;
   const part = loss.path.length === 0 ? "the value" : `the field ${loss.path.join(".")}`;
   throw new TypeError(`${part} is ${loss.what}, which JSON cannot store; convert it, or use another codec`);
@@ -42,11 +42,10 @@ function lossIn(value: unknown): Loss | undefined {
 }
 
 function lossInObject(value: object): Loss | undefined {
-  if (typeof (value as { toJSON?: unknown }).toJSON === "function")
-    return isDate(value) && Number.isNaN(value.getTime()) ? { path: [], what: "an invalid Date" } : undefined;
+  if (isInvalidDate(value)) return { path: [], what: "an invalid Date" };
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i++) {
-      const loss = lossIn(value[i]);
+      const loss = lossIn(converted(value[i], i));
       if (loss !== undefined) return below(i, loss);
     }
     return undefined;
@@ -55,11 +54,21 @@ function lossInObject(value: object): Loss | undefined {
   const tag = Object.prototype.toString.call(value);
   if (tag !== "[object Object]") return { path: [], what: `of the type ${tag.slice("[object ".length, -1)}` };
   for (const name of Object.keys(value)) {
-    const field: unknown = value[name as keyof typeof value];
+    const field = converted(value[name as keyof typeof value], name);
     const loss = field === undefined ? undefined : lossIn(field);
     if (loss !== undefined) return below(name, loss);
   }
   return undefined;
+}
+
+/** Returns what JSON writes in place of a value. An invalid Date stays, because its `toJSON` hides the loss. */
+function converted(value: unknown, key: string | number): unknown {
+  const toJSON = (value as { toJSON?: unknown } | undefined)?.toJSON;
+  return typeof toJSON === "function" && !isInvalidDate(value) ? toJSON.call(value, String(key)) : value;
+}
+
+function isInvalidDate(value: unknown): boolean {
+  return isDate(value) && Number.isNaN(value.getTime());
 }
 
 function below(step: string | number, { path, what }: Loss): Loss {
