@@ -220,14 +220,16 @@ class ProxyStream implements CallObserver {
     if (request.startRevision < 0n) return ErrCompacted.message;
     if (request.key.length === 0) request.key = FIRST_KEY;
     const { key, rangeEnd } = request;
-    if (rangeEnd.length > 0 && !equalBytes(rangeEnd, OPEN_END) && compareBytes(rangeEnd, key) <= 0)
-      return "mvcc: watcher range is empty";
+    const isEmpty =
+      rangeEnd.length > 0 && !equalBytes(rangeEnd, OPEN_END) && compareBytes(rangeEnd, key) <= 0;
     this.proxy.namespace.enterRange(request);
     const { metadata } = this;
     const { signal } = this.controller;
     try {
       const options = { rangeEnd: request.rangeEnd, countOnly: true, metadata, signal };
-      return (await this.proxy.client.kv.get(request.key, options)).header;
+      const { header } = await this.proxy.client.kv.get(request.key, options);
+      // Even this rejection waits for the cluster, because a view takes it as evidence that the cluster serves.
+      return isEmpty ? "mvcc: watcher range is empty" : header;
     } catch (error) {
       if (!(error instanceof EtcdError) || error.row === undefined || error.row === ErrNoLeader) throw error;
       return error.status;

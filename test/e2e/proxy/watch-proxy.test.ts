@@ -59,6 +59,19 @@ function next(watcher: AsyncIterable<WatchResponse>): Promise<IteratorResult<Wat
   return watcher[Symbol.asyncIterator]().next();
 }
 
+test("a view is stale while the cluster does not respond to the proxy, and only then", async () => {
+  const connector = inProcessConnector(server);
+  await using viewer = new Client({ endpoints: ["127.0.0.1:1"], connector, silentAfterMs: 200 });
+  const opening = viewer.view("a");
+  await until(() => starts().length === 1);
+  cluster.streams[0].respond({ created: true, watchId: 0n, header: { revision } });
+  const view = await opening;
+  await until(() => cluster.calls.length > 3, "the cluster has responded to probes");
+  expect(view.stale).toBe(false);
+  cluster.handler = () => new Promise(() => {});
+  await until(() => view.stale);
+});
+
 test("a watch that fails to be created while an earlier one is pending closes only its own stream", async () => {
   const unhandled: unknown[] = [];
   const note = (error: unknown): void => void unhandled.push(error);
