@@ -1,6 +1,7 @@
 // `Namespace` is a typed key-value interface to the keys under one prefix. It adds and strips the prefix, and
 // converts values with a codec. It also offers watches, views and optimistic transactions on those keys.
 
+import { type InspectOptions, inspect } from "node:util";
 import type { BaseClient } from "../base-client.js";
 import { type BytesLike, bytesOf } from "../check.js";
 import { type Codec, checkCodec, encodeValue, renamed } from "../codec.js";
@@ -30,6 +31,7 @@ export interface ChangesOptions {
   signal?: AbortSignal | undefined;
 }
 
+const IN_FULL: InspectOptions = { depth: null, maxArrayLength: null, maxStringLength: null };
 const CHANGES_OPTIONS: OptionNames<ChangesOptions> = { startRevision: true, signal: true };
 const VIEW_OPTIONS: OptionNames<FollowOptions> = { signal: true, onRetry: true };
 const UPDATE_OPTIONS = { lease: true, ...TRANSACTION_OPTIONS };
@@ -169,8 +171,9 @@ export class Namespace<T = string> {
       const written = Buffer.from(encoded(before));
       return (after) => after === before && written.equals(encoded(after));
     } catch {
-      // A schema may transform its input into what it cannot write. Only the write of the result may fail for that.
-      return () => false;
+      // A schema may transform its input into what it cannot write. Only a real change may fail for that.
+      const shown = inspect(before, IN_FULL);
+      return (after) => after === before && inspect(after, IN_FULL) === shown;
     }
   }
 
