@@ -39,7 +39,7 @@ export function graceOf(options: ShutdownOptions): number {
 }
 
 export class Shutdown {
-  /** What gets the grace period: workers, `lock` calls with a function, and recipes that make several calls. */
+  /** What gets the grace period: workers, the running functions of locks, and recipes that make several calls. */
   readonly running = new InFlight();
   /** The workers whose jobs are never aborted. The shutdown waits for them without a deadline. */
   readonly endless = new InFlight();
@@ -114,7 +114,7 @@ export class Shutdown {
     this.beginning.abort(reason);
     await withDeadline(untilIdle(this.running, calls), GLOBAL_TIMERS, graceMs);
     this.graceEnd.abort(reason);
-    if (!this.endless.isEmpty) await this.endless.emptied();
+    if (!this.endless.isEmpty) await this.awaitEndless();
     this.interruption.abort(reason);
     await withDeadline(this.recipes.emptied(), GLOBAL_TIMERS, Math.max(graceLeftMs(), STOP_MS_MIN));
     await withDeadline(untilIdle(this.running, calls), GLOBAL_TIMERS, graceLeftMs());
@@ -126,6 +126,16 @@ export class Shutdown {
         `etcd-ts has shut down while a lock, a leadership or a job was still in use after ${graceMs} ms. Others get it when its TTL has passed. Stop its work when its signal is aborted, or raise graceMs.`,
       ),
     );
+  }
+
+  private async awaitEndless(): Promise<void> {
+    await withDeadline(this.endless.emptied(), GLOBAL_TIMERS, STOP_MS_MIN, () =>
+      warnOnce(
+        "ETCD_SHUTDOWN_WAITS",
+        "etcd-ts is still shutting down, because a job of a worker with graceMs: Infinity is running. If that job awaits client.shutdown(), neither will ever end; call it without await there.",
+      ),
+    );
+    await this.endless.emptied();
   }
 }
 

@@ -245,12 +245,14 @@ export async function withLock<T>(
   work: (lock: Lock) => T | Promise<T>,
 ): Promise<T | undefined> {
   checkFunction(work, "work");
-  const { running, recipes } = Shutdown.of(client);
+  const { begun, running, recipes } = Shutdown.of(client);
   const run = async (): Promise<T | undefined> => {
     const lock = await acquire(client, name, options);
     if (lock === undefined) return undefined;
     try {
-      const result = await work(lock);
+      // During a shutdown, a function starts only if a running one, or a job, may be waiting for it.
+      if (begun.aborted && running.isEmpty) throw canceled(begun);
+      const result = await running.during(async () => work(lock));
       // The function may have returned early because of its signal.
       lock.signal.throwIfAborted();
       return result;
@@ -258,7 +260,7 @@ export async function withLock<T>(
       await lock.unlock();
     }
   };
-  return recipes.during(() => running.during(run));
+  return recipes.during(run);
 }
 
 /**

@@ -9,6 +9,10 @@ import { whenAborted } from "../../../src/client/within.js";
 import { selectedTargets } from "../../support/index.js";
 import { startMember } from "./member.js";
 
+/** The client emits each warning only once, so these are collected across the servers. */
+const warnings: unknown[] = [];
+const noteWarning = (warning: NodeJS.ErrnoException): number => warnings.push(warning.code);
+
 describe.each(selectedTargets())("against %s", (target) => {
   let client: Client;
   startMember(target, (started) => {
@@ -86,6 +90,8 @@ describe.each(selectedTargets())("against %s", (target) => {
     await sets.update("a", (set) => [...set!, 2] as never);
     await expect(sets.update("a", (set) => set!.add(3))).rejects.toThrow("of the type Set");
     expect(await raw.get("a")).toBe("[1,2]");
+    expect(await sets.update("a", (set) => set!)).toEqual(new Set([1, 2]));
+    expect((await client.kv.get("sets/a")).kvs[0].version).toBe(2);
   });
 
   test.each<[string, (own: Client) => Promise<unknown>]>([
@@ -93,15 +99,36 @@ describe.each(selectedTargets())("against %s", (target) => {
     ["an enqueue", (own) => own.enqueue("grace/jobs/", 7)],
     ["a read and the write after it", (own) => own.kv.get("a").then(() => own.kv.put("grace/after", "7"))],
     ["an update", (own) => own.namespace("grace/").update("update", () => turns().then(() => "7"))],
-    [
-      "a lock's function",
-      (own) => own.lock("pay", (lock) => turns().then(() => lock.whileHeld([op.put("grace/paid", "7")]))),
-    ],
   ])("a shutdown lets %s finish", async (_name, call) => {
     const own = connect();
     const before = (await leasesAt("grace/")).length;
     await Promise.all([call(own), own.shutdown({ graceMs: Infinity })]);
-    expect([(await leasesAt("grace/")).length - before, await leasesAt("pay/")]).toEqual([1, []]);
+    expect((await leasesAt("grace/")).length - before).toBe(1);
+  });
+
+  test("a shutdown lets a lock's function finish, and starts none that waits behind it", async () => {
+    const own = connect();
+    const gate = new AbortController();
+    const paying = own.lock("pay", (lock) =>
+      whenAborted(gate.signal).then(() => lock.whileHeld([op.put("paid", "7")])),
+    );
+    await until(async () => (await leasesAt("pay/")).length === 1);
+    const next = expect(own.lock("pay", () => expect.unreachable())).rejects.toThrow("shutting down");
+    await until(async () => (await leasesAt("pay/")).length === 2);
+    const shutdown = own.shutdown({ graceMs: Infinity });
+    await turns();
+    gate.abort();
+    await Promise.all([next, shutdown]);
+    expect([await paying, await leasesAt("pay/")]).toEqual([true, []]);
+  });
+
+  test("a shutdown does not wait for a lock that another client holds", async () => {
+    const own = connect();
+    await using _held = await client.lock("standby");
+    const canceled = expect(own.lock("standby", () => expect.unreachable())).rejects.toThrow("shutting down");
+    await until(async () => (await leasesAt("standby/")).length === 2);
+    await Promise.all([canceled, own.shutdown({ graceMs: Infinity })]);
+    expect(await leasesAt("standby/")).toHaveLength(1);
   });
 
   test("a shutdown does not wait for watches, views and renewals", async () => {
@@ -134,11 +161,14 @@ describe.each(selectedTargets())("against %s", (target) => {
       }),
     );
     await until(() => started === 2);
+    process.on("warning", noteWarning);
+    onTestFinished(() => void process.off("warning", noteWarning));
     const shutdown = own.shutdown({ graceMs: 0 });
     await limited;
     // Other functions get two seconds after the grace period.
     setTimeout(() => gate.abort(), 2200);
     await Promise.all([endless, shutdown]);
+    expect(warnings).toContain("ETCD_SHUTDOWN_WAITS");
     expect([await client.countJobs("endless/"), await client.countJobs("limited/")]).toMatchObject([
       { waiting: 0, running: 0, failed: 0 },
       { waiting: 1, running: 0, failed: 0 },
