@@ -5,7 +5,8 @@
 // known revision. After a failure the witness is rewritten with its own value, which disarms the request for
 // good. Comparing the written keys would not do, because a deleted key looks like one that was never created.
 //
-// Without any witness, one key is created under a lease first. Revoking the lease disarms that request.
+// Without any witness, the transaction creates one of its keys under a lease, and that key is then put again without
+// it. Revoking the lease disarms that transaction.
 
 import { latin1Text } from "#base";
 import { ErrLeaseNotFound, ErrPermissionDenied, type LeaseId } from "#proto";
@@ -82,7 +83,7 @@ export class MirrorWriter {
     this.armed = undefined;
   }
 
-  /** Looks among the keys to be written. Returns true if these are all deletions of keys that do not exist. */
+  /** Looks among the keys to be written. If none of them exists, it makes the writes, and returns whether they are done. */
   private async findWitness(writes: readonly Write[]): Promise<boolean> {
     try {
       const { responses } = await this.repeat({
@@ -96,18 +97,21 @@ export class MirrorWriter {
     }
     if (this.witnesses.size > 0 || !this.mayRead) return false;
     const first = writes.find(({ value }) => value !== undefined);
-    if (first !== undefined) await this.createFirst(first.key, first.value!);
-    return first === undefined;
+    return first === undefined || ((await this.createWith(first, writes)) && this.attempt([first]));
   }
 
-  private async createFirst(key: Uint8Array, value: Uint8Array): Promise<void> {
+  /** Applies the writes, with `first` under the lease, unless that key exists. Returns whether it did. */
+  private async createWith(first: Write, writes: readonly Write[]): Promise<boolean> {
     try {
       this.lease ??= (await this.client.lease.grant(FIRST_KEY_TTL, this.options)).id;
-      const success = [op.put(key, value, { lease: this.lease })];
-      const { succeeded, header } = await this.repeat(ifUnchanged({ key, revision: 0 }, success));
-      if (succeeded) this.note(key, header.revision);
+      const leased = op.put(first.key, first.value!, { lease: this.lease });
+      const success = writes.map((write) => (write === first ? leased : operationOf(write)));
+      const { succeeded, header } = await this.repeat(ifUnchanged({ key: first.key, revision: 0 }, success));
+      if (succeeded) for (const { key, value } of writes) this.note(key, value && header.revision);
+      return succeeded;
     } catch (error) {
       this.forgetLease(error);
+      return false;
     }
   }
 
