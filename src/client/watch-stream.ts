@@ -14,7 +14,7 @@
 // canceled instead, as after a compaction.
 //
 // Probes. Behind an HTTP/2 proxy, only a response on the stream itself shows that its member is alive. So a quiet
-// stream that carries a view asks for a watcher on an empty range, which the member rejects.
+// stream that carries a view or a mirror asks for a watcher on an empty range, which the member rejects.
 //
 // Slow readers. A watch with too many unread responses pauses the stream if it is the only watch on it.
 // Otherwise pausing would block the other watches, and could deadlock a reader that is waiting for one of
@@ -225,7 +225,7 @@ export class WatchStream implements StreamObserver {
     if (this.stream !== undefined) this.stream.resends = 0;
   }
 
-  /** Returns false if the stream carries no view. The probe names the view's prefix, which the user may read. */
+  /** Returns false if the stream has no monitored watch. The probe names its prefix, which the user may read. */
   private probe(): boolean {
     const watcher = [...this.entries.keys()].find(({ isMonitored }) => isMonitored);
     if (watcher === undefined) return false;

@@ -2,7 +2,10 @@
 // first copies all keys as of one revision, and then replays every later change from a watch. The changes of
 // one revision are written in one transaction, unless they exceed the operation limit. It waits through
 // outages of either cluster.
+//
+// After an interruption of the watch, the mirror goes on only if the source has exactly the keys that it has copied.
 
+import { latin1Text } from "#base";
 import {
   ErrCompacted,
   ErrFutureRev,
@@ -16,10 +19,10 @@ import type { Client } from "../client.js";
 import { EtcdError, isTooLarge } from "../errors.js";
 import type { WatchEvent } from "../messages.js";
 import { checkOptions, type OptionNames } from "../options.js";
-import type { GetOptions } from "../range.js";
 import type { WatchResponse } from "../watcher.js";
+import { type Fingerprint, fingerprintOf, revisionIfSame } from "./fingerprint.js";
 import { MirrorWriter, type Write } from "./mirror-writer.js";
-import { pagesOf } from "./pages.js";
+import { type Page, pagesOf } from "./pages.js";
 import { isTransient, persist } from "./persist.js";
 
 /** The limits of a transaction of the initial copy. A larger value gets a transaction of its own. */
@@ -85,8 +88,8 @@ class Mirror {
   private readonly writer: MirrorWriter;
   /** The first revision of the source that has not been copied. */
   private next = 0;
-  /** How many keys the source had before that revision. NaN if that is unknown. */
-  private count = 0;
+  /** The fingerprint of each key that the source had before that revision. Undefined if they could not be read. */
+  private known: Map<string, Fingerprint> | undefined = new Map();
   private clusterId = 0n;
 
   constructor(private readonly options: MirrorOptions) {
@@ -99,26 +102,26 @@ class Mirror {
   async run(): Promise<void> {
     const { startRevision } = this.options;
     if (startRevision === undefined) await this.copyKeys();
-    else await this.retrying(() => this.startAt(startRevision));
+    else await this.startAt(startRevision);
     for (;;) {
       try {
-        for await (const { header, events } of await this.retrying(() => this.watch())) {
+        for await (const { header, events, created } of await this.retrying(() => this.watch())) {
           this.checkCluster(header);
+          if (created) await this.checkResumed();
           await this.replay(events);
         }
         return;
       } catch (error) {
-        if (!isRow(error, ErrCompacted) || !(await this.retrying(() => this.skipIdle()))) throw error;
+        if (!isRow(error, ErrCompacted) || !(await this.skipIdle())) throw error;
       }
     }
   }
 
   /** Copies all keys as of one revision. */
   private async copyKeys(): Promise<void> {
-    const { source, signal, onRetry } = this.options;
-    for await (const { kvs, revision } of pagesOf(source, this.prefix, { signal, retries: { onRetry } })) {
+    for await (const { kvs, revision } of this.pages(undefined)) {
       await this.copy(kvs.map((kv) => ({ key: this.copiedKey(kv), value: kv.value })));
-      this.count += kvs.length;
+      for (const kv of kvs) this.note(kv);
       this.next = revision + 1;
     }
   }
@@ -137,15 +140,17 @@ class Mirror {
     await this.copy(puts.slice(puts.length >> 1));
   }
 
-  private async startAt(revision: number): Promise<void> {
+  private async startAt(start: number): Promise<void> {
+    this.next = start;
+    if (start === 1) return;
     try {
-      const { count, header } = await this.read({ countOnly: true, revision: Math.max(0, revision - 1) });
-      this.count = revision === 1 ? 0 : count;
-      this.next = revision || header.revision + 1;
+      for await (const { kvs, revision } of this.pages(start === 0 ? undefined : start - 1)) {
+        for (const kv of kvs) this.note(kv);
+        this.next = revision + 1;
+      }
     } catch (error) {
       if (!isRow(error, ErrCompacted) && !isRow(error, ErrFutureRev)) throw error;
-      this.count = Number.NaN;
-      this.next = revision;
+      this.known = undefined;
     }
   }
 
@@ -153,9 +158,11 @@ class Mirror {
   private async watch(): Promise<AsyncIterable<WatchResponse>> {
     const { source, signal } = this.options;
     const options = { prefix: true, startRevision: this.next, createdNotify: true, signal };
-    const responses = source.watch.create(this.prefix, options)[Symbol.asyncIterator]();
+    const watcher = source.watch.create(this.prefix, options);
+    watcher.isMonitored = true;
+    const responses = watcher[Symbol.asyncIterator]();
     const { value: created } = await responses.next();
-    if (created !== undefined) this.clusterId ||= created.header.clusterId;
+    if (created !== undefined) this.checkCluster(created.header);
     return responses;
   }
 
@@ -164,20 +171,31 @@ class Mirror {
    * whether that is the case, and then skips to the current revision.
    */
   private async skipIdle(): Promise<boolean> {
-    // The count ignores the filter.
-    const { count, kvs, header } = await this.read({ minModRevision: this.next, limit: 1, keysOnly: true });
-    this.checkCluster(header);
-    if (count !== this.count || kvs.length > 0) return false;
-    this.next = header.revision + 1;
-    return true;
+    const compare = (): Promise<number | undefined> => this.revisionIfSame(undefined);
+    const revision = await persist(this.options.signal, compare, (error) => isRow(error, ErrCompacted));
+    if (revision !== undefined) this.next = revision + 1;
+    return revision !== undefined;
+  }
+
+  /** @throws EtcdError if the events of the resumed watch do not build on the keys that were copied */
+  private async checkResumed(): Promise<void> {
+    try {
+      if (this.known === undefined || this.next <= 1) return;
+      if ((await this.revisionIfSame(this.next - 1)) === undefined) throw restored("has lost changes");
+    } catch (error) {
+      // If the watch has missed anything by this compaction, it is canceled next.
+      if (!isRow(error, ErrCompacted)) throw error;
+    }
+  }
+
+  private async revisionIfSame(at: number | undefined): Promise<number | undefined> {
+    return this.known && revisionIfSame(this.known, nameOf, (keysOnly) => this.pages(at, keysOnly));
   }
 
   /** The revisions of a restored cluster do not continue those that the mirror has copied. Proxies may omit the ID. */
   private checkCluster({ clusterId }: ResponseHeader): void {
     this.clusterId ||= clusterId;
-    if (clusterId === 0n || clusterId === this.clusterId) return;
-    const text = "etcdclient: the source of the mirror has a new cluster ID; empty the copy, and start again";
-    throw new EtcdError(StatusCode.FailedPrecondition, text);
+    if (clusterId !== 0n && clusterId !== this.clusterId) throw restored("has a new cluster ID");
   }
 
   private async replay(events: readonly WatchEvent[]): Promise<void> {
@@ -186,8 +204,8 @@ class Mirror {
       if (kv.modRevision >= this.next || writes.length === this.maxTxnOps)
         await this.commit(writes.splice(0));
       this.next = kv.modRevision + 1;
-      if (type === "delete") this.count--;
-      else if (kv.version === 1) this.count++;
+      if (type === "delete") this.known?.delete(nameOf(kv));
+      else this.note(kv);
       writes.push({ key: this.copiedKey(kv), value: type === "put" ? kv.value : undefined });
     }
     await this.commit(writes);
@@ -199,9 +217,13 @@ class Mirror {
     this.options.onCopied?.(writes.length);
   }
 
-  private read(options: GetOptions): ReturnType<Client["kv"]["get"]> {
-    const { source, signal } = this.options;
-    return source.kv.get(this.prefix, { ...options, prefix: true, signal });
+  private note(kv: KeyValue): void {
+    this.known?.set(nameOf(kv), fingerprintOf(kv));
+  }
+
+  private pages(revision: number | undefined, keysOnly = false): AsyncIterable<Page> {
+    const { source, signal, onRetry } = this.options;
+    return pagesOf(source, this.prefix, { revision, keysOnly, signal, retries: { onRetry } });
   }
 
   private retrying<T>(work: () => Promise<T>): Promise<T> {
@@ -211,6 +233,15 @@ class Mirror {
   private copiedKey({ key }: KeyValue): Uint8Array {
     return Buffer.concat([this.destinationPrefix, key.subarray(this.prefix.length)]);
   }
+}
+
+function nameOf({ key }: KeyValue): string {
+  return latin1Text(key);
+}
+
+function restored(sign: string): EtcdError {
+  const text = `etcdclient: the source of the mirror ${sign}, as after a restore; empty the copy, and start again`;
+  return new EtcdError(StatusCode.FailedPrecondition, text);
 }
 
 function isRow(error: unknown, row: RpcError): boolean {

@@ -24,6 +24,10 @@ export interface Page {
 interface PageOptions extends Pick<CallOptions, "signal"> {
   /** The revision at which all pages are read. Default: the current one when the first page is read. */
   readonly revision?: number | undefined;
+  /** Leaves out the values. */
+  readonly keysOnly?: boolean | undefined;
+  /** The time that a page gets at first. Default: the client's `callTimeoutMs`. */
+  readonly timeoutMs?: number | undefined;
   /** Waits through outages, and gives a page that has timed out more time, because it may just be large. */
   readonly retries?: {
     /** Called with every error that is followed by a retry. */
@@ -50,12 +54,11 @@ export async function wholeOf(client: BaseClient, prefix: Uint8Array, options: P
 export async function* pagesOf(
   client: BaseClient,
   prefix: Uint8Array,
-  { revision: wanted, retries, ...options }: PageOptions = {},
+  { revision: wanted, retries, timeoutMs, ...options }: PageOptions = {},
 ): AsyncGenerator<Page, void> {
   const rangeEnd = prefix.length === 0 ? OPEN_END : prefixEnd(prefix);
   let key = prefix.length === 0 ? OPEN_END : prefix;
   let revision = wanted;
-  let timeoutMs: number | undefined;
   const read = async (): Promise<GetResponse> => {
     const began = performance.now();
     try {

@@ -1,33 +1,29 @@
 // `View` is a local cache of the keys under a prefix, exposed as a read-only Map. It reads all keys at one
 // revision, and then applies every later change from a watch, which resumes after an outage.
 //
-// If the history was compacted in the meantime, the view reads all keys again and reports the differences as
-// changes. If the cluster went back to older data, as after a restore, it reports all keys, because their
-// revisions can no longer be compared. Other clients may have moved a restored cluster past the view's revision,
-// so whenever its watch resumes, the view checks that the cluster has the history that it has seen.
+// The cluster may have been restored during the outage. So whenever its watch resumes, the view compares its keys
+// with those that the cluster has at the view's revision. If they differ, or the cluster does not have that revision,
+// the view reads all keys again, and reports the differences as changes.
 
-import { equalBytes } from "#base";
-import { ErrCompacted, ErrFutureRev, type KeyValue, type ResponseHeader } from "#proto";
+import { ErrCompacted, ErrFutureRev, type KeyValue } from "#proto";
 import type { BaseClient } from "../base-client.js";
 import type { AnyValue, Formats, ValueAt } from "../by-key.js";
 import type { Codec } from "../codec.js";
 import { canceled, EtcdError, errorOfRow } from "../errors.js";
 import { Feed } from "../feed.js";
-import type { WatchEvent } from "../messages.js";
 import type { Watcher, WatchResponse } from "../watcher.js";
 import { onAbort } from "../within.js";
 import { guarded } from "./callbacks.js";
 import { type Change, decoded, putChange } from "./change.js";
+import { type Fingerprint, fingerprintOf, isSameWrite, revisionIfSame } from "./fingerprint.js";
 import { nameOf } from "./key-name.js";
-import { wholeOf } from "./pages.js";
-import { isTransient, pause, persist } from "./persist.js";
+import { type Page, pagesOf, wholeOf } from "./pages.js";
+import { pause } from "./persist.js";
 
 /** The backoff before a failed watch is recreated. */
 const RESUME_MS = 200;
-/** The timeout of a read that checks the history. A proxy may have sent it to a frozen member. */
+/** The first timeout of a read that checks the history. A proxy may have sent it to a frozen member. */
 const VERIFY_MS = 5000;
-/** That read does not fetch a larger value. */
-const VERIFY_BYTES = 4096;
 
 /** Which keys a view or transaction covers, how it names them, and how it decodes their values. */
 export interface Scope<T> {
@@ -49,8 +45,7 @@ export interface FollowOptions {
 }
 
 /** What is known about the latest write to a key. */
-interface Latest {
-  revision: number;
+interface Latest extends Fingerprint {
   /** Why its value cannot be decoded, if it cannot. */
   readonly error: Error | undefined;
 }
@@ -68,10 +63,8 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
   private readonly feed = new Feed<Change<T>>(latestOfEachKey);
   private readonly over = new AbortController();
   private shown = 0;
-  /** The header of the latest linearizable read. */
-  private header!: ResponseHeader;
-  /** The most recent put or deletion that the view has seen. */
-  private lastChange: Pick<WatchEvent, "type" | "kv"> | undefined;
+  /** The cluster from which the keys were last read. */
+  private clusterId = 0n;
   private isVerified = false;
   private watcher: Watcher | undefined;
   /** Resolves when the watch is first established, or the view is closed. */
@@ -197,14 +190,11 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
   private async read(signal: AbortSignal | undefined, onRetry: FollowOptions["onRetry"]): Promise<void> {
     const options = { signal, retries: { onRetry } };
     const { kvs, revision, header } = await wholeOf(this.client, this.scope.prefix, options);
-    if (this.known.size > 0 && this.isRestored(header)) this.forgetRevisions();
     const found = new Map(kvs.map((kv) => [this.nameOf(kv), kv]));
     for (const key of this.known.keys()) if (!found.has(key)) this.remove(key, revision);
     for (const [key, kv] of found) this.set(key, kv);
-    const kv = kvs.reduce((newest, each) => (each.modRevision > newest.modRevision ? each : newest), kvs[0]);
-    this.lastChange = kv && { type: "put", kv };
     this.shown = revision;
-    this.header = header;
+    this.clusterId = header.clusterId;
   }
 
   private async follow(): Promise<void> {
@@ -217,7 +207,7 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
         isFresh ||= isLost;
         isLost = false;
         for await (const response of this.watch(signal)) {
-          if (response.created) await this.verify(response.header, isFresh);
+          if (response.created) await this.verify(isFresh && response.header.clusterId === this.clusterId);
           isFresh = false;
           this.apply(response);
         }
@@ -228,52 +218,25 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
         isLost ||= error.row === ErrCompacted || error.row === ErrFutureRev;
         isFresh = false;
         this.onRetry?.(error);
-        if (error.row === ErrFutureRev) this.forgetRevisions();
         await pause(RESUME_MS, signal);
       }
     }
   }
 
   /**
-   * Checks that a watch continues the history that the view has seen.
-   * @param isFresh whether the keys have just been read, so that the cluster ID is evidence enough
-   * @throws EtcdError with row ErrFutureRev if it does not, or ErrCompacted if the evidence is gone
+   * Checks that the events of a new watch build on the keys that the view has.
+   * @param isFresh whether the keys have just been read from the watch's cluster
+   * @throws EtcdError with row ErrFutureRev if they do not, or ErrCompacted if the evidence is gone
    */
-  private async verify({ clusterId }: ResponseHeader, isFresh: boolean): Promise<void> {
+  private async verify(isFresh: boolean): Promise<void> {
     this.isVerified = false;
-    const isSame =
-      (isFresh && clusterId === this.header.clusterId) ||
-      (await persist(this.over.signal, () => this.hasSameHistory(), isTransient, this.onRetry));
-    if (!isSame) throw errorOfRow(ErrFutureRev);
+    const { client, scope, known, shown: revision, onRetry } = this;
+    const options = { revision, signal: this.over.signal, timeoutMs: VERIFY_MS, retries: { onRetry } };
+    const read = (keysOnly: boolean): AsyncIterable<Page> =>
+      pagesOf(client, scope.prefix, { ...options, keysOnly });
+    if (!isFresh && (await revisionIfSame(known, (kv) => this.nameOf(kv), read)) === undefined)
+      throw errorOfRow(ErrFutureRev);
     this.isVerified = true;
-  }
-
-  /** A restore starts the Raft terms again, and may change the cluster ID. */
-  private isRestored({ clusterId, raftTerm }: ResponseHeader): boolean {
-    return clusterId !== this.header.clusterId || raftTerm < this.header.raftTerm;
-  }
-
-  /** Whether the cluster, at the view's revision, has as many keys as the view, and its last change. */
-  private async hasSameHistory(): Promise<boolean> {
-    const { client, scope, lastChange, shown: revision } = this;
-    const options = { revision, signal: this.over.signal, timeoutMs: VERIFY_MS };
-    const { count, header } = await client.kv.get(scope.prefix, {
-      ...options,
-      prefix: true,
-      countOnly: true,
-    });
-    if (this.isRestored(header) || count !== this.known.size) return false;
-    this.header = header;
-    if (lastChange === undefined) return true;
-    const { type, kv } = lastChange;
-    const keysOnly = kv.value.length > VERIFY_BYTES;
-    const [found] = (await client.kv.get(kv.key, { ...options, keysOnly })).kvs;
-    if (type === "delete") return found === undefined;
-    return found?.modRevision === kv.modRevision && (keysOnly || equalBytes(found.value, kv.value));
-  }
-
-  private forgetRevisions(): void {
-    for (const latest of this.known.values()) latest.revision = 0;
   }
 
   private watch(signal: AbortSignal): Watcher {
@@ -297,17 +260,16 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
       else this.set(key, kv);
       this.shown = kv.modRevision;
     }
-    this.lastChange = events.at(-1) ?? this.lastChange;
     if (progress) this.shown = Math.max(this.shown, header.revision);
   }
 
-  private set(key: string, { value: bytes, modRevision: revision }: KeyValue): void {
-    const before = this.known.get(key);
-    if (before?.revision === revision) return;
+  private set(key: string, kv: KeyValue): void {
+    const { value: bytes, modRevision: revision } = kv;
+    if (isSameWrite(this.known.get(key), kv)) return;
     const result = decoded(this.scope.codec, key, bytes);
     const previous = this.good.get(key);
     if ("value" in result) this.good.set(key, result.value);
-    this.known.set(key, { revision, error: "error" in result ? result.error : undefined });
+    this.known.set(key, { ...fingerprintOf(kv), error: "error" in result ? result.error : undefined });
     this.feed.push(putChange(key, result, previous, revision));
   }
 

@@ -9,6 +9,7 @@ import {
   type Connection,
   Election,
   mirror,
+  op,
   rpcConnector,
   Session,
   StatusCode,
@@ -141,7 +142,7 @@ describe.each(selectedTargets())("with %s", (target) => {
       const source = open(() => {}, { endpoints: [relay.endpoint], silentAfterMs: 400 });
       let reads = 0;
       const get = source.kv.get.bind(source.kv);
-      source.kv.get = (...args) => get(...args).finally(() => reads++);
+      source.kv.get = (...args) => get(...args).finally(() => args[1]?.revision ?? reads++);
       const running = startMirror(missed, source, direct);
       await expect.poll(() => stateOf(`${missed}-copy/`)).toEqual({ a: "1" });
       relay.forward("nothing", "nothing");
@@ -151,8 +152,8 @@ describe.each(selectedTargets())("with %s", (target) => {
       await direct.kv.compact((await direct.kv.put("other", "2")).header.revision);
       relay.forward("nothing", "everything");
       if (missed !== "nothing") return expect(running).rejects.toMatchObject({ row: ErrCompacted });
-      // The first read was the initial copy.
-      await until(() => reads === 2);
+      // The first read of the current revision was the initial copy.
+      await until(() => reads >= 2);
       await direct.kv.put(`${missed}/b`, "2");
       await expect.poll(() => stateOf(`${missed}-copy/`)).toEqual({ a: "1", b: "2" });
     },
@@ -186,31 +187,98 @@ describe.each(selectedTargets())("with %s", (target) => {
     expect(streams).toBe(3);
   });
 
-  test.each(["its ID", "a new ID"])(
-    "a view reads a cluster again that was replaced, and has %s",
-    async (id) => {
-      const first = await newMember(target).start();
-      const second = await newMember(target).start();
-      onTestFinished(async () => void (await Promise.all([first.destroy(), second.destroy()])));
-      const [before, after] = [first, second].map(({ endpoint }) =>
-        open(() => {}, { endpoints: [endpoint] }),
-      );
-      await before.kv.put("flags/a", "lost");
-      for (const key of ["flags/a", "other", "other"]) await after.kv.put(key, "saved");
-      const client = open(() => {}, { endpoints: [first.endpoint] });
-      if (id === "its ID") {
-        const get = client.kv.get.bind(client.kv);
-        client.kv.get = async (...args) => {
-          const response = await get(...args);
-          response.header.clusterId = 1n;
-          return response;
-        };
-      }
-      const view = await client.view("flags/");
-      client.setEndpoints([second.endpoint]);
-      await until(() => view.get("flags/a") === "saved" && !view.stale);
+  /**
+   * Returns a client of a cluster in which `flags/a` was "saved" and then "lost", and a function that moves it to a
+   * cluster in which the second write is missing, or has another value. The client sees the same ID in both.
+   */
+  async function restorable(how: string): Promise<{ client: Client; after: Client; restore(): void }> {
+    const members = await Promise.all([newMember(target).start(), newMember(target).start()]);
+    onTestFinished(async () => void (await Promise.all(members.map((each) => each.destroy()))));
+    const [before, after] = members.map(({ endpoint }) => open(() => {}, { endpoints: [endpoint] }));
+    for (const value of ["saved", lostValue(how)]) await before.kv.put("flags/a", value);
+    await after.kv.put("flags/a", "saved");
+    if (how === "rewritten") await after.kv.put("flags/a", "rewritten");
+    for (let i = 0; i < 6; i++) await after.kv.put("other", "");
+    if (how === "compacted") await after.kv.compact(8);
+    const client = open(() => {}, { endpoints: [members[0].endpoint] });
+    const get = client.kv.get.bind(client.kv);
+    client.kv.get = async (...args) => {
+      const response = await get(...args);
+      response.header.clusterId = 0n;
+      return response;
+    };
+    const create = client.watch.create.bind(client.watch);
+    client.watch.create = (...args) => {
+      const watcher = create(...args);
+      const deliver = watcher.deliver.bind(watcher);
+      watcher.deliver = (response) => {
+        response.header.clusterId = 0n;
+        deliver(response);
+      };
+      return watcher;
+    };
+    return { client, after, restore: () => client.setEndpoints([members[1].endpoint]) };
+  }
+
+  const RESTORES = ["overtaken", "overtaken, with large values", "rewritten", "compacted"];
+  const lostValue = (how: string): string => "lost".repeat(how.includes("large") ? 10_000 : 1);
+
+  test.each(RESTORES)("a view drops a value whose revision a restored cluster has %s", async (how) => {
+    const { client, after, restore } = await restorable(how);
+    const view = await client.view("flags/");
+    await client.kv.put("flags/brief", "");
+    const { header } = await client.kv.delete("flags/brief");
+    await until(() => view.revision === header.revision);
+    restore();
+    const wanted = await stateOf("flags/", after);
+    await expect.poll(() => !view.stale && { a: view.get("flags/a") }, { timeout: 20_000 }).toEqual(wanted);
+  });
+
+  test.each(RESTORES)(
+    "a mirror fails if it has copied a revision that a restored source has %s",
+    async (how) => {
+      const { client, restore } = await restorable(how);
+      await direct.kv.delete("flags-copy/", { prefix: true });
+      const running = startMirror("flags", client, direct);
+      await client.kv.put("flags/brief", "");
+      await expect.poll(() => stateOf("flags-copy/")).toEqual({ a: lostValue(how), brief: "" });
+      await client.kv.delete("flags/brief");
+      await expect.poll(() => stateOf("flags-copy/")).toEqual({ a: lostValue(how) });
+      restore();
+      await expect(running).rejects.toThrow(how === "compacted" ? "compacted" : "has lost changes");
     },
   );
+
+  test("a view and a mirror go on after a new connection, and miss no change", async () => {
+    const relay = await Relay.to(member.endpoint);
+    onTestFinished(() => relay.close());
+    await direct.kv.put("resumed/a", "1");
+    const client = open(() => {}, { endpoints: [relay.endpoint] });
+    const changes = (await client.view("resumed/")).changes();
+    void startMirror("resumed", client, direct);
+    await expect.poll(() => stateOf("resumed-copy/")).toEqual({ a: "1" });
+    relay.forward("nothing", "nothing");
+    for (const value of ["2", "3"]) await direct.kv.put("resumed/b", value);
+    client.setEndpoints([member.endpoint]);
+    for (const value of ["2", "3"])
+      expect((await changes.next()).value).toMatchObject({ key: "resumed/b", value });
+    await expect.poll(() => stateOf("resumed-copy/"), { timeout: 20_000 }).toEqual({ a: "1", b: "3" });
+  });
+
+  test("a mirror creates the keys of a transaction together in an empty copy, and leaves no lease", async () => {
+    const { header } = await direct.kv.txn({ success: [op.put("whole/a", "1"), op.put("whole/b", "1")] });
+    const stop = new AbortController();
+    const options = { prefix: "whole/", destinationPrefix: "whole-copy/", startRevision: header.revision };
+    await mirror({
+      source: direct,
+      destination: direct,
+      ...options,
+      signal: stop.signal,
+      onCopied: () => stop.abort(),
+    });
+    const [a, b] = (await direct.kv.get("whole-copy/", { prefix: true })).kvs;
+    expect([a.createRevision, a.lease, b.lease, b.version]).toEqual([b.createRevision, 0n, 0n, 1]);
+  });
 
   test("a view loads although its keys take longer than callTimeoutMs to arrive", async () => {
     const relay = await Relay.to(member.endpoint);
