@@ -26,11 +26,6 @@ const GLOBAL_BACKGROUND_TIMERS: NonNullable<Connector["timers"]> = {
   clearTimer: (timer) => clearTimeout(timer as NodeJS.Timeout),
 };
 
-interface Waiter {
-  readonly endpoint: string | undefined;
-  ready(): void;
-}
-
 export class Balancer implements LinkOwner {
   readonly status = new StatusBoard();
   private endpoints: Endpoint[];
@@ -39,9 +34,10 @@ export class Balancer implements LinkOwner {
    * waiting for it.
    */
   private readonly extra = new Map<string, Endpoint>();
-  private readonly waiters = new Set<Waiter>();
-  /** Links that accept no new calls but still have calls in flight. */
-  private readonly draining = new Set<Link>();
+  /** The functions that wake the waiting calls, each with the endpoint that its call is pinned to. */
+  private readonly waiters = new Map<() => void, string | undefined>();
+  /** All links that may have calls: those in use, and those that are draining. */
+  private readonly links = new Set<Link>();
   private next = 0;
   isClosed = false;
   /** Whether any endpoint has ever been ready, which shows that the client is configured correctly. */
@@ -107,13 +103,13 @@ export class Balancer implements LinkOwner {
     timeoutMs: number | undefined,
     signal: AbortSignal | undefined,
   ): Promise<Link> {
-    const ready = this.readyPick(criteria);
-    if (ready !== undefined) return ready;
     const limit = timeoutMs ?? this.config.unreachableAfterMs;
     // Without a deadline, each wait counts for at most one step, so a pause of this process does not use up
     // the limit.
     const step = timeoutMs === undefined ? limit / TICKS_PER_TIMEOUT : limit;
     for (let waited = 0; ; ) {
+      const ready = this.readyPick(criteria);
+      if (ready !== undefined) return ready;
       const candidates = this.candidates(criteria.endpoint);
       if (this.isClosed || signal?.aborted) throw canceled(signal, whyWaiting(candidates));
       this.dialAll(candidates);
@@ -125,8 +121,6 @@ export class Balancer implements LinkOwner {
       const began = performance.now();
       await this.wait(criteria.endpoint, Math.min(left, step), signal);
       waited += Math.min(performance.now() - began, step);
-      const found = this.readyPick(criteria);
-      if (found !== undefined) return found;
     }
   }
 
@@ -166,10 +160,9 @@ export class Balancer implements LinkOwner {
     for (const endpoint of [...this.endpoints, ...this.extra.values()]) {
       clearTimeout(endpoint.timer);
       endpoint.dropSpare();
-      endpoint.link?.close(failure);
     }
-    for (const link of this.draining) link.close(failure);
-    for (const waiter of this.waiters) waiter.ready();
+    for (const link of this.links) link.close(failure);
+    for (const wake of this.waiters.keys()) wake();
   }
 
   onBusy(): void {
@@ -178,8 +171,7 @@ export class Balancer implements LinkOwner {
 
   onChange(link: Link): void {
     const { state, cause } = link;
-    if (state === "draining") this.draining.add(link);
-    else if (state === "closed") this.draining.delete(link);
+    if (state === "closed") this.links.delete(link);
     const endpoint = this.known(link.endpoint);
     if (endpoint?.spare === link && state === "ready") {
       endpoint.spareTicks = 0;
@@ -208,7 +200,7 @@ export class Balancer implements LinkOwner {
       if (other.hasSomethingToMove) this.doubtAll(link, false);
       other.failOver();
     }
-    for (const other of this.draining) if (other.isReplaced) other.failOver();
+    for (const other of this.links) if (other.isReplaced) other.failOver();
     for (const each of this.links) each.restartOverdue();
     this.wake(endpoint);
   }
@@ -227,12 +219,6 @@ export class Balancer implements LinkOwner {
     return !this.wasReached && candidates.every(({ failure }) => failure?.isLasting === true);
   }
 
-  /** All links that may have calls. */
-  private get links(): Link[] {
-    const inUse = [...this.endpoints, ...this.extra.values()].flatMap(({ link }) => link ?? []);
-    return [...inUse, ...this.draining];
-  }
-
   private get timers(): NonNullable<Connector["timers"]> {
     return this.config.connector.timers ?? GLOBAL_BACKGROUND_TIMERS;
   }
@@ -244,7 +230,7 @@ export class Balancer implements LinkOwner {
 
   private tick(): void {
     this.healthTimer = undefined;
-    const { links } = this;
+    const links = [...this.links];
     for (const link of links) link.tick();
     const verdicts = links.map((link) => ({ link, ...link.verdict(this.alternativesTo(link)) }));
     for (const { link, probes, leaves, redials, pings, abandons } of verdicts) {
@@ -257,7 +243,7 @@ export class Balancer implements LinkOwner {
       if (abandons) link.abandon();
       else if (pings) link.ping();
     }
-    if (links.some((link) => link.isBusy || link.isAvoided || link.isDoubted)) this.startHealthTimer();
+    if (links.some((link) => link.isBusy || link.isAvoided)) this.startHealthTimer();
   }
 
   private alternativesTo(link: Link): Alternatives {
@@ -291,6 +277,7 @@ export class Balancer implements LinkOwner {
     const cause = stuck?.cause ?? new CallFailure(StatusCode.Unavailable, `${endpoint.name} does not answer`);
     this.status.set(endpoint.name, "disconnected", cause.reason);
     endpoint.link = spare;
+    this.links.add(spare);
     endpoint.spare = undefined;
     endpoint.failure = undefined;
     this.status.set(endpoint.name, "connected", undefined);
@@ -298,7 +285,7 @@ export class Balancer implements LinkOwner {
   }
 
   private wake({ name }: Endpoint): void {
-    for (const waiter of this.waiters) if ((waiter.endpoint ?? name) === name) waiter.ready();
+    for (const [wake, pinned] of this.waiters) if ((pinned ?? name) === name) wake();
   }
 
   private candidates(name: string | undefined): Endpoint[] {
@@ -320,18 +307,15 @@ export class Balancer implements LinkOwner {
 
   private wait(name: string | undefined, ms: number, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve) => {
-      const waiter: Waiter = {
-        endpoint: name,
-        ready: () => {
-          this.waiters.delete(waiter);
-          clearTimeout(timer);
-          stopListening?.();
-          resolve();
-        },
+      const wake = (): void => {
+        this.waiters.delete(wake);
+        clearTimeout(timer);
+        stopListening?.();
+        resolve();
       };
-      const timer = setTimeout(waiter.ready, timerMs(Math.ceil(ms)));
-      const stopListening = signal && listenForAbort(signal, waiter.ready);
-      this.waiters.add(waiter);
+      const timer = setTimeout(wake, timerMs(Math.ceil(ms)));
+      const stopListening = signal && listenForAbort(signal, wake);
+      this.waiters.set(wake, name);
     });
   }
 
@@ -351,7 +335,10 @@ export class Balancer implements LinkOwner {
     if (target instanceof CallFailure) {
       endpoint.failure = target;
       this.status.set(endpoint.name, "disconnected", target.reason);
-    } else endpoint.link = new Link(endpoint.name, target, this.config, this);
+    } else {
+      endpoint.link = new Link(endpoint.name, target, this.config, this);
+      this.links.add(endpoint.link);
+    }
   }
 
   /** Releases an endpoint that was removed from the list. */
@@ -380,8 +367,7 @@ export class Balancer implements LinkOwner {
   /** Forgets an endpoint outside the list if no call is waiting for it. Returns whether it did. */
   private forget(endpoint: Endpoint): boolean {
     const { name } = endpoint;
-    if (this.extra.get(name) !== endpoint || [...this.waiters].some((waiter) => waiter.endpoint === name))
-      return false;
+    if (this.extra.get(name) !== endpoint || [...this.waiters.values()].includes(name)) return false;
     this.extra.delete(name);
     this.status.forget(name);
     return true;

@@ -8,7 +8,6 @@ const HEALTHY: Signs = {
   quietTicks: 0,
   silentTicks: 0,
   isAvoided: false,
-  isDoubted: false,
   isOverdue: false,
   canPing: true,
 };

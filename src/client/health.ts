@@ -31,8 +31,6 @@ export interface Signs {
   readonly silentTicks: number;
   /** The member has failed a call or a probe, or the client has already moved away from it. */
   readonly isAvoided: boolean;
-  /** Something else has failed, and this member has not passed a probe since. */
-  readonly isDoubted: boolean;
   /** A lease renewal has waited for a third of its TTL, or the stream of a view does not respond. */
   readonly isOverdue: boolean;
   /** Whether the transport can send pings, and report the bytes that it receives. */
@@ -60,7 +58,7 @@ export function tickMsOf({ silentAfterMs }: HealthOptions): number {
 }
 
 export function judge(signs: Signs, alternatives: Alternatives, options: HealthOptions): Verdict {
-  const { quietTicks, silentTicks, isAvoided, isDoubted, isOverdue, canPing } = signs;
+  const { quietTicks, silentTicks, isAvoided, isOverdue, canPing } = signs;
   const { silentAfterMs, closesSilent } = options;
   const detects = silentAfterMs > 0;
   const leaves = isAvoided || (detects && quietTicks >= TICKS_PER_TIMEOUT);
@@ -69,7 +67,7 @@ export function judge(signs: Signs, alternatives: Alternatives, options: HealthO
   const silentMs = silentTicks * tickMsOf(options);
   const mayAbandon = detects && closesSilent && canPing;
   return {
-    probes: isAvoided || isDoubted || (detects && quietTicks >= TICKS_PER_TIMEOUT / 2),
+    probes: isAvoided || (detects && quietTicks >= TICKS_PER_TIMEOUT / 2),
     leaves,
     redials: detects && (leaves || isOverdue) && mayHelp,
     pings: mayAbandon && silentMs >= Math.max(PING_AFTER_MS, 3 * silentAfterMs),

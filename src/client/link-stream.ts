@@ -2,7 +2,6 @@
 // can judge the member's health from them. On failover the link fails every stream that is marked `movable`,
 // and the stream's owner reopens it on another member.
 
-import { StatusCode } from "#proto";
 import { TICKS_PER_TIMEOUT } from "./health.js";
 import type { CallFailure, ClientStream, StreamObserver } from "./transport.js";
 
@@ -12,9 +11,7 @@ const SETTLED_TICKS = 30 * TICKS_PER_TIMEOUT;
 /** The link that carries the stream. */
 interface Carrier {
   onResponse(): void;
-  onFailure(failure: CallFailure): void;
-  onStreamEnd(stream: LinkStream): void;
-  onStreamLost(): void;
+  onStreamEnd(stream: LinkStream, failure: CallFailure | undefined): void;
   onOverdue(): void;
   readonly isStuck: boolean;
 }
@@ -63,9 +60,7 @@ export class LinkStream implements ClientStream, StreamObserver {
   }
 
   onEnd(failure: CallFailure | undefined): void {
-    this.end();
-    if (failure !== undefined) this.link.onFailure(failure);
-    if (this.movable && failure?.code === StatusCode.Unavailable) this.link.onStreamLost();
+    this.end(failure);
     this.observer.onEnd(failure);
   }
 
@@ -106,8 +101,8 @@ export class LinkStream implements ClientStream, StreamObserver {
     this.link.onOverdue();
   }
 
-  private end(): void {
+  private end(failure?: CallFailure): void {
     this.isEnded = true;
-    this.link.onStreamEnd(this);
+    this.link.onStreamEnd(this, failure);
   }
 }

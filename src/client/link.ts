@@ -241,13 +241,11 @@ export class Link {
     else if (failure.code !== StatusCode.Unavailable) this.onResponse();
   }
 
-  onStreamEnd(stream: LinkStream): void {
+  onStreamEnd(stream: LinkStream, failure: CallFailure | undefined): void {
     this.streams.delete(stream);
     this.checkIdle();
-  }
-
-  onStreamLost(): void {
-    this.owner.doubtAll(this, false);
+    if (failure !== undefined) this.onFailure(failure);
+    if (stream.movable && failure?.code === StatusCode.Unavailable) this.owner.doubtAll(this, false);
   }
 
   onOverdue(): void {
@@ -273,10 +271,10 @@ export class Link {
   }
 
   verdict(alternatives: Alternatives): Verdict {
-    const { quietTicks, silentTicks, isAvoided, isDoubted } = this;
+    const { quietTicks, silentTicks, isAvoided } = this;
     const isOverdue = [...this.streams].some((stream) => stream.isOverdue);
     const canPing = this.connection?.ping !== undefined;
-    const signs = { quietTicks, silentTicks, isAvoided, isDoubted, isOverdue, canPing };
+    const signs = { quietTicks, silentTicks, isAvoided, isOverdue, canPing };
     return judge(signs, alternatives, this.config);
   }
 
@@ -366,7 +364,6 @@ export class Link {
     this.become(state, cause);
     // This probe waits until the member can serve again.
     this.probe();
-    this.owner.onBusy();
   }
 
   private onConnected(connection: Connection): void {
