@@ -21,7 +21,7 @@ import type { KeyValue } from "#proto";
 import { type Change, ClusterHistory, type Gap } from "./cluster-history.js";
 import { timeOfChange } from "./marks.js";
 import type { Keys } from "./plan.js";
-import { contradiction } from "./same-history.js";
+import { contradiction, pairsOf } from "./same-history.js";
 import type { Selection } from "./selection.js";
 
 export type Point = Exclude<RestorePoint, "newest">;
@@ -230,19 +230,27 @@ export class Past {
       throw foreign(`they have the history ID ${historyId}, and the cluster has ${ids[0]}`);
     const now = (await this.cluster.header()).revision;
     if (revision > now) throw foreign(`they reach revision ${revision}, but the cluster is at ${now}`);
-    const liveRevision = (await this.cluster.has(revision)) ? revision : now;
-    const live = await collect(this.keysAt({ revision: liveRevision, backups: undefined }));
-    const backedUp = await collect(this.keysAt({ revision, backups: { reader, end: revision } }));
-    const kv = contradiction(backedUp, revision, live, liveRevision);
-    if (kv !== undefined) throw foreign(`they disagree about ${quoteBytes(kv.key)} at revision ${revision}`);
     const generation = ids.indexOf(historyId ?? "");
     const hasCopies = await orExit(ExitCode.IO, () => reader.hasCopiesAt({ revision }));
+    let liveRevision = revision;
+    const live = async function* (past: Past): AsyncGenerator<KeyValue, void> {
+      if (!(await past.cluster.has(revision))) liveRevision = (await past.cluster.header()).revision;
+      yield* past.keysAt({ revision: liveRevision, backups: undefined });
+    };
     // An ancestor or a copy may have gone on after the state that it shares, and older keys do not show that.
     const isWitness = (one: KeyValue): boolean =>
       (generation > 0 || hasCopies) && liveRevision > revision
         ? one.modRevision === revision
         : one.createRevision <= revision;
-    if ((generation === 0 && !hasCopies) || [...live.values()].some(isWitness)) return;
+    let isShown = generation === 0 && !hasCopies;
+    const backedUp = this.keysAt({ revision, backups: { reader, end: revision } });
+    for await (const pair of pairsOf(backedUp, live(this))) {
+      const kv = contradiction(pair, revision, liveRevision);
+      if (kv !== undefined)
+        throw foreign(`they disagree about ${quoteBytes(kv.key)} at revision ${revision}`);
+      isShown ||= pair.live !== undefined && isWitness(pair.live);
+    }
+    if (isShown) return;
     const cause = hasCopies ? ", because another copy of the data has written there too" : "";
     this.sources.warn(
       `neither a history ID nor the selected keys show that revision ${revision} in ${this.location} is one that this cluster had${cause}.`,
