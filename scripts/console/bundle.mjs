@@ -3,6 +3,7 @@
 
 import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { rolldown } from "rolldown";
 import { writeManual } from "./manual.mjs";
 
@@ -16,23 +17,36 @@ export async function bundleConsole(root) {
   copyFileSync(join(from, "index.html"), join(to, "index.html"));
   const styles = [join(root, "node_modules/uplot/dist/uPlot.min.css"), join(from, "console.css")];
   writeFileSync(join(to, "console.css"), styles.map((path) => readFileSync(path, "utf8")).join("\n"));
-  writeFileSync(join(to, "licenses.txt"), licensesOf(output.flatMap(({ moduleIds = [] }) => moduleIds)));
+  const libraries = librariesOf(output.flatMap(({ moduleIds = [] }) => moduleIds));
+  writeFileSync(join(to, "licenses.txt"), licensesOf(libraries));
   writeManual(root, to, output.find(({ isEntry }) => isEntry).code);
+  for (const name of readdirSync(to))
+    writeFileSync(join(to, `${name}.gz`), gzipSync(readFileSync(join(to, name)), { level: 9 }));
+  // A release adds these to its software bill of materials.
+  writeFileSync(join(to, "libraries.json"), JSON.stringify(libraries, ["name", "version", "license"]));
 }
 
-/** The license of each package that is part of the page, because bundling removes their notices. */
-function licensesOf(modules) {
+/** The packages that are part of the page, sorted by their names. */
+function librariesOf(modules) {
   const directories = modules.flatMap(
     (path) => /^.*node_modules[/\\](?:@[^/\\]+[/\\])?[^/\\]+/.exec(path) ?? [],
   );
-  const notices = [...new Set(directories)].map((directory) => {
+  const libraries = [...new Set(directories)].map((directory) => {
     const { name, version, license } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
     const file = readdirSync(directory).find((one) => /^licen[cs]e/i.test(one));
-    const text =
+    const notice =
       file === undefined ? headerIn(modules, directory) : readFileSync(join(directory, file), "utf8");
-    return `--- ${name} ${version} (${license}) ---\n\n${text.trim()}\n`;
+    return { name, version, license, notice };
   });
-  return `The web console of etcd-ts contains these libraries.\n\n${notices.sort().join("\n")}`;
+  return libraries.sort((a, b) => (`${a.name} ${a.version}` < `${b.name} ${b.version}` ? -1 : 1));
+}
+
+/** Bundling removes the libraries' notices. */
+function licensesOf(libraries) {
+  const notices = libraries.map(
+    ({ name, version, license, notice }) => `--- ${name} ${version} (${license}) ---\n\n${notice.trim()}\n`,
+  );
+  return `The web console of etcd-ts contains these libraries.\n\n${notices.join("\n")}`;
 }
 
 /** A package without a license file has its notices at the top of its source files. */

@@ -46,11 +46,33 @@ export function install(directory, system, node) {
     throw new Error(`${LOCK} does not pin ${unpinned.join(", ")}. Run \`node scripts/release/install.mjs\`.`);
 }
 
-/** Returns the software bill of materials of an installation, without npm's random ID and current time. */
+/**
+ * Returns the software bill of materials of an installation, without npm's random ID and current time. It includes
+ * the libraries that the build has bundled into the web console, of which npm knows nothing.
+ */
 export function sbomOf(directory, date) {
   const { serialNumber: _, ...sbom } = JSON.parse(npm(directory, "sbom", "--sbom-format", "cyclonedx"));
   sbom.metadata.timestamp = date.toISOString();
+  const own = sbom.dependencies.find(({ ref }) => ref === sbom.metadata.component["bom-ref"]);
+  for (const library of readJson(join(import.meta.dirname, "../../dist/console/libraries.json"))) {
+    const component = componentOf(library);
+    const ref = component["bom-ref"];
+    if (!sbom.components.some((one) => one["bom-ref"] === ref)) sbom.components.push(component);
+    if (!own.dependsOn.includes(ref)) own.dependsOn.push(ref);
+  }
   return `${JSON.stringify(sbom, null, 2)}\n`;
+}
+
+function componentOf({ name, version, license }) {
+  return {
+    "bom-ref": `${name}@${version}`,
+    type: "library",
+    name,
+    version,
+    scope: "required",
+    purl: `pkg:npm/${name.replace("@", "%40")}@${version}`,
+    licenses: [{ expression: license }],
+  };
 }
 
 if (process.argv[1] === import.meta.filename) {

@@ -159,7 +159,8 @@ test("with the gate StopGRPCServiceOnDefrag, the health service reports NOT_SERV
 test("enableConsole serves the page with its security policy, and denies member samples to other sites", async () => {
   const { etcd } = await start({ enableConsole: true });
   const url = `http://127.0.0.1:${etcd.clientPort()}/console/`;
-  const page = await fetch(url);
+  // The source has no compressed files.
+  const page = await fetch(url, { headers: { "Accept-Encoding": "identity" } });
   expect(page.headers.get("content-security-policy")).toMatch(/^default-src 'none'; script-src 'self';/);
   expect(await page.text()).toContain("<title>etcd console</title>");
   const { members } = (await (await fetch(`${url}samples`)).json()) as { members: object[] };

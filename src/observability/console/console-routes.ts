@@ -43,6 +43,7 @@ const HEADERS: Readonly<Record<string, string>> = {
   "Referrer-Policy": "no-referrer",
   "X-Content-Type-Options": "nosniff",
   "Cache-Control": "no-cache",
+  Vary: "Accept-Encoding",
 };
 
 export function consoleRoutes(host: ConsoleHost): Route[] {
@@ -90,7 +91,7 @@ export function isOfOwnPage({ headers }: IncomingMessage): boolean {
   return isOwnOrigin && (site === "same-origin" || site === "none");
 }
 
-function serveFile({ response, url }: Exchange): void {
+function serveFile({ request, response, url }: Exchange): void {
   const name = url.pathname.slice(CONSOLE_PATH.length) || "index.html";
   const extension = /^[\w-]+\.(html|css|js|txt)$/.exec(name)?.[1];
   if (extension === undefined) return respondWithError(response, 404, "404 page not found");
@@ -100,9 +101,13 @@ function serveFile({ response, url }: Exchange): void {
       500,
       `etcd-ts cannot serve its console from a bundle. ${LEAVE_EXTERNAL}`,
     );
+  // The build has compressed each file.
+  const isCompressed = /\bgzip\b(?!\s*;\s*q=0(?![.\d]*[1-9]))/i.test(
+    request.headers["accept-encoding"] ?? "",
+  );
   let content: Buffer;
   try {
-    content = readFileSync(new URL(`../../console/${name}`, import.meta.url));
+    content = readFileSync(new URL(`../../console/${name}${isCompressed ? ".gz" : ""}`, import.meta.url));
   } catch (error) {
     if (name !== "index.html" && (error as NodeJS.ErrnoException).code === "ENOENT")
       return respondWithError(response, 404, "404 page not found");
@@ -113,5 +118,6 @@ function serveFile({ response, url }: Exchange): void {
     );
   }
   for (const [header, value] of Object.entries(HEADERS)) response.setHeader(header, value);
+  if (isCompressed) response.setHeader("Content-Encoding", "gzip");
   respond(response, 200, TYPES[extension], content);
 }

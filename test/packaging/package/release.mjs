@@ -69,6 +69,14 @@ function checkSums() {
   check(`the sums of ${lines.length} files`, isRight && lines.length === files.length - 1);
 }
 
+function checkBillsOfMaterials() {
+  for (const file of files.filter((name) => name.endsWith(".sbom.json"))) {
+    const { components } = JSON.parse(readFileSync(join(RELEASE, file), "utf8"));
+    const isListed = (library) => components.some(({ name }) => name === library);
+    check(`${file} lists the console's libraries`, ["preact", "uplot", "@codemirror/view"].every(isListed));
+  }
+}
+
 function checkNpmPackage() {
   const read = (path) => run("tar", "-xzOf", fileOf(/^etcd-ts-\d.*\.tgz$/), `package/${path}`);
   check("the npm package: the API reference", read("docs/api/etcd-ts.md").includes("callTimeoutMs"));
@@ -248,6 +256,7 @@ async function checkOnDebian() {
 
 try {
   checkSums();
+  checkBillsOfMaterials();
   checkNpmPackage();
   await checkImage("amd64");
   if (!process.argv.includes("--short")) {
