@@ -2,6 +2,7 @@
 // Prometheus with the alerts of contrib/.
 
 import { readFileSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { stringify } from "yaml";
 import { Program } from "../../ecosystem/applications/support.js";
@@ -17,6 +18,7 @@ const RULES = new URL("../../../contrib/prometheus/alerts.yml", import.meta.url)
 
 /** The page's pause between two looks. */
 const LOOK_MS = 5000;
+const TIMER_MS = 500;
 
 function toldOf(alert: string, command = ""): Told {
   return `${alert}: ${command}`;
@@ -69,9 +71,11 @@ export class ConsolePage {
 
   /** What it tells after its next look at the members, for which its clock is put forward. */
   async next(): Promise<Told[]> {
-    const answer = this.page.waitForResponse(/samples/);
-    await this.page.clock.fastForward(LOOK_MS);
-    await (await answer).finished();
+    const request = this.page.waitForRequest(/samples/);
+    // The page sets its timer only when it has processed the last response.
+    do await this.page.clock.fastForward(LOOK_MS);
+    while ((await Promise.race([request, sleep(TIMER_MS)])) === undefined);
+    await (await (await request).response())?.finished();
     return this.now();
   }
 
