@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 // Measures the web console in Chromium, on a member with many keys and leases: how long each screen takes from
-// the navigation in a new tab to its first rows, and how many requests the tab sends while it stays open.
+// the navigation in a new tab to its first rows, how long until it has loaded everything, and how many requests the
+// tab sends until then and while it stays open.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -18,13 +19,15 @@ const USAGE = `usage: node tools/bench/console.mjs [options]
   --keys N     (default 500000)
   --leases N   each has one of the keys (default 50000)
   --rounds N   how often each screen is opened; the time is their median (default 3)
-  --seconds N  for how long the requests of the last tab are counted, after its first rows (default 20)`;
+  --seconds N  for how long the requests of the last tab are counted, once it has loaded (default 20)`;
 
 const KEYS_PER_TXN = 100;
 const KEYS_PER_DIRECTORY = 5000;
 const IN_FLIGHT = 64;
 const VALUE = Buffer.from(JSON.stringify({ state: "running", note: "x".repeat(70) }));
-const ROWS_MS_MAX = 60_000;
+const DEADLINE_MS = 120_000;
+/** Matches while anything is being loaded or scanned. */
+const LOADING = ".loading, progress";
 
 /** The address of each screen, and a selector for its first rows. Changes has no rows until a key changes. */
 const SCREENS = {
@@ -67,7 +70,7 @@ try {
   const [member] = members.all;
   await fill(member, Number(values.keys), Number(values.leases));
   console.log(
-    "| screen | first rows | requests until then | requests a second afterwards |\n|---|---|---|---|",
+    "| screen | first rows | requests until then | loaded | requests until then | requests a second afterwards |\n|---|---|---|---|---|---|",
   );
   for (const [name, [view, rows]] of Object.entries(SCREENS)) {
     const visits = [];
@@ -75,10 +78,11 @@ try {
       visits.push(
         await visit(`${member.origin}/console/${view}`, rows, left === 1 ? Number(values.seconds) : 0),
       );
-    const { first, rate } = visits.at(-1);
-    console.log(
-      `| ${name} | ${Math.round(median(visits.map(({ ms }) => ms)))} ms | ${first} | ${rate.toFixed(1)} |`,
+    const [first, loaded] = ["first", "loaded"].map(
+      (stage) =>
+        `${Math.round(median(visits.map((one) => one[stage].ms)))} ms | ${visits.at(-1)[stage].requests}`,
     );
+    console.log(`| ${name} | ${first} | ${loaded} | ${visits.at(-1).rate.toFixed(1)} |`);
   }
 } finally {
   await browser.close();
@@ -113,19 +117,23 @@ async function visit(url, rows, seconds) {
   let requests = 0;
   page.on("request", () => requests++);
   await page.goto(url, { waitUntil: "commit" });
-  const ms = await page.evaluate(
-    async ([selector, deadlineMs]) => {
-      while (document.querySelector(selector) === null) {
-        if (performance.now() > deadlineMs) throw new Error(`${location.hash} shows no rows`);
-        await new Promise(requestAnimationFrame);
-      }
-      return performance.now();
-    },
-    [rows, ROWS_MS_MAX],
-  );
-  const first = requests;
+  const until = async (selector, isPresent) => {
+    const ms = await page.evaluate(
+      async ([selector, isPresent, deadlineMs]) => {
+        while ((document.querySelector(selector) !== null) !== isPresent) {
+          if (performance.now() > deadlineMs) throw new Error(`${location.hash} does not load: ${selector}`);
+          await new Promise(requestAnimationFrame);
+        }
+        return performance.now();
+      },
+      [selector, isPresent, DEADLINE_MS],
+    );
+    return { ms, requests };
+  };
+  const first = await until(rows, true);
+  const loaded = await until(LOADING, false);
   await sleep(seconds * 1000);
-  const rate = (requests - first) / seconds;
+  const rate = (requests - loaded.requests) / seconds;
   await page.close();
-  return { ms, first, rate };
+  return { first, loaded, rate };
 }

@@ -77,10 +77,10 @@ test("the language of a value is guessed, and plain text is not checked", () => 
 
 test("an export is read back, however the file was saved", () => {
   const entries = [
-    { key: bytesOf("/ü"), value: "a\r\nb" },
+    { key: bytesOf("/ü"), value: "a\r\nb", lease: "-10" },
     { key: "\xff", value: "\0\xfe" },
   ];
-  const text = entries.map((entry) => lineOf(entry, 2, "10")).join("");
+  const text = entries.map((entry) => lineOf(entry, 2)).join("");
   const utf16 = Buffer.from(`\ufeff${text}`, "utf16le");
   const texts = [
     text,
@@ -95,6 +95,7 @@ test("an export is read back, however the file was saved", () => {
 
 test.each([
   ['{"key":"a","value":"1"}\n[', "Line 2 cannot be imported: it is not valid JSON"],
+  ['{"key":"a","value":"","lease":7}', '"lease" must be a string of hexadecimal digits'],
   ['{"key":"a"}', 'it needs "value"'],
   ['{"key":"","value":""}', "its key is empty"],
   ['{"key":"a","value":"1"}\n{"key":"a","value":"2"}', "an earlier line has another value for a"],

@@ -7,10 +7,11 @@ import { spell } from "./names.js";
 export interface Entry {
   readonly key: Bytes;
   readonly value: Bytes;
+  /** In decimal; undefined if the key had none. */
+  readonly lease?: string | undefined;
 }
 
-/** @param lease in decimal; undefined if there is none */
-export function lineOf({ key, value }: Entry, revision: number, lease: string | undefined): string {
+export function lineOf({ key, value, lease }: Entry, revision: number): string {
   const field = (name: string, bytes: Bytes): object => {
     const text = utf8Of(bytes);
     return text === undefined ? { [`${name}_base64`]: btoa(bytes) } : { [name]: text };
@@ -21,7 +22,7 @@ export function lineOf({ key, value }: Entry, revision: number, lease: string | 
 
 /** @throws Error that names the first line that is wrong */
 export function entriesIn(file: Uint8Array): Entry[] {
-  const values = new Map<Bytes, Bytes>();
+  const entries = new Map<Bytes, Entry>();
   for (const [i, line] of decoded(file)
     .split(/\r\n?|\n/)
     .entries()) {
@@ -30,14 +31,15 @@ export function entriesIn(file: Uint8Array): Entry[] {
       const fields = fieldsOf(line.trim());
       const [key, value] = [bytesIn(fields, "key"), bytesIn(fields, "value")];
       if (key === "") throw new Error("its key is empty");
-      if ((values.get(key) ?? value) !== value)
+      if ((entries.get(key)?.value ?? value) !== value)
         throw new Error(`an earlier line has another value for ${spell(key)}`);
-      values.set(key, value);
+      const lease = leaseIn(fields);
+      if (!entries.has(key)) entries.set(key, { key, value, lease });
     } catch (error) {
       throw new Error(`Line ${i + 1} cannot be imported: ${(error as Error).message}.`);
     }
   }
-  return [...values].map(([key, value]) => ({ key, value }));
+  return [...entries.values()];
 }
 
 /** Windows' shells write UTF-16 with a byte order mark. */
@@ -58,6 +60,14 @@ function fieldsOf(line: string): Record<string, unknown> {
       "it is not valid JSON. The file must have one object per line, as etcdctl export writes it",
     );
   }
+}
+
+function leaseIn(fields: Record<string, unknown>): string | undefined {
+  const hex = fields["lease"] ?? "0";
+  if (typeof hex !== "string" || !/^[0-9a-f]{1,16}$/i.test(hex))
+    throw new Error('its "lease" must be a string of hexadecimal digits');
+  const id = BigInt.asIntN(64, BigInt(`0x${hex}`));
+  return id === 0n ? undefined : String(id);
 }
 
 function bytesIn(fields: Record<string, unknown>, name: string): Bytes {

@@ -6,7 +6,7 @@
 // By default CodeMirror normalizes line endings. Here only the text's own ending separates lines, and any other
 // is a visible character, so the text that comes out has exactly the bytes that went in.
 
-import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
+import { defaultKeymap, history, historyKeymap, selectAll } from "@codemirror/commands";
 import { json } from "@codemirror/lang-json";
 import { yaml } from "@codemirror/lang-yaml";
 import {
@@ -73,7 +73,9 @@ function common(label: string, isEditable: boolean): Extension {
     lineNumbers(),
     EditorView.lineWrapping,
     highlightSpecialChars({ addSpecialChars: /[\u00a0\u202a-\u202e\u2060\u2066-\u2069]/g, render: labelOf }),
-    keymap.of([...(isEditable ? [...defaultKeymap, ...historyKeymap] : []), ...searchKeymap, ...foldKeymap]),
+    // The browser's own Select All reaches only the lines that are rendered, and includes their numbers.
+    keymap.of(isEditable ? [...defaultKeymap, ...historyKeymap] : [{ key: "Mod-a", run: selectAll }]),
+    keymap.of([...searchKeymap, ...foldKeymap]),
     EditorState.readOnly.of(!isEditable),
     EditorView.editable.of(isEditable),
     EditorView.contentAttributes.of({ "aria-label": label, tabindex: "0" }),

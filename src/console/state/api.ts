@@ -41,6 +41,8 @@ export interface Options {
   readonly timeoutSeconds?: number;
   /** Sends the request without a user, to sign in or to find out whether that is needed. */
   readonly isAnonymous?: boolean;
+  /** A response that grows beyond this is cancelled. */
+  readonly bytesMax?: number | undefined;
 }
 
 /** The most operations that members allow in a transaction by default. */
@@ -54,14 +56,15 @@ const GRACE_SECONDS = 3;
 
 /** Sends a request that does not change the cluster. @param method the path below /v3/ */
 export function call<T>(method: string, request: object, options: Options = {}): Promise<T> {
-  const { signal, timeoutSeconds = TIMEOUT_SECONDS, isAnonymous = false } = options;
+  const { signal, timeoutSeconds = TIMEOUT_SECONDS, isAnonymous = false, bytesMax } = options;
   const send = async (who?: Actor): Promise<T> => {
     const init = {
       method: "POST",
       body: JSON.stringify(request),
       headers: { "Grpc-Timeout": `${timeoutSeconds}S` },
     };
-    return jsonOf(await open(`../v3/${method}`, init, who, within(timeoutSeconds + GRACE_SECONDS, signal)));
+    const deadline = within(timeoutSeconds + GRACE_SECONDS, signal);
+    return jsonOf(await open(`../v3/${method}`, init, who, deadline), bytesMax);
   };
   return isAnonymous ? send() : asActor(send);
 }
@@ -149,8 +152,15 @@ function within(seconds: number, signal: AbortSignal | undefined): AbortSignal {
   return AbortSignal.any([AbortSignal.timeout(seconds * 1000), ...(signal === undefined ? [] : [signal])]);
 }
 
-async function jsonOf<T>(response: Response): Promise<T> {
-  return JSON.parse(await response.text().catch(failConnection));
+async function jsonOf<T>({ body }: Response, bytesMax = Number.POSITIVE_INFINITY): Promise<T> {
+  const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
+  for (let text = ""; text.length <= bytesMax; ) {
+    const { done, value } = await reader.read().catch(failConnection);
+    if (done) return JSON.parse(text);
+    text += value;
+  }
+  await reader.cancel().catch(failConnection);
+  throw new ApiError("large", "The response is too large.");
 }
 
 function failConnection(): never {

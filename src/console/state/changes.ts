@@ -5,8 +5,7 @@ import type { Bytes, Range } from "../data/bytes.js";
 import { previewOf } from "../data/values.js";
 import type { Header, KeyValue } from "./api.js";
 import { areReadsLocal } from "./cluster.js";
-import { isKind } from "./errors.js";
-import { getKey, headerOf } from "./reads.js";
+import { headerOf, isLost } from "./reads.js";
 import type { Load } from "./resource.js";
 import { type Kind, kindOf, Watch, type WatchEvent } from "./watch.js";
 
@@ -67,15 +66,7 @@ export class ChangeLog {
     // A member without a leader may merely be behind.
     if (this.watch === undefined || areReadsLocal.peek()) return false;
     if (header.cluster_id !== this.clusterId || Number(header.revision) < this.watch.revision) return true;
-    if (this.lastPut === undefined) return false;
-    const { key, value, mod_revision } = this.lastPut;
-    try {
-      const kv = (await getKey(atob(key), Number(mod_revision), signal)).kvs?.[0];
-      return kv?.mod_revision !== mod_revision || kv.value !== value;
-    } catch (error) {
-      if (isKind(error, "compacted")) return false;
-      throw error;
-    }
+    return this.lastPut !== undefined && isLost(this.lastPut, header, signal);
   }
 
   private add(events: readonly WatchEvent[]): void {

@@ -9,6 +9,7 @@ import { sentence } from "../data/format.js";
  * - unavailable: that server responds, but the cluster does not serve the request now
  * - session: the request needs a user, or its token has expired
  * - unsupported: the request needs an etcd-ts member
+ * - large: the response is larger than the request's `bytesMax`
  */
 export type Kind =
   | "connection"
@@ -18,6 +19,7 @@ export type Kind =
   | "denied"
   | "unsupported"
   | "compacted"
+  | "large"
   | "other";
 
 /** gRPC status codes. */

@@ -1,5 +1,5 @@
 // Loads the revisions that changed some ranges of keys, for the web console. etcd can only replay changes from
-// old to new, so this replays a window of revisions, and shows nothing until it has arrived at the newest.
+// old to new, so this replays a window of revisions, and shows nothing while changes keep arriving.
 
 import type { Bytes, Range } from "../data/bytes.js";
 import { call } from "./api.js";
@@ -11,8 +11,10 @@ import { type Kind, kindOf, Watch, type WatchEvent } from "./watch.js";
 /** How many revisions of the cluster a page searches, and how many it shows at most. */
 const SPAN = 10_000;
 const REVISIONS_MAX = 100;
-/** The Go etcd ignores a progress request while it replays. It sends a batch every 100 ms until it has caught up. */
+/** A member ignores a progress request while it replays, so the replay counts as finished after this much silence. */
 const QUIET_MS = 1000;
+/** After this much silence, the result so far is shown. The Go etcd sends a batch every 100 ms while it finds changes. */
+const LULL_MS = 200;
 
 export interface Revision {
   readonly revision: number;
@@ -27,6 +29,8 @@ export interface History {
   /** The list has the changes after this revision. */
   readonly after: number;
   readonly isCompacted: boolean;
+  /** Whether the replay has arrived at the newest revision. */
+  readonly isComplete: boolean;
 }
 
 interface Mark {
@@ -45,7 +49,11 @@ export function historyOf(ranges: readonly Range[], upTo: number): Load<History>
     let quiet: ReturnType<typeof setTimeout> | undefined;
     const publish = (): void => {
       isReady = true;
-      show(window.history);
+      show({ ...window.history, isComplete: true });
+    };
+    const publishPart = (): void => {
+      show({ ...window.history, isComplete: false });
+      quiet = setTimeout(publish, QUIET_MS - LULL_MS);
     };
     try {
       for (;;) {
@@ -53,7 +61,7 @@ export function historyOf(ranges: readonly Range[], upTo: number): Load<History>
           window.add(events);
           clearTimeout(quiet);
           if (isReady || isCaughtUp || (ranges.length === 1 && watch.revision >= newest)) publish();
-          else quiet = setTimeout(publish, QUIET_MS);
+          else quiet = setTimeout(publishPart, LULL_MS);
         });
         clearTimeout(quiet);
         window.compact(to);
@@ -75,7 +83,7 @@ class Window {
     private readonly marks: readonly Mark[],
   ) {}
 
-  get history(): History {
+  get history(): Omit<History, "isComplete"> {
     const revisions = [...this.revisions.values()].sort((a, b) => b.revision - a.revision);
     return { revisions, after: this.after, isCompacted: this.after <= this.compacted };
   }

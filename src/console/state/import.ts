@@ -1,10 +1,15 @@
 // Imports a file of `etcdctl export` in the web console. It first reads every key for a preview. The writes
 // then compare with the revisions of that preview, so they replace only what the user has seen.
+//
+// Leases are treated as by `etcdctl import`. An overwritten key keeps its lease. A new key gets the lease that it
+// was exported with, and is left out if the cluster lacks that, because a lock would otherwise never expire.
 
 import { single } from "../data/bytes.js";
 import type { Entry } from "../data/entries.js";
+import { spell } from "../data/names.js";
 import { changeQuietly, type TxnResponse } from "./api.js";
-import { turn } from "./pace.js";
+import { ApiError, isKind } from "./errors.js";
+import { readLease } from "./leases.js";
 import { rangeEach } from "./reads.js";
 import { type Load, writes } from "./resource.js";
 import { hasValue, type Put, putOf, unchanged } from "./writes.js";
@@ -14,12 +19,14 @@ const BATCH_KEYS = 100;
 const BATCH_BYTES = 500_000;
 
 export interface Planned extends Put {
-  readonly effect: "created" | "changed" | "same";
+  /** The lease that the key is created with. */
+  readonly lease: string | undefined;
+  readonly effect: "created" | "changed" | "same" | "left out";
 }
 
 export interface Imported {
   readonly written: number;
-  /** The keys that have changed since the preview, and were left alone. */
+  /** The keys that have changed or lost their lease since the preview, and were left alone. */
   readonly skipped: readonly Put[];
 }
 
@@ -27,38 +34,44 @@ export interface Imported {
 export function previewing(entries: readonly Entry[]): Load<readonly Planned[]> {
   return async ({ signal, show }) => {
     const plan: Planned[] = [];
-    for (const batch of batchesOf(entries)) {
-      await turn(signal);
+    const compare = async (batch: readonly Entry[]): Promise<void> => {
       const responses = await rangeEach(
         batch.map(({ key }) => single(key)),
         {},
         signal,
       );
-      for (const [i, entry] of batch.entries()) {
+      const planned = batch.map(({ key, value, lease }, i): Planned => {
         const seen = responses[i].kvs?.[0];
-        const effect = seen === undefined ? "created" : hasValue(seen, entry.value) ? "same" : "changed";
-        plan.push({ ...entry, seen, effect });
-      }
+        if (seen === undefined) return { key, value, seen, lease, effect: "created" };
+        return { key, value, seen, lease: undefined, effect: hasValue(seen, value) ? "same" : "changed" };
+      });
+      const leftOut = await withoutLease(planned, signal);
+      for (const one of planned) plan.push(leftOut.includes(one) ? { ...one, effect: "left out" } : one);
       show([...plan]);
-    }
+    };
+    for (const batch of batchesOf(entries)) await namingDenied(batch, "read", compare);
     return plan;
   };
 }
 
+/** What `etcdctl import --permanent` would do with a key. */
+export function permanent(planned: Planned): Planned {
+  return planned.lease === undefined ? planned : { ...planned, lease: undefined, effect: "created" };
+}
+
 /** @param report is called after each transaction, so the caller knows what was written if a later one fails */
 export async function importAll(
-  puts: readonly Put[],
+  puts: readonly Planned[],
   signal: AbortSignal,
   report: (imported: Imported) => void,
 ): Promise<void> {
   const skipped: Put[] = [];
   let written = 0;
-  const write = async (batch: readonly Put[]): Promise<void> => {
-    await turn(signal);
+  const write = async (batch: readonly Planned[]): Promise<void> => {
     signal.throwIfAborted();
     const { succeeded, responses = [] } = await changeQuietly<TxnResponse>("kv/txn", {
       compare: batch.map(unchanged),
-      success: batch.map((one) => putOf(one)),
+      success: batch.map((one) => putOf(one, one.lease)),
       failure: batch.map(({ key }) => ({ request_range: { key: btoa(key), keys_only: true } })),
     });
     const revisions = responses.map(({ response_range }) => response_range?.kvs?.[0].mod_revision);
@@ -69,9 +82,43 @@ export async function importAll(
     if (rest.length > 0) await write(rest);
   };
   try {
-    for (const batch of batchesOf(puts)) await write(batch);
+    for (const batch of batchesOf(puts)) {
+      const expired = await withoutLease(batch, signal);
+      skipped.push(...expired);
+      await namingDenied(
+        batch.filter((one) => !expired.includes(one)),
+        "write",
+        write,
+      );
+    }
   } finally {
     writes.value++;
+  }
+}
+
+/** The keys whose lease the cluster lacks. */
+async function withoutLease(batch: readonly Planned[], signal: AbortSignal): Promise<Planned[]> {
+  const ids = new Set(batch.flatMap(({ lease }) => lease ?? []));
+  const leases = await Promise.all([...ids].map((id) => readLease(id, signal, false)));
+  return batch.filter(({ lease }) => leases.some(({ id, leftSeconds }) => id === lease && leftSeconds < 0));
+}
+
+/** A denial does not say which key it is about. So a batch that is denied is sent again key by key. */
+async function namingDenied<T extends Entry>(
+  batch: readonly T[],
+  verb: string,
+  send: (batch: readonly T[]) => Promise<void>,
+): Promise<void> {
+  try {
+    await send(batch);
+  } catch (error) {
+    if (!isKind(error, "denied")) throw error;
+    if (batch.length === 1)
+      throw new ApiError(
+        "denied",
+        `Your roles do not allow you to ${verb} ${spell(batch[0].key)}. Remove its line from the file, or ask a user with the root role for the permission.`,
+      );
+    for (const one of batch) await namingDenied([one], verb, send);
   }
 }
 

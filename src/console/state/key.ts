@@ -4,7 +4,7 @@ import { type Bytes, single } from "../data/bytes.js";
 import type { KeyValue } from "./api.js";
 import { isKind } from "./errors.js";
 import { turn } from "./pace.js";
-import { getKey } from "./reads.js";
+import { getKey, isLost } from "./reads.js";
 import type { Load } from "./resource.js";
 import { Watch } from "./watch.js";
 
@@ -15,18 +15,24 @@ export interface LiveKey {
   readonly isNews: boolean;
   /** The last state in which the page has seen the key exist. */
   readonly last: KeyValue | undefined;
+  /** How often the versions that the page has seen were lost, as by a restore. */
+  readonly losses: number;
 }
 
 /** Every attempt reads the key again, so a compaction or a restore leaves nothing old on the screen. */
 export function liveKey(key: Bytes): Load<LiveKey> {
   let last: KeyValue | undefined;
+  let losses = 0;
   return async ({ signal, show }) => {
     const update = (kv: KeyValue | undefined, isNews: boolean): void => {
       last = kv ?? last;
-      show({ kv, isNews, last });
+      show({ kv, isNews, last, losses });
     };
     for (; ; await turn(signal)) {
       const { header, kvs } = await getKey(key, 0, signal);
+      const hasLost = last !== undefined && (await isLost(last, header, signal));
+      signal.throwIfAborted();
+      if (hasLost) [last, losses] = [undefined, losses + 1];
       update(kvs?.[0], false);
       await new Watch([single(key)], Number(header.revision) + 1).follow(signal, (events) => {
         const event = events.at(-1);

@@ -3,10 +3,10 @@
 
 import { type Bytes, order, type Range, within } from "../data/bytes.js";
 import { leaseName } from "../data/names.js";
-import { call } from "./api.js";
+import { call, change, type KeyValue } from "./api.js";
 import { isKind } from "./errors.js";
 import { turn } from "./pace.js";
-import type { Load } from "./resource.js";
+import { type Load, writes } from "./resource.js";
 import { scanning } from "./scan.js";
 
 export interface Lease {
@@ -43,11 +43,13 @@ export function findingLeases(text: Bytes, ranges: readonly Range[]): Load<Found
     };
     for (const id of listed ?? []) add(id, false);
     if (listed !== undefined && text === "") return found(true);
-    // The Go etcd 3.7 leaves the lease out if only keys are read.
-    const scan = scanning(listed === undefined ? ranges : within(text, ranges), true, (page) => {
+    const isRefresh = previous?.isComplete === true;
+    const onPage = (page: readonly KeyValue[]): void => {
       for (const { key, lease } of page) if (lease !== undefined) add(lease, atob(key).startsWith(text));
-    });
-    await scan({ signal, show: () => previous?.isComplete || show(found(false)) });
+    };
+    // The Go etcd 3.7 leaves the lease out if only keys are read.
+    const scan = scanning(listed === undefined ? ranges : within(text, ranges), true, onPage, isRefresh);
+    await scan({ signal, show: () => isRefresh || show(found(false)) });
     return found(true);
   };
 }
@@ -67,7 +69,7 @@ export function readingLeases(ids: readonly string[]): Load<ReadonlyMap<string, 
   return async ({ signal, show, previous }) => {
     const leases = new Map(previous);
     for (const id of ids) {
-      await turn(signal);
+      if (leases.has(id)) await turn(signal);
       leases.set(id, await readLease(id, signal));
       show(new Map(leases));
     }
@@ -75,8 +77,26 @@ export function readingLeases(ids: readonly string[]): Load<ReadonlyMap<string, 
   };
 }
 
+/**
+ * The API cannot revoke on a condition, so this reads the lease's keys again just before.
+ * @throws Error if the lease has a key that the user has not seen
+ */
+export async function revoke(seen: Lease): Promise<void> {
+  const { keys } = await readLease(seen.id, undefined);
+  const known = new Set(seen.keys);
+  if (keys === undefined ? seen.keys !== undefined : keys.some((key) => !known.has(key))) {
+    writes.value++;
+    throw new Error("Another key has just been attached to the lease, so it was not revoked.");
+  }
+  await change("lease/revoke", { ID: seen.id });
+}
+
 /** A user may see a lease's time without being allowed to read its keys. */
-export async function readLease(id: string, signal: AbortSignal, withKeys = true): Promise<Lease> {
+export async function readLease(
+  id: string,
+  signal: AbortSignal | undefined,
+  withKeys = true,
+): Promise<Lease> {
   type Response = { readonly TTL?: string; readonly grantedTTL?: string; readonly keys?: readonly string[] };
   try {
     const {

@@ -24,6 +24,8 @@ export interface Listed {
 
 export class Listing {
   private wanted = PAGE;
+  /** What `wanted` was in the last complete listing. While it is the same, a load is only a refresh. */
+  private listed = 0;
   /** Where the pieces of the last listing began, except the first one. */
   private cuts: readonly Bytes[] = [];
 
@@ -70,12 +72,13 @@ export class Listing {
         }
         if (!hadMore || next >= end || entries.length === wanted) break;
         onPiece(entries);
-        await turn(signal);
+        if (wanted === this.listed) await turn(signal);
         start = next;
         response = await range({ start, end }, request, signal);
       }
     }
     this.cuts = cuts;
+    this.listed = wanted;
     return { entries, next: entries.length < wanted ? keys.end : next };
   }
 

@@ -1,5 +1,5 @@
 // Limits the load that a tab of the web console puts on the cluster. Every request spends from one budget.
-// What the user asks for is sent at once, while refreshes and scans wait until the budget allows them.
+// What the user asks for is sent at once, while refreshes wait until the budget allows them.
 
 /** With the poll of the members every two seconds, a tab that is left alone averages below five a second. */
 const REQUESTS_PER_SECOND = 4;

@@ -2,7 +2,14 @@
 // reads, and the page warns that the data may be stale.
 
 import { type Bytes, type Range, rangeFields, single } from "../data/bytes.js";
-import { call, type Header, OPERATIONS_MAX, type RangeResponse, type TxnResponse } from "./api.js";
+import {
+  call,
+  type Header,
+  type KeyValue,
+  OPERATIONS_MAX,
+  type RangeResponse,
+  type TxnResponse,
+} from "./api.js";
 import { areReadsLocal, hasFallenBack } from "./cluster.js";
 import { isKind } from "./errors.js";
 
@@ -23,15 +30,36 @@ async function read<T>(send: (serializable: boolean) => Promise<T>): Promise<T> 
   }
 }
 
-export function range(keys: Range, more: object, signal: AbortSignal): Promise<RangeResponse> {
+export function range(
+  keys: Range,
+  more: object,
+  signal: AbortSignal,
+  bytesMax?: number,
+): Promise<RangeResponse> {
   return read((serializable) =>
-    call("kv/range", { ...rangeFields(keys), ...more, serializable }, { signal }),
+    call("kv/range", { ...rangeFields(keys), ...more, serializable }, { signal, bytesMax }),
   );
 }
 
 /** @param revision 0 means the current one */
 export function getKey(key: Bytes, revision: number, signal: AbortSignal): Promise<RangeResponse> {
   return range(single(key), { revision }, signal);
+}
+
+/**
+ * Whether a version that the page has seen is missing from the cluster's history, as after a restore.
+ * @param header that of a current response
+ */
+export async function isLost(seen: KeyValue, header: Header, signal: AbortSignal): Promise<boolean> {
+  const { key, value, mod_revision } = seen;
+  if (Number(header.revision) < Number(mod_revision)) return true;
+  try {
+    const kv = (await getKey(atob(key), Number(mod_revision), signal)).kvs?.[0];
+    return kv?.mod_revision !== mod_revision || kv.value !== value;
+  } catch (error) {
+    if (isKind(error, "compacted")) return false;
+    throw error;
+  }
 }
 
 /** The cluster's current revision. @param keys any range that the user may read */

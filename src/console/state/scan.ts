@@ -2,9 +2,10 @@
 // for a substring. A scan that was stopped, or has failed, continues where it was.
 
 import type { Range } from "../data/bytes.js";
-import type { KeyValue } from "./api.js";
+import type { KeyValue, RangeResponse } from "./api.js";
+import { isKind } from "./errors.js";
 import { turn } from "./pace.js";
-import { headerOf, range, rangeEach } from "./reads.js";
+import { range, rangeEach } from "./reads.js";
 import type { Loading } from "./resource.js";
 
 /** Keys per request. A scan starts with few, and then adapts their number to PAGE_BYTES. */
@@ -12,6 +13,8 @@ const KEYS_FIRST = 16;
 const KEYS_MAX = 10_000;
 const GROWTH = 8;
 const PAGE_BYTES = 2_000_000;
+/** The API limits a page only by its keys. If large values follow small ones, the page is cancelled at this size. */
+const RESPONSE_BYTES_MAX = 8_000_000;
 
 export interface Progress {
   readonly done: number;
@@ -22,39 +25,75 @@ export interface Progress {
 
 /**
  * Reads all keys at one revision. @param onPage gets each key once
+ * @param isRefresh whether nobody is waiting for it, so that its requests are paced
  * @returns the `load` function of a resource
  */
 export function scanning(
   ranges: readonly Range[],
   hasValues: boolean,
   onPage: (page: readonly KeyValue[]) => void,
+  isRefresh = false,
 ): (loading: Omit<Loading<Progress>, "previous">) => Promise<Progress> {
   const left = [...ranges];
-  let limit = hasValues ? KEYS_FIRST : KEYS_MAX / GROWTH;
+  const size = new PageSize(hasValues ? KEYS_FIRST : KEYS_MAX / GROWTH);
   let progress: Progress | undefined;
   return async ({ signal, show }) => {
     progress ??= await begin(ranges, signal);
     while (left.length > 0) {
+      const { limit } = size;
       const request = { limit, keys_only: !hasValues, revision: progress.revision };
-      const { kvs = [], more } = await range(left[0], request, signal);
+      let response: RangeResponse;
+      try {
+        response = await range(left[0], request, signal, limit > 1 ? RESPONSE_BYTES_MAX : undefined);
+      } catch (error) {
+        // A page may also have timed out because of its size.
+        if (isKind(error, "large", "unavailable")) size.shrink();
+        if (isKind(error, "large")) continue;
+        throw error;
+      }
       signal.throwIfAborted();
+      const { kvs = [], more } = response;
       if (more === true) left[0] = { ...left[0], start: `${atob(kvs.at(-1)!.key)}\0` };
       else left.shift();
       onPage(kvs);
       progress = { ...progress, done: progress.done + kvs.length };
       if (left.length === 0) break;
       show(progress);
-      const bytes = kvs.reduce((sum, kv) => sum + sizeOf(kv), 1);
-      limit = Math.max(1, Math.min(Math.floor((kvs.length * PAGE_BYTES) / bytes), GROWTH * limit, KEYS_MAX));
-      await turn(signal);
+      size.adapt(kvs);
+      if (isRefresh) await turn(signal);
     }
     return { ...progress, isDone: true };
   };
 }
 
+/** How many keys the next request asks for. */
+class PageSize {
+  private ceiling = KEYS_MAX;
+  /** How many keys of the last page that failed are still to be read. The ceiling holds until then. */
+  private keysAhead = 0;
+
+  constructor(public limit: number) {}
+
+  adapt(page: readonly KeyValue[]): void {
+    this.keysAhead -= page.length;
+    if (this.keysAhead <= 0) this.ceiling = KEYS_MAX;
+    const bytes = page.reduce((sum, kv) => sum + sizeOf(kv), 1);
+    const fitting = Math.floor((page.length * PAGE_BYTES) / bytes);
+    this.limit = Math.max(1, Math.min(fitting, GROWTH * this.limit, this.ceiling));
+  }
+
+  shrink(): void {
+    this.keysAhead = this.limit;
+    this.limit = Math.ceil(this.limit / GROWTH);
+    this.ceiling = this.limit;
+  }
+}
+
 async function begin(ranges: readonly Range[], signal: AbortSignal): Promise<Progress> {
-  const revision = ranges.length === 0 ? 0 : Number((await headerOf(ranges[0], signal)).revision);
-  const counts = await rangeEach(ranges, { count_only: true, revision }, signal);
+  if (ranges.length === 0) return { done: 0, total: 0, revision: 0, isDone: true };
+  const first = await range(ranges[0], { count_only: true }, signal);
+  const revision = Number(first.header.revision);
+  const counts = [first, ...(await rangeEach(ranges.slice(1), { count_only: true, revision }, signal))];
   return {
     done: 0,
     total: counts.reduce((sum, { count = 0 }) => sum + Number(count), 0),

@@ -14,14 +14,17 @@ import { CHANGES_MAX, ChangeLog } from "./changes.js";
 import { judge } from "./cluster.js";
 import { draftOf, edit, NEW_KEY, save, update } from "./drafts.js";
 import { historyOf } from "./history.js";
-import { importAll, previewing } from "./import.js";
+import { importAll, permanent, previewing } from "./import.js";
+import { liveKey } from "./key.js";
+import { findingLeases, readingLeases, readLease, revoke } from "./leases.js";
 import { Listing } from "./listing.js";
+import { turn } from "./pace.js";
 import { getKey } from "./reads.js";
 import { Resource } from "./resource.js";
 import { scanning } from "./scan.js";
 import { remove } from "./writes.js";
 
-vi.mock("./pace.js", async (original) => ({ ...(await original<object>()), turn: async () => {} }));
+vi.mock("./pace.js", async (original) => ({ ...(await original<object>()), turn: vi.fn(async () => {}) }));
 
 const { signal } = new AbortController();
 const LOADING = { signal, show: () => {}, previous: undefined };
@@ -142,6 +145,94 @@ test("an import leaves alone what has changed since its preview", async () => {
   expect(await Promise.all(["k1", "k2", "k149"].map(stored))).toEqual(["imported", "theirs", "imported"]);
 });
 
+test("an import attaches the leases that exist, and leaves out the keys of the others unless they are made permanent", async () => {
+  for (const ID of ["1", "3", "4"]) await call("lease/grant", { ID, TTL: 600 });
+  await call("kv/put", { key: btoa("old"), lease: "4" });
+  const leases = { live: "1", gone: "2", expiring: "3", old: "2" };
+  const entries = Object.entries(leases).map(([key, lease]) => ({ key, value: "v", lease }));
+  const plan = await previewing(entries)(LOADING);
+  expect(plan.map(({ effect }) => effect)).toEqual(["created", "left out", "created", "changed"]);
+  await call("lease/revoke", { ID: "3" });
+  const report = vi.fn();
+  await importAll([plan[0], plan[2], plan[3], permanent(plan[1])], signal, report);
+  expect(report.mock.lastCall[0]).toMatchObject({ written: 3, skipped: [{ key: "expiring" }] });
+  const kvs = await Promise.all(Object.keys(leases).map(read));
+  expect(kvs.map((kv) => kv && (kv.lease ?? "none"))).toEqual(["1", "none", undefined, "4"]);
+});
+
+test("an import names the key that the user may not read or write", async () => {
+  for (const name of ["root", "app"]) {
+    await call("auth/user/add", { name, password: "p" });
+    await call("auth/role/add", { name });
+    await call("auth/user/grant", { user: name, role: name });
+  }
+  for (const [key, permType] of Object.entries({ own: "READWRITE", shared: "READ" }))
+    await call("auth/role/grant", { name: "app", perm: { key: btoa(key), permType } });
+  await call("auth/enable", {});
+  const { token } = await call("auth/authenticate", { name: "app", password: "p" });
+  become({ kind: "password", user: "app", token });
+  isEditing.value = true;
+  const preview = (...keys) => previewing(keys.map((key) => ({ key, value: "" })))(LOADING);
+  await expect(preview("own", "foreign")).rejects.toThrow("to read foreign.");
+  const report = vi.fn();
+  await expect(importAll(await preview("own", "shared"), signal, report)).rejects.toThrow("to write shared.");
+  expect(report.mock.lastCall[0].written).toBe(1);
+});
+
+test("a lease is not revoked if it has a key that the user has not seen", async () => {
+  const { ID } = await call("lease/grant", { TTL: 600 });
+  const seen = await readLease(ID, signal);
+  await call("kv/put", { key: btoa("k"), lease: ID });
+  await expect(revoke(seen)).rejects.toThrow("was not revoked");
+  expect(await read("k")).toBeDefined();
+  await revoke(await readLease(ID, signal));
+  expect(await read("k")).toBeUndefined();
+});
+
+test("what the user waits for is not paced, and its refresh is", async () => {
+  const { ID } = await call("lease/grant", { TTL: 600 });
+  const listing = new Listing(EVERYTHING, "");
+  for (const [at, load] of [listing.load, findingLeases("/", [EVERYTHING]), readingLeases([ID])].entries()) {
+    const fill = (name) => putAll(Array.from({ length: 210 }, (_, i) => `${name}${at}${i % 3}/${i}`));
+    await fill("a");
+    turn.mockClear();
+    const previous = await load(LOADING);
+    expect(turn).not.toHaveBeenCalled();
+    await fill("/");
+    await load({ ...LOADING, previous });
+    expect(turn).toHaveBeenCalled();
+  }
+});
+
+test("a scan accepts no huge page when large values follow small ones", async () => {
+  await putAll(Array.from({ length: 200 }, (_, i) => `a${i}`));
+  for (let i = 0; i < 12; i++) await client.kv.put(`b${i}`, "v".repeat(1_000_000));
+  const pages = [];
+  await scanning([EVERYTHING], true, (page) => pages.push(page))(LOADING);
+  expect(new Set(pages.flat().map(({ key }) => key)).size).toBe(212);
+  expect(Math.max(...pages.map((page) => JSON.stringify(page).length))).toBeLessThan(8_000_000);
+});
+
+test.each([0, 5])(
+  "a key's last version outlives a reconnection, but not a restore with %i writes",
+  async (writes) => {
+    await client.kv.put("k", "lost");
+    const load = liveKey("k");
+    const visit = async () => {
+      const { shown, stop } = watching(load);
+      await expect.poll(shown).toBeDefined();
+      stop();
+      return shown();
+    };
+    await visit();
+    await call("kv/deleterange", { key: btoa("k") });
+    expect(await visit()).toMatchObject({ kv: undefined, last: { value: btoa("lost") }, losses: 0 });
+    onTestFinished(await startMember());
+    for (let i = 0; i < writes; i++) await client.kv.put("other", "");
+    expect(await visit()).toMatchObject({ kv: undefined, last: undefined, losses: 1 });
+  },
+);
+
 test("a listing has every entry once, or counts it as left, however the keys change between refreshes", async () => {
   const groups = fc.array(fc.tuple(fc.constantFrom("a", "b/", "b0", "c/", "c/d/", "e", "f/"), fc.nat(130)), {
     maxLength: 5,
@@ -220,16 +311,20 @@ test.each([0, 5])("the log of changes notices other data that is %i revisions fu
   await expect.poll(() => shown().changes[0].key).toBe("next");
 });
 
-test("a history is first shown with its newest revision on top", async () => {
+test("a history is shown at the first lull, and is complete with its newest revision on top", async () => {
   for (let i = 0; i < 25; i++)
     await Promise.all(Array.from({ length: 100 }, () => client.kv.put("/busy/k", "")));
   await client.kv.put("/other", "");
   const ended = new AbortController();
-  const first = await new Promise((show, reject) =>
-    historyOf([prefixed("/busy/")], 0)({ ...LOADING, signal: ended.signal, show }).catch(reject),
-  );
+  const shown = [];
+  await new Promise((resolve, reject) => {
+    const show = (history) => shown.push(history) && history.isComplete && resolve();
+    historyOf([prefixed("/busy/")], 0)({ ...LOADING, signal: ended.signal, show }).catch(reject);
+  });
   ended.abort();
-  expect([first.revisions[0].revision, first.revisions.length, first.after]).toEqual([2501, 100, 2401]);
+  const { revisions, after } = shown.at(-1);
+  expect([revisions[0].revision, revisions.length, after]).toEqual([2501, 100, 2401]);
+  expect(shown.at(-2)).toMatchObject({ revisions, isComplete: false });
 });
 
 test("endpoints that have never responded are no lost quorum", () => {

@@ -7,8 +7,7 @@ import type { Bytes } from "../data/bytes.js";
 import { count, plural } from "../data/format.js";
 import { leaseName } from "../data/names.js";
 import type { Access } from "../state/access.js";
-import { change } from "../state/api.js";
-import { type Found, findingLeases, type Lease, readingLeases } from "../state/leases.js";
+import { type Found, findingLeases, type Lease, readingLeases, revoke } from "../state/leases.js";
 import { KeyForm, SureButton } from "../ui/forms.js";
 import { Loaded, useResource } from "../ui/loaded.js";
 import { KeyLink } from "../ui/names.js";
@@ -85,7 +84,11 @@ function List({
           </select>
         </label>
         {!canSort && (
-          <span class="quiet">Other orders need a search that finds at most {SORTED_MAX} leases.</span>
+          <span class="quiet">
+            So many leases can be sorted only by ID, because etcd reports the time and the keys of one lease
+            per request. To sort by those, search for a key prefix or an ID that matches at most {SORTED_MAX}{" "}
+            leases.
+          </span>
         )}
       </p>
       {rank === undefined ? (
@@ -146,8 +149,8 @@ function Row({ id, lease }: { id: string; lease: Lease | undefined }): JSX.Eleme
         {lease !== undefined && lease.leftSeconds >= 0 && (
           <SureButton
             question={question}
-            subject={question}
-            onConfirm={() => change("lease/revoke", { ID: id })}
+            subject={JSON.stringify(keys ?? null)}
+            onConfirm={() => revoke(lease)}
           >
             Revoke
           </SureButton>

@@ -3,7 +3,6 @@
 
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { gzipSync } from "node:zlib";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { rpcpb } from "#proto";
@@ -81,6 +80,48 @@ describe.runIf(have("chromium"))("keys", () => {
     await press(page, "Replace their value");
     await expect.poll(() => stored("/edit/lines")).toBe("one!\r\nx\r\ntwo");
     expect((await read("/edit/lines")).lease).toBe(ID);
+  });
+
+  test("after a conflict, a second Enter replaces nothing", async () => {
+    await put("/twice", "theirs");
+    const page = await editing("#/keys/?new=/twice");
+    await editor(page).fill("mine");
+    const name = page.getByLabel("Key", { exact: true });
+    await name.press("Enter");
+    await page.getByText("This key already exists").waitFor();
+    await name.press("Enter");
+    await page.getByRole("button", { name: "Save", exact: true }).press("Enter");
+    await put("/twice", "third");
+    // Had an Enter saved the draft, the form would be gone.
+    await page.getByRole("button", { name: "Replace their value" }).press("Enter");
+    await page.getByRole("textbox", { name: "Their value" }).getByText("third").waitFor();
+    await page.keyboard.press("Enter");
+    await page.waitForTimeout(300);
+    expect(await stored("/twice")).toBe("third");
+    await press(page, "Replace their value");
+    await expect.poll(() => stored("/twice")).toBe("mine");
+  });
+
+  test("Select All and Copy give the whole value", async () => {
+    const value = Array.from({ length: 500 }, (_, i) => `line ${i}`).join("\n");
+    await put("/copied", value);
+    const page = await open(member.endpoint, "#/keys//copied");
+    await storedValue(page).getByText("line 3", { exact: true }).click();
+    for (const key of ["a", "c"]) await page.keyboard.press(`ControlOrMeta+${key}`);
+    await expect.poll(() => page.evaluate("navigator.clipboard.readText()")).toBe(value);
+  });
+
+  test("an import says which keys lack their lease, and creates them only if they are made permanent", async () => {
+    const page = await editing("#/keys/?import");
+    const buffer = Buffer.from('{"key":"/lock","value":"holder","lease":"dead"}');
+    await page
+      .getByLabel("A file of etcdctl export")
+      .setInputFiles({ name: "f", mimeType: "text/plain", buffer });
+    await page.getByRole("row", { name: /left out.*dead.*\/lock/ }).waitFor();
+    expect(await page.getByRole("button", { name: /^Write/ }).count()).toBe(0);
+    await page.getByLabel("so that they never expire").check();
+    await press(page, "Write 1 key");
+    await expect.poll(() => stored("/lock")).toBe("holder");
   });
 
   test.each([
@@ -200,13 +241,9 @@ describe.runIf(have("chromium"))("keys", () => {
     await put("/registry/secrets/s", atob(objects.find(({ served }) => served.kind === "Secret")!.stored));
     const page = await open(member.endpoint);
     await page.locator(".plot canvas").first().waitFor();
-    const urls = await page.evaluate<string[]>(
-      'performance.getEntriesByType("resource").map(({ name }) => name)',
-    );
-    const files = [page.url(), ...urls.filter((url) => /\.(?:js|css)$/.test(url))];
-    const sizes = await Promise.all(
-      files.map(async (url) => gzipSync(await (await fetch(url)).arrayBuffer()).length),
-    );
+    const sizes = await page.evaluate<number[]>(`performance.getEntries()
+      .filter(({ entryType, name }) => entryType === "navigation" || /[.](js|css)$/.test(name))
+      .map(({ encodedBodySize }) => encodedBodySize)`);
     expect(sizes).toHaveLength(3);
     expect(sizes.reduce((a, b) => a + b)).toBeLessThan(FIRST_LOAD_BYTES_MAX);
     await go(page, "#/keys//registry/secrets/s");
@@ -214,6 +251,17 @@ describe.runIf(have("chromium"))("keys", () => {
     expect(await storedValue(page).textContent()).not.toContain("hunter2");
     await press(page, "Reveal");
     await storedValue(page).getByText("hunter2").waitFor();
+  });
+
+  test.each([
+    ["br, gzip;q=0.5", "gzip"],
+    ["gzip;q=0", null],
+    ["identity", null],
+  ])("a client that accepts %s gets the page in the encoding %s", async (accepted, encoding) => {
+    const headers = { "Accept-Encoding": accepted };
+    const response = await fetch(`http://${member.endpoint}/console/`, { headers });
+    expect(response.headers.get("content-encoding")).toBe(encoding);
+    expect(await response.text()).toContain("<title>etcd console</title>");
   });
 
   test("a finding follows the cluster, and links to its section of the manual", async () => {

@@ -22,7 +22,7 @@ import {
 } from "../../state/drafts.js";
 import { pause } from "../../state/pace.js";
 import { Diff, syntaxErrorIn, TextEditor } from "../../ui/code.js";
-import { Form, SureButton, VERBATIM } from "../../ui/forms.js";
+import { Form, SureButton, useAction, VERBATIM } from "../../ui/forms.js";
 import { useResource } from "../../ui/loaded.js";
 
 /** The syntax is checked when the user has not typed for this long. */
@@ -59,7 +59,7 @@ export function DraftForm({ draft, shown, onClose }: Props): JSX.Element {
   /** The text whose syntax error the user has seen at a click on Save. */
   const [warned, setWarned] = useState<string>();
   const problem = useSyntaxError(text, language);
-  const submit = async (): Promise<void> => {
+  const write = async (): Promise<void> => {
     if (warned !== text && (await syntaxErrorIn(text, language)) !== undefined) return setWarned(text);
     if (await save(draft, shown)) onClose?.(targetOf(draft));
   };
@@ -67,9 +67,11 @@ export function DraftForm({ draft, shown, onClose }: Props): JSX.Element {
     discard(draft);
     onClose?.();
   };
-  const action = hasConflict && seen !== undefined ? "Replace their value" : "Save";
+  const labelOf = (action: string): string => (warned === text && problem ? `${action} anyway` : action);
+  const { run, failure } = useAction();
   return (
-    <Form class="editor" onSubmit={submit}>
+    // After a conflict, neither a second Enter nor a double click may replace what the user has not read yet.
+    <Form class="editor" onSubmit={() => hasConflict || write()}>
       {draft.key === NEW_KEY && <NameField draft={draft} />}
       <TextEditor
         text={text}
@@ -108,9 +110,20 @@ export function DraftForm({ draft, shown, onClose }: Props): JSX.Element {
         <p class="notice">Switch Editing on to save this draft.</p>
       ) : (
         <div class="buttons">
-          <button type="submit" class="primary">
-            {warned === text && problem ? `${action} anyway` : action}
+          <button type="submit" class={hasConflict ? undefined : "primary"} aria-disabled={hasConflict}>
+            {hasConflict ? "Save" : labelOf("Save")}
           </button>
+          {hasConflict && (
+            // A further conflict gets a new button, which does not have the focus.
+            <button
+              key={seen?.mod_revision ?? ""}
+              type="button"
+              class="danger"
+              onClick={({ detail }) => detail > 1 || run(write)}
+            >
+              {labelOf(seen === undefined ? "Create it again" : "Replace their value")}
+            </button>
+          )}
           {isModified(draft) ? (
             <SureButton question="Really discard the draft" onConfirm={cancel}>
               Discard
@@ -120,6 +133,7 @@ export function DraftForm({ draft, shown, onClose }: Props): JSX.Element {
               Cancel
             </button>
           )}
+          {failure}
         </div>
       )}
     </Form>
@@ -158,7 +172,7 @@ function Conflict({ draft }: { draft: Draft }): JSX.Element {
   if (seen === undefined)
     return (
       <p class="notice" role="alert">
-        The key has been deleted, so your draft was not saved. Save again to create the key.
+        The key has been deleted, so your draft was not saved.
       </p>
     );
   const cause = draft.key === NEW_KEY ? "This key already exists" : "Another client has changed the key";

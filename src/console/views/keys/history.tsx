@@ -35,12 +35,17 @@ export function PrefixHistory(props: Props): JSX.Element {
         <Loaded from={resource}>
           {(history) => (
             <>
+              {!history.isComplete && (
+                <p class="notice loading">Still searching. Newer changes may follow.</p>
+              )}
               {history.revisions.map((one) => (
                 <Entry key={one.revision} entry={one} {...props} />
               ))}
-              <p class="quiet version">
-                <End history={history} {...props} />
-              </p>
+              {history.isComplete && (
+                <p class="quiet version">
+                  <End history={history} {...props} />
+                </p>
+              )}
             </>
           )}
         </Loaded>

@@ -4,9 +4,10 @@ import type { JSX } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { type Entry, entriesIn } from "../../data/entries.js";
 import { count, plural } from "../../data/format.js";
+import { leaseName } from "../../data/names.js";
 import { previewOf } from "../../data/values.js";
 import { isEditing } from "../../state/actor.js";
-import { type Imported, importAll, type Planned, previewing } from "../../state/import.js";
+import { type Imported, importAll, type Planned, permanent, previewing } from "../../state/import.js";
 import { Diff } from "../../ui/code.js";
 import { useAction } from "../../ui/forms.js";
 import { Loaded, useResource } from "../../ui/loaded.js";
@@ -60,17 +61,25 @@ function Plan({ name, entries }: { name: string; entries: readonly Entry[] }): J
   );
 }
 
-function Confirm({ name, plan }: { name: string; plan: readonly Planned[] }): JSX.Element {
+function Confirm({ name, plan: previewed }: { name: string; plan: readonly Planned[] }): JSX.Element {
+  const [isPermanent, setPermanent] = useState(false);
+  const plan = useMemo(() => (isPermanent ? previewed.map(permanent) : previewed), [previewed, isPermanent]);
   const [overwrites, setOverwrites] = useState(false);
   const [imported, setImported] = useState<Imported>();
   const { run, isBusy, failure } = useAction();
   const life = useMemo(() => new AbortController(), []);
   useLayoutEffect(() => () => life.abort(), []);
-  const [changed, created, same] = useMemo(
-    () => ["changed", "created", "same"].map((one) => plan.filter(({ effect }) => effect === one)),
+  const [leftOut, changed, created, same] = useMemo(
+    () =>
+      ["left out", "changed", "created", "same"].map((one) => plan.filter(({ effect }) => effect === one)),
     [plan],
   );
   const puts = overwrites ? [...changed, ...created] : created;
+  const leftOutNotice = leftOut.length > 0 && (
+    <p class="notice">
+      The import leaves out {plural(leftOut.length, "key")} whose lease this cluster lacks.
+    </p>
+  );
   if (isBusy || imported !== undefined) {
     const { written = 0, skipped = [] } = imported ?? {};
     return (
@@ -80,8 +89,11 @@ function Confirm({ name, plan }: { name: string; plan: readonly Planned[] }): JS
           {isBusy ? " so far. Leaving this page stops the import." : "."}
         </p>
         {failure}
+        {leftOutNotice}
         {skipped.length > 0 && (
-          <p class="notice">These keys have changed since the preview, and were left as they are.</p>
+          <p class="notice">
+            These keys have changed or lost their lease since the preview, and were left as they are.
+          </p>
         )}
         <Pages of={skipped} size={50} noun="keys">
           {(page) => (
@@ -101,8 +113,17 @@ function Confirm({ name, plan }: { name: string; plan: readonly Planned[] }): JS
     <>
       <p>
         {name} has {plural(plan.length, "key")}: {count(created.length)} new, {count(changed.length)} with
-        another value, {count(same.length)} the same. Leases are not imported.
+        another value, {count(same.length)} the same.
       </p>
+      {leftOutNotice}
+      {previewed.some(({ lease }) => lease !== undefined) && (
+        <p>
+          <label>
+            <input type="checkbox" checked={isPermanent} onChange={() => setPermanent(!isPermanent)} /> Create
+            the keys without their leases, so that they never expire
+          </label>
+        </p>
+      )}
       {changed.length > 0 && (
         <p>
           <label>
@@ -122,7 +143,7 @@ function Confirm({ name, plan }: { name: string; plan: readonly Planned[] }): JS
         </button>
       )}
       {failure}
-      <Pages of={[...changed, ...created, ...same]} size={50} noun="keys">
+      <Pages of={[...leftOut, ...changed, ...created, ...same]} size={50} noun="keys">
         {(page) => (
           <Table label="Preview" class="stacked" head={["Effect", "Key", "Value"]}>
             {page.map((one) => (
@@ -136,7 +157,7 @@ function Confirm({ name, plan }: { name: string; plan: readonly Planned[] }): JS
 }
 
 function Row({
-  planned: { key, value, seen, effect },
+  planned: { key, value, seen, lease, effect },
   overwrites,
 }: {
   planned: Planned;
@@ -148,6 +169,7 @@ function Row({
       <tr>
         <td>
           <Badge kind={effect === "changed" && !overwrites ? "kept" : effect} />
+          {lease !== undefined && <div class="quiet">lease {leaseName(lease)}</div>}
         </td>
         <td class="key">
           <KeyLink to={key} />

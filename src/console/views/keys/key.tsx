@@ -60,7 +60,7 @@ function Current({ name, access }: Props): JSX.Element {
       {live?.kv?.lease !== undefined && <KeyLease key={live.kv.lease} id={live.kv.lease} name={name} />}
       {live?.kv !== undefined && <GetCommand of={name} />}
       {live !== undefined && <RevisionForm name={name} />}
-      {live?.last !== undefined && <KeyHistory newest={live.last} />}
+      {live?.last !== undefined && <KeyHistory key={live.losses} newest={live.last} />}
     </>
   );
 }
@@ -195,7 +195,7 @@ function Past({ name, revision, compare, access }: Props): JSX.Element {
       </Loaded>
       <GetCommand of={name} flags={[`--rev=${revision}`]} />
       <RevisionForm name={name} />
-      {kv !== undefined && <KeyHistory newest={kv} />}
+      {kv !== undefined && <KeyHistory key={`${kv.mod_revision} ${kv.value}`} newest={kv} />}
     </>
   );
 }

@@ -170,7 +170,7 @@ function SizeTable({
 
 export function Export({ prefix, ranges }: { prefix: Bytes; ranges: readonly Range[] }): JSX.Element {
   const add = (lines: string[], { key, value = "", mod_revision, lease }: KeyValue): unknown =>
-    lines.push(lineOf({ key: atob(key), value: atob(value) }, Number(mod_revision), lease));
+    lines.push(lineOf({ key: atob(key), value: atob(value), lease }, Number(mod_revision)));
   const { start, end } = prefixed(prefix);
   const isWhole = ranges[0]?.start === start && ranges[0].end === end;
   return (
