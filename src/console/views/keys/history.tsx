@@ -39,7 +39,7 @@ export function PrefixHistory(props: Props): JSX.Element {
                 <p class="notice loading">Still searching. Newer changes may follow.</p>
               )}
               {history.revisions.map((one) => (
-                <Entry key={one.revision} entry={one} {...props} />
+                <Entry key={one.revision} entry={one} offersUndo={history.isComplete} {...props} />
               ))}
               {history.isComplete && (
                 <p class="quiet version">
@@ -58,7 +58,8 @@ function Entry({
   entry: { revision, timeMs, changes },
   prefix,
   isExact,
-}: Props & { entry: Revision }): JSX.Element {
+  offersUndo,
+}: Props & { entry: Revision; offersUndo: boolean }): JSX.Element {
   const words = ["etcdctl undo", ...(isExact ? ["--exact"] : []), `--to-revision=${revision - 1}`];
   return (
     <article class="version">
@@ -79,7 +80,7 @@ function Entry({
           ))
         }
       </Pages>
-      <CommandFor words={words} argument={prefix} />
+      {offersUndo && <CommandFor words={words} argument={prefix} />}
     </article>
   );
 }
