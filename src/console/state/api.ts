@@ -152,8 +152,9 @@ function within(seconds: number, signal: AbortSignal | undefined): AbortSignal {
   return AbortSignal.any([AbortSignal.timeout(seconds * 1000), ...(signal === undefined ? [] : [signal])]);
 }
 
-async function jsonOf<T>({ body }: Response, bytesMax = Number.POSITIVE_INFINITY): Promise<T> {
-  const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
+async function jsonOf<T>(response: Response, bytesMax?: number): Promise<T> {
+  if (bytesMax === undefined) return JSON.parse(await response.text().catch(failConnection));
+  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
   for (let text = ""; text.length <= bytesMax; ) {
     const { done, value } = await reader.read().catch(failConnection);
     if (done) return JSON.parse(text);

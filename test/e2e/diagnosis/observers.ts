@@ -3,7 +3,7 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Browser, chromium, type Page } from "playwright-core";
+import { type Browser, chromium, type Page, type Request } from "playwright-core";
 import { stringify } from "yaml";
 import { Program } from "../../ecosystem/applications/support.js";
 import { CHROMIUM, eventually, freePort } from "../../support/index.js";
@@ -71,11 +71,19 @@ export class ConsolePage {
 
   /** What it tells after its next look at the members, for which its clock is put forward. */
   async next(): Promise<Told[]> {
-    const request = this.page.waitForRequest(/samples/);
-    // The page sets its timer only when it has processed the last response.
-    do await this.page.clock.fastForward(LOOK_MS);
-    while ((await Promise.race([request, sleep(TIMER_MS)])) === undefined);
-    await (await (await request).response())?.finished();
+    const isLook = (request: Request): boolean => request.url().includes("/samples");
+    const sent = this.page.waitForRequest(isLook);
+    // A request fails if the clock passes its deadline. `Response.finished` would then wait forever.
+    const ended = Promise.race([
+      this.page.waitForEvent("requestfinished", isLook),
+      this.page.waitForEvent("requestfailed", isLook),
+    ]);
+    const advance = async (): Promise<void> => {
+      // The page sets its timer only when it has processed the last response.
+      do await this.page.clock.fastForward(LOOK_MS);
+      while ((await Promise.race([sent, sleep(TIMER_MS)])) === undefined);
+    };
+    await Promise.all([advance(), ended]);
     return this.now();
   }
 
