@@ -1,11 +1,10 @@
 // Adoption and its way back, on the model. The suite adoption runs them on real machines.
 
 import { expect, test } from "vitest";
-import { stepsBack } from "./steps.js";
-import { Directory } from "./testing/administrator.js";
+import { type Change, Directory } from "./testing/administrator.js";
 import { death } from "./testing/death.js";
 import { type Outcome, RELEASE, type RunOptions, Simulation } from "./testing/simulation.js";
-import { BAD_PACKAGE, type Box, GO, type Site } from "./testing/site.js";
+import { BAD_PACKAGE, type Box, DB_BYTES, GO, type Site } from "./testing/site.js";
 
 const YES = { release: RELEASE, agrees: true };
 
@@ -16,7 +15,7 @@ async function former({ machines = "a b c", version = "3.5", seed = 1 } = {}) {
   const { site } = simulation;
   const apply = (options: RunOptions): Promise<Outcome> =>
     simulation.drive(simulation.apply(directory, options));
-  const back = { steps: stepsBack(directory.wanted), agrees: true };
+  const back = { steps: directory.stepsBack, agrees: true };
   /** The machines on which the Go etcd serves. */
   const withGo = (): string =>
     site.boxes
@@ -42,9 +41,7 @@ test("it asks before the last Go member, and the result is an ordinary cluster",
   simulation.provide(directory.setup({ machines: "a b d (s)" }));
   expect(await apply({ release: RELEASE })).toMatchObject({ result: "finished" });
   expect([...simulation.differences(directory), ...site.harms]).toEqual([]);
-  expect((await apply({ steps: stepsBack(directory.wanted), agrees: true })).error).toContain(
-    "no longer fit",
-  );
+  expect((await apply({ steps: directory.stepsBack, agrees: true })).error).toContain("no longer fit");
 });
 
 test.each<[string, (site: Site, directory: Directory) => unknown]>([
@@ -95,6 +92,122 @@ test("the way back stops all members only after the last Go member, and only if 
   expect({ ...(await apply({ ...back, agrees: false })), go: withGo() }).toMatchObject({
     error: expect.stringContaining("--back --yes"),
     go: "",
+  });
+});
+
+test("the way back needs only what was kept, and stops nothing if that is incomplete", async () => {
+  const { site, apply, back, withGo } = await former();
+  await apply(YES);
+  for (const box of site.boxes) box.formerFiles = [];
+  const { keptFiles } = site.boxes[0];
+  site.boxes[0].keptFiles = [];
+  site.changes.length = 0;
+  for (const isDryRun of [true, false])
+    expect((await apply({ ...back, isDryRun })).error).toBe("a (a): a kept file is missing");
+  expect(site.changes).toEqual([]);
+  site.boxes[0].keptFiles = keptFiles;
+  expect({ ...(await apply(back)), go: withGo() }).toMatchObject({ error: "", go: "abc" });
+});
+
+test.each<[Change, string, string, string]>([
+  [{ env: { ETCD_LOG_LEVEL: "debug" } }, "- ETCD_LOG_LEVEL=debug", "", ""],
+  [{ env: { ETCD_CLIENT_CERT_AUTH: "true" } }, "- ETCD_CLIENT_CERT_AUTH=true", "add --overwrite", ""],
+  [{ cas: ["second", "first"] }, "undo the change of ca.pem", "add --overwrite", ""],
+  [{ serial: 2 }, "undo the change of a.pem", "no longer fit", "no longer fit"],
+])("after the change %j, the plan of the way back says %j", async (change, line, error, withOverwrite) => {
+  const { directory, site, apply, back, withGo } = await former();
+  await apply(YES);
+  directory.setup(change);
+  expect(await apply({})).toMatchObject({ error: "" });
+  site.changes.length = 0;
+  const containing = (text: string): unknown => text && expect.stringContaining(text);
+  for (const isDryRun of [true, false])
+    expect(await apply({ ...back, isDryRun })).toMatchObject({
+      output: containing(line),
+      error: containing(error),
+    });
+  expect(site.changes.length === 0).toBe(error !== "");
+  expect({ ...(await apply({ ...back, overwrites: true })), go: withGo() }).toMatchObject({
+    error: containing(withOverwrite),
+    go: withOverwrite === "" ? "abc" : "",
+  });
+});
+
+test.each([
+  [DB_BYTES, expect.stringContaining("would stop all writes"), ""],
+  [2 * DB_BYTES, "", "abc"],
+])("a former quota of %d bytes returns only if the data fits", async (quota, error, go) => {
+  const { directory, site, apply, back, withGo } = await former();
+  await apply(YES);
+  directory.origins = directory.origins.map((one) => ({
+    ...one,
+    variables: { ...one.variables, ETCD_QUOTA_BACKEND_BYTES: `${quota}` },
+  }));
+  const outcome = await apply({ ...back, overwrites: true });
+  expect({ ...outcome, go: withGo(), alarms: site.clusters[0].alarms }).toMatchObject({
+    error,
+    go,
+    alarms: [],
+  });
+});
+
+test.each([
+  ["a b c d e", false, "acde"],
+  ["a b c", false, "c"],
+  ["a b c", true, "ac"],
+])(
+  "%s goes back from halfway without the dead b, if a pause is accepted: %s",
+  async (machines, agrees, go) => {
+    const { simulation, site, apply, back, withGo } = await former({ machines });
+    await apply({ release: RELEASE });
+    site.powerOff(site.boxes[1]);
+    expect({ ...(await apply({ ...back, agrees })), go: withGo() }).toMatchObject({
+      error: expect.stringContaining(
+        go === "c" ? "--back --yes" : "The members that were reached have gone back",
+      ),
+      go,
+    });
+    site.powerOn(site.boxes[1]);
+    await simulation.drive(simulation.sleep(5000));
+    expect({ ...(await apply({ ...back, agrees: false })), go: withGo(), harms: site.harms }).toMatchObject({
+      error: "",
+      go: machines.replaceAll(" ", ""),
+      harms: [],
+    });
+  },
+);
+
+test.each([
+  ["halfway", "back"],
+  ["halfway", "ahead and back"],
+  ["the end", "back"],
+])("from %s, a cluster whose dead machine is given up goes %s", async (from, direction) => {
+  const { directory, site, apply, back, withGo } = await former();
+  await apply(from === "halfway" ? { release: RELEASE } : YES);
+  site.powerOff(site.boxes[1]);
+  site.changes.length = 0;
+  if (from === "the end") expect((await apply(back)).error).toContain("A downgrade must stop all members");
+  expect(site.changes).toEqual([]);
+  directory.setup({ machines: "a c" });
+  if (direction !== "back") expect(await apply(YES)).toMatchObject({ error: "" });
+  const outcome = await apply({ steps: directory.stepsBack, agrees: true });
+  expect({ ...outcome, go: withGo(), harms: site.harms }).toMatchObject({ error: "", go: "ac", harms: [] });
+  expect(site.clusters[0].members).toHaveLength(2);
+});
+
+test("a machine that dies once all are stopped does not keep the others down", async () => {
+  const { site, apply, back, withGo } = await former();
+  await apply(YES);
+  const onRequest = (_: number, what: string): void => {
+    if (what === "downgrade" && site.boxes[0].isUp) site.powerOff(site.boxes[0]);
+  };
+  await apply({ ...back, onRequest });
+  expect(withGo()).toBe("bc");
+  site.powerOn(site.boxes[0]);
+  expect({ ...(await apply(back)), go: withGo(), harms: site.harms }).toMatchObject({
+    error: "",
+    go: "abc",
+    harms: [],
   });
 });
 
@@ -154,7 +267,7 @@ async function nthChange(
     if (before !== undefined) await apply(before);
     const numbers: number[] = [];
     const onRequest = (count: number, what: string): void => {
-      if (!["probe", "inspect", "connect", "check", "survey"].includes(what)) numbers.push(count);
+      if (!["probe", "inspect", "connect", "check", "survey", "prove"].includes(what)) numbers.push(count);
     };
     await apply({ ...(direction === "ahead" ? YES : back), onRequest });
     CHANGES.set(key, numbers);

@@ -3,6 +3,7 @@
 // A machine records its phase, so a repeated run continues there. Nothing is replaced before a copy of it is kept.
 
 import { hexId } from "#base";
+import type { Member } from "#client";
 import { changedCertificates, hostOf, isDown, isOutdated, nameOf } from "./facts.js";
 import type { Origin } from "./goal.js";
 import { BRIEF_MS } from "./limits.js";
@@ -79,7 +80,8 @@ function isAsDiscovered(turn: Turn): Objection | undefined {
     if (fault !== undefined)
       return wait(`${nameOf(member)} is not healthy, so the cluster is not adopted: ${fault}`, briefly);
   }
-  if (hasOriginalMembers(turn)) return undefined;
+  const counts = [facts.members, goal.wanted].map(({ length }) => length);
+  if (hasOnlyOrigins(turn) && counts.every((count) => count === goal.origins.length)) return undefined;
   const names = goal.wanted.map(({ name }) => name).join(", ");
   return wait(
     `the cluster or this directory (${names}) has other members than "etcdutl adopt" has found. Run that command again, with another --dir`,
@@ -87,19 +89,12 @@ function isAsDiscovered(turn: Turn): Objection | undefined {
   );
 }
 
-/** Without a quorum, this goes by the directory alone. */
-export function hasOriginalMembers({ facts, goal }: Turn): boolean {
-  const [wanted, origins] = [goal.wanted, goal.origins].map((all) =>
-    all
-      .map(({ host }) => host)
-      .sort()
-      .join(),
-  );
-  const actual = facts.members.map(({ id, peerUrls }) => `${hexId(id)} ${hostOf(peerUrls[0])}`);
-  const expected = goal.origins.map(({ id, host }) => `${id} ${host}`);
-  return (
-    wanted === origins && (facts.quorum === undefined || actual.sort().join() === expected.sort().join())
-  );
+/** Whether the directory and the cluster have no members but adopted ones. Without a quorum, this goes by the directory alone. */
+export function hasOnlyOrigins({ facts, goal }: Turn): boolean {
+  const staying = goal.origins.filter(({ host }) => goal.wanted.some((one) => one.host === host));
+  const isOrigin = ({ id, peerUrls }: Member): boolean =>
+    staying.some((one) => one.id === hexId(id) && one.host === hostOf(peerUrls[0]));
+  return staying.length === goal.wanted.length && facts.members.every(isOrigin);
 }
 
 export function snapshot(turn: Turn): Decision {
@@ -131,9 +126,10 @@ export function adopt(turn: MemberTurn): Decision {
     { kind: "switch", files: place.files },
     machine.isRunning && { kind: "restart" },
   );
+  const paths = Object.keys(originOf(turn)?.checksums ?? {});
   const keeping =
     phase === undefined
-      ? act("keeping its unit, settings and program", ...here(turn, { kind: "keep" }))
+      ? act("keeping its unit, settings and program", ...here(turn, { kind: "keep", paths }))
       : undefined;
   return (
     findsData(turn) ??

@@ -161,6 +161,17 @@ const SITUATIONS: Record<keyof Checks, Situation> = {
       return simulation.apply(directory.setup({ env: { SETTING: "1" } }), only("update", directory, 0));
     },
   },
+  mayGoBack: {
+    harm: "quorum",
+    error: /--back --yes/,
+    machines: undefined,
+    async play(simulation, directory, at) {
+      await simulation.startFormer(directory.setup({ machines: "a b c" }), "3.5", false);
+      await simulation.apply(directory, { release: RELEASE });
+      simulation.site.powerOff(at("b"));
+      return simulation.apply(directory, { steps: directory.stepsBack });
+    },
+  },
   mayRemoveHealthy: {
     harm: "quorum",
     error: /another voter is not healthy/,
@@ -354,7 +365,8 @@ test.each(ALL)("if %s stops a run before its first change, it stops a dry run to
     const before = changes.length;
     const dry = await apply.call(this, directory, { ...options, isDryRun: true });
     const real = await apply.call(this, directory, options);
-    if (changes.length === before) {
+    // A dry run only names a question, because it cannot know the answer.
+    if (changes.length === before && !dry.output.includes("would ask")) {
       errors.dry.push(dry.error);
       errors.real.push(real.error);
     }

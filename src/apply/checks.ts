@@ -75,9 +75,7 @@ function oneCluster({ facts }: Turn): Verdict {
 function notForeign({ goal, machine }: MemberTurn): Verdict {
   const owner = machine.variables["ETCD_NAME"];
   const isUsed = machine.isActive || (machine.hasData && (owner !== undefined || machine.hasOtherEtcd));
-  // An adopted cluster keeps its token, so that proves nothing about a machine with another etcd.
-  if (!isUsed || (isOfCluster(machine, goal.token) && (machine.isFromSetup || !machine.hasOtherEtcd)))
-    return undefined;
+  if (!isUsed || isOfCluster(machine, goal.token)) return undefined;
   if (machine.isFromSetup && owner !== undefined)
     return fail(
       `this machine is ${owner} of another cluster, whose clients these CAs would lock out. If you have lost that cluster's directory, see "A lost directory" in cluster-operations.md`,
@@ -192,6 +190,11 @@ function quorumRemains({ facts }: Turn, member: Member, isRemoved: boolean): Ver
   );
 }
 
+/** Before a voter that serves gets its former etcd: the others are a quorum, or the operator accepts a pause. */
+function mayGoBack(turn: Turn, member: Member): Verdict {
+  return turn.done.includes("operator") ? undefined : quorumRemains(turn, member, false);
+}
+
 /** Before a member is restarted without a quorum in sight: no other machine can have a voter that runs. */
 function isOnlyVoter({ goal, facts, place, machine, waitedMs }: MemberTurn): Verdict {
   const other = goal.places.find(({ host, isStandby }) => {
@@ -265,6 +268,7 @@ export const CHECKS = {
   // Each use of a rule has its own name, so that each must have its own situation in checks.test.ts.
   mayRestartReady: othersHealthy,
   mayRestartUnready: (turn: Turn, member: Member): Verdict => quorumRemains(turn, member, false),
+  mayGoBack,
   mayRemoveHealthy,
   mayRemoveDown: (turn: Turn, member: Member): Verdict => quorumRemains(turn, member, true),
   mayPromote: othersHealthy,

@@ -62,3 +62,21 @@ test.each([false, true])("RBAC is enabled with the password (a user root exists:
     roles: ["root"],
   });
 });
+
+test("a rejection by RBAC names admin/login, and that login is the remedy", async () => {
+  const { url } = await start();
+  await cluster.enableRbac(url);
+  const faultWith = async (password?: string): Promise<string | undefined> => {
+    const login = password === undefined ? undefined : { username: "root", password };
+    const probe = await new ClientCluster({
+      tls: {},
+      login,
+      rootPassword: () => "",
+      store: () => expect.unreachable(),
+    }).probe(url);
+    return probe.state === "serving" ? probe.writeFailure?.reason : probe.reason;
+  };
+  expect(await faultWith()).toContain("admin/login");
+  expect(await faultWith("wrong")).toContain("admin/login");
+  expect(await faultWith("secret")).toBeUndefined();
+});

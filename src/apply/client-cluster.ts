@@ -13,9 +13,12 @@ import {
   type TlsOptions,
 } from "#client";
 import {
+  ErrAuthFailed,
+  ErrPermissionDenied,
   ErrRequestTooManyRequests,
   ErrRoleAlreadyExist,
   ErrUserAlreadyExist,
+  ErrUserEmpty,
   PROBE_KEY,
   PROBE_MEMBER_ID,
   type RpcError,
@@ -36,6 +39,7 @@ import { type Cluster, OperationFailed, type Probe, type Serving, type Status } 
 const ROOT = "root";
 /** Advice on the client's options is of no use to an operator. */
 const CLIENT_REMEDY = /; [^;]*`tls.*/;
+const NO_ADMINISTRATOR: readonly unknown[] = [ErrUserEmpty, ErrAuthFailed, ErrPermissionDenied];
 
 /** Returns the path of a local socket that leads to a client URL, or undefined if there is none. */
 export type Detour = (url: string) => Promise<string | undefined>;
@@ -44,6 +48,8 @@ export interface Access {
   readonly tls: TlsOptions;
   /** For a cluster whose administrator is not identified by a certificate. */
   readonly login?: { readonly username: string; readonly password: string } | undefined;
+  /** What the operator must do if RBAC rejects this administrator. The default is that for a setup directory. */
+  readonly loginRemedy?: string;
   readonly detour?: Detour;
   /** Is called only if RBAC has to be enabled. */
   rootPassword(): string;
@@ -61,9 +67,13 @@ export class ClientCluster implements Cluster {
   constructor(private readonly access: Access) {}
 
   probe(url: string): Promise<Probe> {
-    return this.at(url, PROBE_TIMEOUT_MS, probe).catch((error) => ({
+    const { loginRemedy = "With RBAC, write NAME:PASSWORD of a user with the role root into admin/login" } =
+      this.access;
+    const explain = (error: unknown, text: string): string =>
+      error instanceof EtcdError && NO_ADMINISTRATOR.includes(error.row) ? `${text}. ${loginRemedy}` : text;
+    return this.at(url, PROBE_TIMEOUT_MS, (client) => probe(client, explain)).catch((error) => ({
       state: "unknown",
-      reason: errorText(error),
+      reason: explain(error, errorText(error)),
     }));
   }
 
@@ -192,8 +202,11 @@ export class ClientCluster implements Cluster {
   }
 }
 
+/** Adds a remedy to the text of an error. */
+type Explain = (error: unknown, text: string) => string;
+
 /** Rejects if the member does not even report its status. */
-async function probe(client: Client): Promise<Probe> {
+async function probe(client: Client, explain: Explain): Promise<Probe> {
   const { header, leader, dbSize, dbSizeQuota } = await client.maintenance.status();
   const quotaBytes = dbSizeQuota > 0 ? dbSizeQuota : Number.POSITIVE_INFINITY;
   const status: Status = { id: header.memberId, leader, dbBytes: dbSize, quotaBytes };
@@ -205,16 +218,17 @@ async function probe(client: Client): Promise<Probe> {
       alarm: alarm === rpcpb.AlarmType.CORRUPT ? ("CORRUPT" as const) : ("NOSPACE" as const),
     }));
     // A write beyond the quota would itself raise the alarm.
-    const writeFailure = alarms.length > 0 || dbSize >= quotaBytes ? undefined : await tryWrite(client);
+    const writeFailure =
+      alarms.length > 0 || dbSize >= quotaBytes ? undefined : await tryWrite(client, explain);
     return { ...status, state: "serving", members, alarms, writeFailure };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    return { ...status, state: "responding", reason: error.message };
+    return { ...status, state: "responding", reason: explain(error, error.message) };
   }
 }
 
 /** The transaction is checked, committed and applied like a put, but its condition never holds, so it changes no key. */
-async function tryWrite(client: Client): Promise<Serving["writeFailure"]> {
+async function tryWrite(client: Client, explain: Explain): Promise<Serving["writeFailure"]> {
   try {
     await client.kv.txn({ compare: [compare.version(PROBE_KEY, "<", 0)], success: [op.put(PROBE_KEY, "")] });
     return undefined;
@@ -224,7 +238,7 @@ async function tryWrite(client: Client): Promise<Serving["writeFailure"]> {
     if (error.row === ErrRequestTooManyRequests) return undefined;
     // A member that lacks memory or space still votes, and a change may be its remedy.
     const isRejection = !error.retryable || error.code === StatusCode.ResourceExhausted;
-    return { reason: `a write has failed with "${error.message}"`, isRejection };
+    return { reason: explain(error, `a write has failed with "${error.message}"`), isRejection };
   }
 }
 

@@ -35,7 +35,16 @@ import {
   wait,
 } from "./turn.js";
 import { move, repair, update } from "./update.js";
-import { downgrade, halt, revert } from "./way-back.js";
+import {
+  downgrade,
+  halt,
+  isWayBack,
+  mayLeaveBehind,
+  needsAllMachines,
+  prove,
+  returned,
+  revert,
+} from "./way-back.js";
 
 type Rule<T> = (turn: T, checks: Checks) => Decision;
 
@@ -59,15 +68,33 @@ const RULES: Readonly<Record<StepName, Rule<Turn>>> = {
   survey: onOrigin(withQuorumIf(isUnbegun, survey)),
   snapshot: onOrigin(withQuorumIf(isUnbegun, snapshot)),
   adopt: onOrigin(withQuorumIf(({ machine }) => awaitsAdoption(machine) && machine.isActive, adopt)),
-  halt: onOrigin(halt),
+  prune,
+  prove: onOrigin(prove),
+  halt,
   downgrade: onOrigin(downgrade),
   revert: onOrigin(revert),
+  returned,
 };
 
 /** The steps that are also for machines that leave, and so have no directory. */
-export const STEPS_FOR_ANY_MACHINE: readonly StepName[] = ["vacant", "rbac", "drop", "remove", "finish"];
+export const STEPS_FOR_ANY_MACHINE: readonly StepName[] = [
+  "vacant",
+  "rbac",
+  "drop",
+  "prune",
+  "remove",
+  "finish",
+];
 
-const BEFORE_RENEWAL: readonly StepName[] = ["survey", "snapshot", "adopt", "check", "trust", "certificates"];
+const BEFORE_RENEWAL: readonly StepName[] = [
+  "survey",
+  "snapshot",
+  "prune",
+  "adopt",
+  "check",
+  "trust",
+  "certificates",
+];
 
 /** @param checks only the simulation replaces these */
 export function decide(turn: Turn, checks: Checks = CHECKS): Decision {
@@ -96,7 +123,7 @@ function reach(turn: Turn): Decision | undefined {
     ({ host }) => facts.machineAt(host) && facts.memberAt(host)?.isLearner === false,
   );
   const isEnough = facts.quorum === undefined || 2 * reached.length > facts.voters.length;
-  const needed = missing.filter(({ host }) => isNamed(host) || !isEnough);
+  const needed = missing.filter(({ host }) => (isNamed(host) || !isEnough) && !mayLeaveBehind(turn, host));
   if (needed.length === 0 || (isEnough && isRenewal(turn))) return undefined;
   if (!done.includes("network"))
     return act(undefined, ...needed.map(({ host }): Action => ({ on: "network", host })));
@@ -112,6 +139,10 @@ function reach(turn: Turn): Decision | undefined {
   if (turn.step === "certificates" && Number.isFinite(sinceInstallMs))
     reasons.push(
       "The other members have their new certificates. Run the command again when all can be reached",
+    );
+  if (needsAllMachines(turn))
+    reasons.push(
+      `A downgrade must stop all members. To go back without a machine, run "${goal.setupCommand} --remove ${needed[0].name}" first. If the others are stopped already, start them with "systemctl enable --now etcd"`,
     );
   return wait(reasons.join("\n"), { patienceMs: 0, isAboutAll: true });
 }
@@ -173,7 +204,7 @@ function onMember(rule: Rule<MemberTurn>): Rule<Turn> {
 function onOrigin(rule: Rule<MemberTurn>): Rule<Turn> {
   return (turn, checks) => {
     const own = memberTurn(turn, turn.place.host);
-    // Only a renewal gets here without its machine.
+    // Only a renewal or the way back gets here without its machine.
     return own === undefined ? DONE : rule(own, checks);
   };
 }
@@ -212,6 +243,12 @@ function withoutQuorum({ goal, facts }: Turn): Decision {
         : "The members run, so check that this machine reaches their client port or that their SSH servers forward ports, and that they trust admin/root.pem";
   const logAt = down.find(({ host }) => facts.machineAt(host)?.isEnabled)?.host;
   return wait(`no quorum responds:${probes.join("")}\n${remedy}`, { logAt, isAboutAll: true });
+}
+
+/** An adoption and its way back do not wait for a member that is down and that the operator has given up. */
+function prune(turn: Turn): Decision {
+  const isUnderWay = isWayBack(turn.goal) || originTurns(turn).some(({ machine }) => awaitsAdoption(machine));
+  return isUnderWay ? drop(turn) : DONE;
 }
 
 function rbac(turn: Turn): Decision {

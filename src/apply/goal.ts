@@ -21,8 +21,12 @@ export interface Origin {
   readonly version: string;
   /** Of its unit, settings and certificates, by their paths. */
   readonly checksums: Variables;
-  /** See `identityOf`. */
-  readonly identity: string;
+  /** Its former settings, as `etcdutl adopt` has translated them. */
+  readonly variables: Variables;
+  /** See `fileChecksums`. */
+  readonly files: Variables;
+  /** The name by which ssh has reached its machine. */
+  readonly sshName: string;
 }
 
 export interface Goal {

@@ -64,5 +64,6 @@ function beforeRestart(turn: MemberTurn, checks: Checks): Objection | undefined 
   const member = facts.moverTo(place, goal.token) ?? facts.memberAt(place.host);
   if (member === undefined || member.isLearner || !machine.isRunning || !machine.hasAddress) return undefined;
   if (!machine.isActive) return checks.mayRestartUnready(turn, member);
-  return checks.notCorrupt(turn) ?? checks.mayRestartReady(turn, member);
+  const mayRestart = turn.step === "revert" ? checks.mayGoBack : checks.mayRestartReady;
+  return checks.notCorrupt(turn) ?? mayRestart(turn, member);
 }

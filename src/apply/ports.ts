@@ -151,8 +151,10 @@ export type Operation =
   | { readonly kind: "forget" }
   /** Fails if these files have changed, or if etcd-ts could not replace the running etcd. It changes nothing. */
   | { readonly kind: "survey"; readonly checksums: Variables }
-  /** Copies the service's unit, settings and program. */
-  | { readonly kind: "keep" }
+  /** Copies the service's unit and program, and these files that it reads. */
+  | { readonly kind: "keep"; readonly paths: readonly string[] }
+  /** Fails unless all that was kept is present, can be put back, and runs. It changes nothing. */
+  | { readonly kind: "prove" }
   /** Installs the member's files, and makes the service start etcd-ts with them. It starts one that has no process. */
   | { readonly kind: "switch"; readonly files: Files }
   | { readonly kind: "mark"; readonly phase: Phase | undefined }

@@ -13,11 +13,12 @@ import {
   isOutdated,
 } from "./facts.js";
 import { type Goal, SETTINGS_FILE, type Wanted } from "./goal.js";
+import { filesChangedSince } from "./later-changes.js";
 import type { MachineState, Variables } from "./ports.js";
 import { widenedCas } from "./staging.js";
 import type { Place } from "./steps.js";
 import type { Turn } from "./turn.js";
-import { needsDowngrade, olderVersion } from "./way-back.js";
+import { isAhead, isWayBack, needsDowngrade, olderVersion } from "./way-back.js";
 
 /** Names that suggest a secret, beyond those that the log hides. A variable that names a file has none. */
 const SECRET_NAME = /^(?!ETCD_AUTH_TOKEN|.*_FILE$).*(TOKEN|KEY|CREDENTIAL|HEADERS)(_|$)/i;
@@ -30,7 +31,7 @@ const PATRONI =
 
 export function describePlan(turn: Turn): string {
   const { goal, facts } = turn;
-  if (goal.steps[0].name === "halt") return describeWayBack(turn);
+  if (isWayBack(goal)) return describeWayBack(turn);
   const named = new Set(goal.steps.flatMap(({ places }) => places.map(({ host }) => host)));
   const staying = goal.wanted.filter(({ host }) => named.has(host));
   const leaving = goal.places.filter(
@@ -64,8 +65,29 @@ function describeWayBack(turn: Turn): string {
   const downgrade = needsDowngrade(turn)
     ? [`stop it with all others, and convert its data for etcd ${olderVersion(goal)}`]
     : [];
-  const changes = [...downgrade, "put back its former unit, settings and program", "restart the member"];
-  const sections = goal.wanted.map((one) => section(one, facts.machineAt(one.host)?.phase ? changes : []));
+  const linesOf = ({ name, host }: Wanted): string[] => {
+    const [machine, origin] = [facts.machineAt(host), goal.origins.find((one) => one.host === host)];
+    if (machine === undefined) return ["leave the machine as it is, because it cannot be reached"];
+    if (machine.phase === undefined || origin === undefined) return [];
+    const undone = [
+      ...settingChanges(machine.variables, origin.variables),
+      ...filesChangedSince(origin, name, machine).map((file) => `undo the change of ${file}`),
+      ...(origin.version === "" ? [] : ["end its backups"]),
+    ];
+    return [
+      ...downgrade,
+      "put back its former unit, settings and program",
+      ...(isAhead(machine) && machine.phase !== "kept" ? undone : []),
+      "restart the member",
+    ];
+  };
+  const leaving = goal.steps.flatMap(({ name, places }) => (name === "prune" ? places : []));
+  const sections = [
+    ...goal.wanted.map((one) => section(one, linesOf(one))),
+    ...leaving.map((one) =>
+      section(one, facts.memberAt(one.host) ? ["remove its member if that is down"] : []),
+    ),
+  ];
   return `Plan:\n${sections.join("")}${PATRONI}\n`;
 }
 

@@ -116,6 +116,7 @@ export class Run {
   /** Ends a turn of a dry run. A package is tried, because its installation may still be rejected without a change. */
   private async skip(step: StepName, place: Place, action: Action): Promise<void> {
     this.skippedIn = step;
+    if (action.on === "operator") this.world.print(`The run would ask: ${action.question}\n`);
     if (action.on !== "machine" || action.operation.kind !== "package") return;
     const objection = await this.attempt({ ...action, operation: { kind: "tryPackage" } });
     if (objection !== undefined) throw await this.failure(place, objection);
@@ -226,7 +227,7 @@ function send(cluster: Cluster, via: string, change: ClusterChange): Promise<voi
 }
 
 function isHarmless(action: Action): boolean {
-  return ["network", "lock", "check", "survey", "compare"].includes(kindOf(action));
+  return ["network", "lock", "check", "survey", "prove", "compare"].includes(kindOf(action));
 }
 
 function hostIn(action: Action): string | undefined {

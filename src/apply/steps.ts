@@ -45,9 +45,12 @@ export type StepName =
   | "survey"
   | "snapshot"
   | "adopt"
+  | "prune"
+  | "prove"
   | "halt"
   | "downgrade"
-  | "revert";
+  | "revert"
+  | "returned";
 
 export interface Step {
   readonly name: StepName;
@@ -57,7 +60,7 @@ export interface Step {
 
 export function planSteps({ applied, begun }: Earlier, wanted: readonly Place[]): Step[] {
   const known = [...applied, ...begun];
-  const leaving = distinct(known).filter((place) => !isAmong(place, wanted));
+  const leaving = leavingOf({ applied, begun }, wanted);
   const voters = wanted.filter(({ isStandby }) => !isStandby);
   const standbys = wanted.filter(({ isStandby }) => isStandby);
   const formerStandbys = applied.filter(({ isStandby }) => isStandby);
@@ -94,21 +97,31 @@ export function planSteps({ applied, begun }: Earlier, wanted: readonly Place[])
 }
 
 /** The steps that precede all others in an adopted cluster. They have nothing to do once its adoption is complete. */
-export function adoptionSteps(places: readonly Place[]): Step[] {
+export function adoptionSteps(places: readonly Place[], leaving: readonly Place[]): Step[] {
   if (places.length === 0) return [];
   return [
     { name: "survey", places },
     { name: "snapshot", places: places.slice(0, 1) },
+    { name: "prune", places: leaving },
     { name: "adopt", places },
   ];
 }
 
 /** The way back begins with the member that was changed last, which may be the one that does not start. */
-export function stepsBack(wanted: readonly Place[]): Step[] {
+export function stepsBack(wanted: readonly Place[], leaving: readonly Place[]): Step[] {
   const places = [...wanted].reverse();
   // After a downgrade, the first round only starts the members, because none gets ready without the others.
-  const rounds = ["downgrade", "revert", "revert"] as const;
-  return [{ name: "halt", places: places.slice(0, 1) }, ...rounds.map((name) => ({ name, places }))];
+  const rounds = ["downgrade", "revert", "revert", "returned"] as const;
+  return [
+    { name: "prove", places },
+    { name: "prune", places: leaving },
+    { name: "halt", places: places.slice(0, 1) },
+    ...rounds.map((name) => ({ name, places })),
+  ];
+}
+
+export function leavingOf({ applied, begun }: Earlier, wanted: readonly Place[]): Place[] {
+  return distinct([...applied, ...begun]).filter((place) => !isAmong(place, wanted));
 }
 
 /** The steps for one that the operator has named. */

@@ -8,9 +8,11 @@ import {
   afterStart,
   contactsOf,
   type Earlier,
+  leavingOf,
   type Place,
   planSteps,
   type Step,
+  stepsBack,
 } from "../steps.js";
 import { variablesOf } from "./site.js";
 
@@ -66,7 +68,7 @@ export class Directory {
     const adopted = wanted.filter(({ host }) => this.origins.some((one) => one.host === host));
     return {
       origins: this.origins,
-      steps: steps ?? [...adoptionSteps(adopted), ...planSteps(earlier, wanted)],
+      steps: steps ?? [...adoptionSteps(adopted, leavingOf(earlier, wanted)), ...planSteps(earlier, wanted)],
       wanted,
       places: contactsOf(earlier, wanted).map(
         (place) => wanted.find(({ host }) => host === place.host) ?? place,
@@ -82,6 +84,10 @@ export class Directory {
       command: "etcdutl apply",
       setupCommand: "etcdutl setup",
     };
+  }
+
+  get stepsBack(): Step[] {
+    return stepsBack(this.wanted, leavingOf(this.earlier, this.wanted));
   }
 
   private get earlier(): Earlier {

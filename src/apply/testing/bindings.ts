@@ -43,8 +43,9 @@ function judged<T>(site: Site, cause: string, change: () => T): T {
   );
   const result = change();
   // The operator has agreed to a halt.
-  if (!cause.startsWith("halt") && before.some((one) => !site.hasQuorum(one)))
-    site.harms.push({ kind: "quorum", cause });
+  const isAgreed = cause.startsWith("halt") || (cause.startsWith("restart") && site.mayPause);
+  if (cause.startsWith("restart")) site.mayPause = false;
+  if (!isAgreed && before.some((one) => !site.hasQuorum(one))) site.harms.push({ kind: "quorum", cause });
   return result;
 }
 
@@ -274,7 +275,7 @@ export class ModelMachine implements Machine {
     const { site } = this;
     const harm = (kind: Harm): void =>
       void site.harms.push({ kind, cause: `${operation.kind} on ${this.host}` });
-    const isChange = !["lock", "check", "tryPackage", "survey"].includes(operation.kind);
+    const isChange = !["lock", "check", "tryPackage", "survey", "prove"].includes(operation.kind);
     if (isChange && !box.isFromSetup && box.phase === undefined && operation.kind !== "keep") harm("foreign");
     if (isChange && (operation.kind !== "clear" || box.disks.size > 0))
       site.changes.push({ kind: operation.kind, host: this.host });
@@ -343,7 +344,10 @@ function runForAdoption(operation: Operation, box: Box, site: Site): void {
     case "keep":
       if (box.starts === "ours" || site.clusters[0].snapshots === 0)
         site.harms.push({ kind: "way back", cause: "it keeps etcd-ts, or there is no snapshot" });
-      box.phase = "kept";
+      Object.assign(box, { phase: "kept", keptFiles: operation.paths });
+      return;
+    case "prove":
+      if (box.keptFiles.length === 0) throw new OperationFailed("a kept file is missing");
       return;
     case "mark":
       box.phase = operation.phase;
@@ -364,6 +368,7 @@ function runForAdoption(operation: Operation, box: Box, site: Site): void {
       Object.assign(box, {
         phase: "reverted",
         starts: "copy",
+        formerFiles: box.keptFiles,
         files: new Map(),
         isFromSetup: false,
         stamp: undefined,

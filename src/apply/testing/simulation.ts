@@ -3,13 +3,13 @@
 import { hexId, SeededRandom } from "#base";
 import { CHECKS, type Checks } from "../checks.js";
 import { hostOf } from "../facts.js";
+import { fileChecksums } from "../later-changes.js";
 import { OperationFailed } from "../ports.js";
 import { Run, RunFailed } from "../run.js";
 import type { Step } from "../steps.js";
-import { identityOf } from "../way-back.js";
 import type { Directory } from "./administrator.js";
 import { type Link, ModelCluster, ModelMachine } from "./bindings.js";
-import { Site, START_MS } from "./site.js";
+import { FORMER_SETTINGS, Site, START_MS } from "./site.js";
 
 export const RELEASE = "0.10.0";
 const TIMEOUT_MS = 40_000;
@@ -128,7 +128,10 @@ export class Simulation {
       complete: () => {
         directory.record = undefined;
       },
-      confirm: async () => options.agrees === true,
+      confirm: async (question: string) => {
+        if (options.agrees) site.mayPause ||= question.includes("writes pause");
+        return options.agrees === true;
+      },
       print,
       warn: (text: string) => print(`Warning: ${text}\n`),
       nowMs: () => site.nowMs,
@@ -171,7 +174,17 @@ export class Simulation {
     directory.record = undefined;
     directory.origins = directory.wanted.map((one, i) => {
       const id = hexId(site.clusters[0].members[i].id);
-      return { host: one.host, id, version, checksums: {}, identity: identityOf(one) };
+      const { name, host, variables } = one;
+      const checksums = { [FORMER_SETTINGS]: "" };
+      return {
+        host,
+        sshName: host,
+        id,
+        version,
+        checksums,
+        variables,
+        files: fileChecksums(name, one.files),
+      };
     });
   }
 

@@ -22,6 +22,9 @@ export type Harm = "quorum" | "writes" | "data" | "second cluster" | "foreign" |
 /** The release of a process that is not etcd-ts. */
 export const GO = "go";
 
+/** The file without which the former etcd does not start. */
+export const FORMER_SETTINGS = "/etc/etcd.env";
+
 /** The etcd that a machine has before its adoption. */
 export interface Former {
   readonly variables: Variables;
@@ -81,6 +84,9 @@ export class Box {
   readonly sessions = new Set<Session>();
   restarts = 0;
   former: Former | undefined;
+  /** The files of the former etcd that are at their paths, and those of which there is a copy. */
+  formerFiles: readonly string[] = [FORMER_SETTINGS];
+  keptFiles: readonly string[] = [];
   phase: Phase | undefined;
   /** Which program the unit names: the former one at its path, etcd-ts, or the kept copy. */
   starts: "former" | "ours" | "copy" = "ours";
@@ -107,6 +113,8 @@ export class Site {
   readonly changes: { readonly kind: string; readonly host: string }[] = [];
   /** The addresses for which ssh's configuration leads to another machine. */
   readonly sshAliases = new Map<string, Box>();
+  /** Whether the operator has agreed that the next restart costs the quorum. */
+  mayPause = false;
   private lastId = 0n;
 
   boxAt(host: string): Box | undefined {
@@ -151,7 +159,7 @@ export class Site {
     const release = isGo ? GO : box.release;
     const variables = starts === "ours" ? box.variables : (former?.variables ?? {});
     box.process = undefined;
-    if (isGo && box.isRaised) return;
+    if (isGo && (box.isRaised || !box.formerFiles.includes(FORMER_SETTINGS))) return;
     const canRun = release !== undefined && release !== BAD_PACKAGE && !(BAD_SETTING in variables);
     if (!box.isUp || !canRun || !hosts.includes(hostOf(peerUrlsIn(variables)[0] ?? ""))) return;
     box.process = { variables, release, startedAtMs: this.nowMs, isActive: false, isOutdated: false };

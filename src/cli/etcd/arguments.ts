@@ -308,3 +308,11 @@ function fileNotice(path: string): Notice {
     "loaded server configuration, other configuration command line flags and environment variables will be ignored if provided";
   return { level: "info", message, fields: { path } };
 }
+
+/** What must be changed before etcd-ts can replace an etcd whose settings have caused these notices. */
+export function remediesIn(notices: readonly Notice[]): string[] {
+  return notices.flatMap(({ level, message, fields }) => {
+    const { remedy = level === "fatal" ? message : undefined, flag, key } = fields;
+    return remedy === undefined ? [] : [`${fields["environment-variable"] ?? flag ?? key}: ${remedy}`];
+  });
+}

@@ -96,15 +96,24 @@ async function adoptAndGoBack() {
     await administrator.run(`! ${adopt(voters.slice(0, 2))} && test ! -e etcd-cluster`),
     /also has the member m3/,
   );
-  await step("dry run", `${adopt(voters)}; ${APPLY} --dry-run`, []);
+  // Until it has gone back, ssh reaches the machines only by their aliases.
+  const hosts = voters.map(
+    ({ name, address }) => `Host db-${name}\n HostName ${address}\nHost ${address}\n Port 1`,
+  );
+  run("admin", `touch .ssh/config; cp .ssh/config plain-config; echo '${hosts.join("\n")}' >>.ssh/config`);
+  const aliases = voters.map((one) => ({ ...one, address: `db-${one.name}` }));
+  await step("dry run", `${adopt(aliases)}; ${APPLY} --dry-run`, []);
   assert.deepEqual(voters.map(filesOf), before);
   assert.match(
     await step("halfway", `! ${APPLY}`, voters.slice(0, 2)),
     /Saved and verified.*last member that runs the Go etcd/s,
   );
   if (LAYOUT.back === "end") await step("last member", `${APPLY} --yes`, voters);
+  if (LAYOUT.leftovers)
+    for (const { machine } of voters.filter(runsOurs)) run(machine, `rm -r ${LAYOUT.leftovers}`);
   const mayPause = LAYOUT.back === "end" && INPUT.title !== "kubespray";
   await step(`back from ${LAYOUT.back}`, "etcdutl apply --back --yes; mv etcd-cluster first", [], mayPause);
+  run("admin", "mv plain-config .ssh/config");
   // Where our package has taken the place of the former program, the unit starts the copy.
   if (["autobase", "kubespray"].includes(INPUT.title)) assert.deepEqual(voters.map(filesOf), before);
 }

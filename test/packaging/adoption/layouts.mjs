@@ -11,6 +11,7 @@
  * @property {{ username: string, password: string }} [login] of the administrator and the writer, under RBAC
  * @property {number} [quotaBytes]
  * @property {"halfway" | "end"} [back] from where the suite goes back to the Go etcd
+ * @property {string} [leftovers] the files of the former etcd, which the operator deletes before going back
  * @property {string} [prepare] the script for every new machine, also after the adoption
  * @property {(member: Member) => string} [install]
  */
@@ -56,6 +57,7 @@ ${file("/etc/default/etcd", `${variables(urls)}\nDAEMON_ARGS="--initial-cluster 
     scheme: "https",
     ports: [2379, 2380],
     back: "halfway",
+    leftovers: "/usr/local/bin/etcd /etc/etcd/etcd.conf /etc/etcd/tls",
     hasPatroni: true,
     prepare: USER,
     install: ({ name, list, urls }) => `install /mnt/backups/etcd-3.5 /usr/local/bin/etcd
@@ -85,6 +87,7 @@ ${unit(`User=etcd\nWorkingDirectory=/var/lib/etcd\nEnvironmentFile=/etc/etcd/etc
     scheme: "https",
     ports: [2479, 2480],
     back: "end",
+    leftovers: "/usr/local/bin/etcd /etc/etcd.env /etc/ssl/etcd",
     install: ({ name, list, urls }) => `install /mnt/backups/etcd-3.7 /usr/local/bin/etcd
 install -d -m 700 /var/lib/etcd /etc/ssl/etcd/ssl; install -m 600 ${CERTIFICATES}/{ca.pem,${name}.pem,${name}.key} /etc/ssl/etcd/ssl
 ${file(

@@ -65,17 +65,14 @@ function openFiles({ pid }: Found): string[] {
  */
 async function memberOf(etcd: Found, isWanted = (_dataDir: string): boolean => true): Promise<Member> {
   if (etcd.isWrapped) return { dataDir: "", rejected: [] };
-  const { parseArguments } = await import("../../etcd/arguments.js");
+  const { parseArguments, remediesIn } = await import("../../etcd/arguments.js");
   const { dataDirOf } = await import("#embed");
   const { membersOf, v2KeysObstacle } = await import("#offline");
   // systemd sets this variable when it starts a unit.
   const env = etcd.pid === undefined ? { JOURNAL_STREAM: "", ...etcd.env } : etcd.env;
   const parsed = parseArguments(etcd.args, env, "", (path) => readConfigFile(etcd, path));
   if (parsed.kind === "print") return { dataDir: "", rejected: [parsed.stderr.split("\n", 1)[0]] };
-  const rejected = parsed.notices.flatMap(({ level, message, fields }) => {
-    const { remedy = level === "fatal" ? message : undefined, flag, key } = fields;
-    return remedy === undefined ? [] : [`${fields["environment-variable"] ?? flag ?? key}: ${remedy}`];
-  });
+  const rejected = remediesIn(parsed.notices);
   if (parsed.kind === "invalid") rejected.push(parsed.reason);
   if (parsed.kind !== "config") return { dataDir: "", rejected };
   const { config } = parsed;

@@ -3,9 +3,8 @@
 # repeated after an interruption.
 #
 #   $KEPT/phase           how far the adoption has come
-#   $KEPT/etcd            the former program, and in "program" its path
-#   $KEPT/etcd.service    the former unit
-#   $KEPT/files           /etc/default/etcd, /etc/etcd and the drop-ins, as they were
+#   $KEPT/etcd            the former program, and in "program" the path at which the unit starts it
+#   $KEPT/files           the unit and every file that it reads, which "needed" lists, and what else install.sh may replace
 #
 # The former unit stays in force, with its user, limits and dependencies. A drop-in makes it start etcd-ts.
 OWN_UNIT=/etc/systemd/system/etcd.service
@@ -62,22 +61,70 @@ survey() {
     fail "the user etcd cannot write to $backups: check that it is mounted, and give that user access"
 }
 
+# keep PATH...
 keep() {
   pid=$(main_pid)
   rm -rf $KEPT.part
-  mkdir -p $KEPT.part
+  install -d -m 0755 $KEPT.part
   mkdir -m 0700 $KEPT.part/files
-  install -m 0755 "/proc/$pid/exe" $KEPT.part/etcd
-  readlink "/proc/$pid/exe" | sed 's/ (deleted)$//' >$KEPT.part/program
-  install -m 0600 "$(property FragmentPath)" $KEPT.part/etcd.service
-  for path in $SETTINGS /etc/etcd $OWN_UNIT.d; do [ ! -e $path ] || (cd / && cp -a --parents .$path $KEPT.part/files); done
+  if [ -n "$(go_version "$pid")" ]; then
+    install -m 0755 "/proc/$pid/exe" $KEPT.part/etcd
+    { tr '\0' '\n' <"/proc/$pid/cmdline" | head -n 1 | grep ^/ || readlink "/proc/$pid/exe"; } | sed 's/ (deleted)$//; s,^/bin/,/usr/bin/,'
+  else
+    # The package replaces a former etcd-ts for good.
+    ln -s /usr/bin/etcd $KEPT.part/etcd
+    property ExecStart | sed -n 's|^{ path=\(/[^ ]*/etcd\) ;.*|\1|p' | grep . || echo /usr/bin/etcd
+  fi >$KEPT.part/program
   # The package replaces a unit in /usr/lib.
-  [ -e $OWN_UNIT ] || install -m 0644 $KEPT.part/etcd.service $OWN_UNIT
+  [ -e $OWN_UNIT ] || install -m 0644 "$(property FragmentPath)" $OWN_UNIT
+  # systemd provides its credentials at each start.
+  printf '%s\n' $OWN_UNIT "$@" | grep -v ^/run/credentials/ | sort -u >$KEPT.part/needed
+  { cat $KEPT.part/needed; find -L $SETTINGS /etc/etcd $OWN_UNIT.d -type f 2>/dev/null || true; } | while IFS= read -r path; do
+    (cd / && cp -aL --parents ".$path" $KEPT.part/files) || fail "$path cannot be kept, so nothing was replaced"
+  done
+  [ ! -d /etc/etcd ] || copy_directory /etc/etcd "" $KEPT.part/files
   echo kept >$KEPT.part/phase
   sync -f $KEPT.part
   rm -rf $KEPT
   mv $KEPT.part $KEPT
   sync -f $KEPT
+}
+
+# copy_directory PATH FROM TO creates a directory and its parents below TO, with the owners and modes of those below FROM.
+copy_directory() {
+  [ ! -d "$3$1" ] || return 0
+  copy_directory "$(dirname "$1")" "$2" "$3"
+  mkdir "$3$1"
+  chown --reference "$2$1" "$3$1"
+  chmod --reference "$2$1" "$3$1"
+}
+
+can_write() { if [ -d "$1" ]; then [ -w "$1" ]; else can_write "$(dirname "$1")"; fi; }
+
+# Succeeds if the unit would not find the former program at its path.
+lacks_program() { if [ -L $KEPT/etcd ]; then [ ! -x "$1" ]; else [ ! -x "$1" ] || ! cmp -s $KEPT/etcd "$1"; fi; }
+
+prove() {
+  remedy="Restore it, or see \"Downgrading to the Go etcd\" in migrating-from-etcd.md"
+  for path in $KEPT/needed $KEPT/program; do [ -s "$path" ] || fail "$path is missing. $remedy"; done
+  program=$(cat $KEPT/program)
+  if lacks_program "$program"; then source=$KEPT/etcd; else source=$program; fi
+  output=$(as_service timeout 60 "$source" --version 2>&1) && echo "$output" | grep -q '^etcd Version' ||
+    fail "the kept program $source does not run. $remedy. $output"
+  ! lacks_program "$program" || can_write "$program" || fail "$program cannot be put back, because its directory is read-only"
+  while IFS= read -r path; do
+    [ -f "$KEPT/files$path" ] || fail "the kept file $KEPT/files$path is missing. $remedy"
+    ! cmp -s "$KEPT/files$path" "$path" || continue
+    can_write "$path" || fail "$path cannot be put back, because its directory is read-only"
+    [ ! -e "$path" ] || cut -c67- $INSTALLED 2>/dev/null | grep -qxF "$path" || grep -qx 'revert.*' $KEPT/phase ||
+      echo "Warning: $path differs from the kept file, which replaces it. It stays beside that, with a suffix such as .~1~" >&2
+  done <$KEPT/needed
+}
+
+# put_back COPY PATH [OPTION OF mv]
+put_back() {
+  cp -a "$1" "$2.part"
+  mv -T ${3:+"$3"} "$2.part" "$2"
 }
 
 switch() {
@@ -136,12 +183,20 @@ revert() {
   mark reverting
   rm -f $ADOPTED_DROP_IN
   [ ! -f $INSTALLED ] || cut -c67- $INSTALLED | sort -u | while IFS= read -r path; do
-    if [ -e "$KEPT/files$path" ]; then cp -a "$KEPT/files$path" "$path.part" && mv "$path.part" "$path"; else rm -f "$path"; fi
+    if [ -e "$KEPT/files$path" ]; then put_back "$KEPT/files$path" "$path"; else rm -f "$path"; fi
   done
-  former_drop_ins | while IFS= read -r name; do [ ! -e "$OWN_UNIT.d/$EARLIER$name" ] || mv "$OWN_UNIT.d/$EARLIER$name" "$OWN_UNIT.d/$name"; done
+  former_drop_ins | while IFS= read -r name; do [ ! -e "$OWN_UNIT.d/$EARLIER$name" ] || mv --backup=numbered "$OWN_UNIT.d/$EARLIER$name" "$OWN_UNIT.d/$name"; done
+  while IFS= read -r path; do
+    copy_directory "$(dirname "$path")" $KEPT/files ""
+    cmp -s "$KEPT/files$path" "$path" || put_back "$KEPT/files$path" "$path" --backup=numbered
+  done <$KEPT/needed
   [ ! -d $KEPT/files/etc/etcd ] || { chown --reference $KEPT/files/etc/etcd /etc/etcd && chmod --reference $KEPT/files/etc/etcd /etc/etcd; }
-  # Our package has taken the path of a program in /usr/bin, so the unit starts the copy.
-  if [ "$(cat $KEPT/program)" = /usr/bin/etcd ] && ! cmp -s $KEPT/etcd /usr/bin/etcd; then
+  program=$(cat $KEPT/program)
+  if lacks_program "$program" && [ "$program" != /usr/bin/etcd ]; then
+    (umask 022 && mkdir -p "$(dirname "$program")")
+    put_back $KEPT/etcd "$program" --backup=numbered
+  elif lacks_program "$program"; then
+    # Our package has taken this path, so the unit starts the copy.
     { echo $OWN_UNIT; former_drop_ins | sed "s|^|$OWN_UNIT.d/|"; } | while IFS= read -r path; do
       sed -Ei "/^[[:space:]]*[#;]/!s,(=[-@:+!]*|[[:space:]\"'])((/usr)?/bin/etcd|(/usr/bin/)?env etcd)([[:space:]\"']|\$),\1$KEPT/etcd\5," "$path"
     done

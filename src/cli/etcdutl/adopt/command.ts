@@ -4,13 +4,14 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ClientCluster, identityOf, type Origin, peerUrlsIn, type Serving } from "#apply";
+import { ClientCluster, fileChecksums, type Origin, peerUrlsIn, SETTINGS_FILE, type Serving } from "#apply";
 import { badArgs, ExitCode, ExitError, errorText, hexId, splitAddresses } from "#base";
 import { AUTHORITY_DAYS, CertificateDirectory } from "#ca";
 import { allOrNothing } from "#storage";
 import { shellWord } from "#text";
 import type { CommandBody } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
+import { environmentFile } from "../../systemd/syntax.js";
 import { detourThrough, SshMachine } from "../apply/ssh-machine.js";
 import type { Context } from "../context.js";
 import { commandFor, DEFAULT_DIRECTORY } from "../setup/apply-script.js";
@@ -26,8 +27,10 @@ const TIMEOUT_MS = 60_000;
 
 interface Candidate extends Discovered {
   readonly name: string;
-  /** The address in its peer URL, at which `etcdutl apply` logs in. */
+  /** The address in its peer URL. */
   readonly host: string;
+  /** As the operator has typed it. */
+  readonly sshName: string;
   readonly clientUrl: string;
   readonly machine: SshMachine;
 }
@@ -95,7 +98,7 @@ async function adopt(context: Context): Promise<undefined> {
   }
   streams.out(`Wrote ${shellWord(root)}, and changed no machine. Keep it secret and back it up, because it has the members' keys.
 To replace the members, run:
-  ${commandFor("apply", root)} --package etcd-ts_VERSION_ARCH.deb
+  ${commandFor("apply", root)}${login.user ? ` --user ${shellWord(login.user)}` : ""} --package etcd-ts_VERSION_ARCH.deb
 `);
 }
 
@@ -135,7 +138,7 @@ function candidateAt(address: string, machine: SshMachine): Promise<Candidate> {
         'with --auto-tls, its certificate cannot be verified. See "Replacing the members" in migrating-from-etcd.md',
       );
     const [{ name }] = namedMachines([`${variables["ETCD_NAME"]}=${host}`]);
-    return { ...found, name, host, clientUrl, machine };
+    return { ...found, name, host, sshName: address, clientUrl, machine };
   });
 }
 
@@ -172,9 +175,14 @@ async function write(
 
   const description = new Description(root);
   const probes = await explained("", () => probeAll(description, candidates));
-  const origins = candidates.map(({ host, version, checksums }, i): Origin => {
-    const identity = identityOf(description.wanted.filter((one) => one.host === host)[0]);
-    return { host, id: hexId(probes[i].id), version, checksums, identity };
+  const origins = candidates.map(({ name, host, sshName, version, checksums }, i): Origin => {
+    const [wanted] = description.wanted.filter((one) => one.host === host);
+    // These lack the variables of --env, which the former etcd has never had.
+    const variables = environmentFile(
+      Buffer.from(files.get(`${name}/${SETTINGS_FILE}`) ?? "", "latin1").toString(),
+    );
+    const id = hexId(probes[i].id);
+    return { host, sshName, id, version, checksums, variables, files: fileChecksums(name, wanted.files) };
   });
   await storeFiles(
     root,
@@ -202,6 +210,7 @@ async function probeAll(
   const cluster = new ClientCluster({
     tls,
     login,
+    loginRemedy: "With RBAC, give --etcd-user, or --cert and --key, for a user with the role root",
     detour: detourThrough(machines, wanted),
     rootPassword: unused,
     store: unused,
@@ -209,14 +218,14 @@ async function probeAll(
   const probes: Serving[] = [];
   for (const { name, clientUrl, variables, releaseForRbac } of candidates) {
     const probe = await cluster.probe(clientUrl);
+    const alarm = probe.state === "serving" ? probe.alarms.at(0)?.alarm : undefined;
     const fault =
       probe.state === "serving"
-        ? (probe.writeFailure?.reason ?? (probe.alarms[0] && `it has the alarm ${probe.alarms[0].alarm}`))
+        ? (probe.writeFailure?.reason ??
+          (alarm && `it has the alarm ${alarm}. "etcdctl doctor" names the remedy`))
         : probe.reason;
     if (fault !== undefined || probe.state !== "serving")
-      throw new Error(
-        `${name} is not healthy at ${clientUrl}, or rejects this administrator: ${fault}. With RBAC, give --etcd-user, or --cert and --key, for a user with the role root`,
-      );
+      throw new Error(`${name} is not healthy at ${clientUrl}, or rejects this administrator: ${fault}`);
     const own = probe.members.find(({ id }) => id === probe.id);
     if (own?.name !== name || [...own.peerUrls].sort().join() !== peerUrlsIn(variables).sort().join())
       throw new Error(

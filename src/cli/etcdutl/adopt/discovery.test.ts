@@ -118,6 +118,7 @@ test.each<[string, Machine]>([
     { files: { [UNIT]: `[Service]\nExecStart=/opt/etcd --name b ${URLS}\n` } },
   ],
   ["rejects its settings", { flags: "--discovery https://example.invalid" }],
+  ["move all clients to the v3 API", { flags: `--name a ${URLS} --enable-v2` }],
   ["Supported versions", { version: "3.3.27" }],
   ["update all members", { version: "3.5.9" }],
   ["manages it already", { facts: ["managed"] }],
@@ -137,7 +138,7 @@ test.each([
 });
 
 test("a member keeps its ports and keys, and a later one gets neither TLS nor compaction that the others lack", async () => {
-  const flags = `--name a ${URLS} --force-new-cluster --auth-token jwt,sign-method=HS256,priv-key=jwt.key`;
+  const flags = `--name a ${URLS} --force-new-cluster --initial-cluster-token common --enable-v2=false --auth-token jwt,sign-method=HS256,priv-key=jwt.key`;
   const files = translate([await discovered({ flags, files: { "/srv/jwt.key": "secret" } })], GIVEN);
   expect(Object.fromEntries(files)).toMatchObject({
     "admin/files/auth_token/jwt.key": "secret",

@@ -11,7 +11,7 @@ import { type Discovered, withPaths } from "./discovery.js";
 export interface Given {
   /** The variable for --backups. */
   readonly backups: Variables;
-  /** For members that have none of their own in common. */
+  /** Machines are recognized by their token, and installers give all clusters the same one. */
   readonly token: string;
   /** The contents of --cacert, --cert, --key and --ca-key. */
   readonly ca?: string | undefined;
@@ -20,7 +20,6 @@ export interface Given {
   readonly caKey?: string | undefined;
 }
 
-const DEFAULT_TOKEN = "etcd-cluster";
 /** These only matter at a first start, or would do harm at a later one. */
 const DROPPED = /^ETCD_(INITIAL_CLUSTER_STATE|DISCOVERY.*|FORCE_.*|BACKUP_(DIR|URL))$/;
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----\r?\n?/g;
@@ -33,18 +32,13 @@ const ADDED: Variables = { ETCD_MAX_LEARNERS: "2", ETCD_BACKUP_CONTINUOUS: "true
  */
 export function translate(members: readonly Discovered[], given: Given): Map<string, string> {
   const result = new Map<string, string>();
-  const tokens = new Set(
-    members.map(({ variables }) => variables["ETCD_INITIAL_CLUSTER_TOKEN"] ?? DEFAULT_TOKEN),
-  );
   const list = members.flatMap(({ variables }) =>
     peerUrlsIn(variables).map((url) => `${variables["ETCD_NAME"]}=${url}`),
   );
   const common = {
     ETCD_AUTO_JOIN: "true",
     ETCD_INITIAL_CLUSTER: list.join(),
-    // Machines are recognized by their token, so it must not be one that other clusters have too.
-    ETCD_INITIAL_CLUSTER_TOKEN:
-      tokens.size === 1 && !tokens.has(DEFAULT_TOKEN) ? [...tokens][0] : given.token,
+    ETCD_INITIAL_CLUSTER_TOKEN: given.token,
     ...given.backups,
   };
   for (const member of members) {

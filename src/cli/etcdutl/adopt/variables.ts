@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { errorText } from "#base";
 import { dataDirOf, type EtcdConfig, withDefaults } from "#config";
-import { parseArguments } from "../../etcd/arguments.js";
+import { parseArguments, remediesIn } from "../../etcd/arguments.js";
 import { ConfigFile } from "../../etcd/config-file.js";
 import { ACCEPTED_FLAGS } from "../../etcd/old-flags.js";
 import type { Started } from "../../etcdctl/takeover/unit.js";
@@ -61,7 +61,11 @@ export function variablesOf(invocation: Invocation, yaml: Buffer | undefined): V
 
 function configOf({ args, env }: Invocation, yaml: Buffer | undefined): Required<EtcdConfig> {
   const parsed = parseArguments(args, { JOURNAL_STREAM: "", ...env }, "", () => yaml ?? Buffer.alloc(0));
-  if (parsed.kind === "config") return withDefaults(parsed.config);
+  if (parsed.kind === "config") {
+    const remedies = remediesIn(parsed.notices);
+    if (remedies.length > 0) throw rejection(remedies.join("; "));
+    return withDefaults(parsed.config);
+  }
   const reason =
     parsed.kind === "invalid"
       ? parsed.reason

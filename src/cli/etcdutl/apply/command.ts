@@ -10,6 +10,7 @@ import {
   ClientCluster,
   contactsOf,
   type Goal,
+  leavingOf,
   type Place,
   planSteps,
   Run,
@@ -57,8 +58,8 @@ after "--" to "etcdutl snapshot restore". "remove" removes a member, and stops i
     flag("package", "", "the release's .deb or tarball, which is installed on every machine that does not have it yet"),
     flag("user", "", "user for ssh, who must be root or able to run sudo without a password (default: ssh's User, or root)"),
     flag("accept-new-hosts", false, "trust and remember the host keys that ssh does not know yet"),
-    flag("overwrite", false, "apply a copy of the directory that does not descend from the last one applied"),
-    flag("yes", false, "agree to replace the last Go member of an adopted cluster, or to stop all members for --back"),
+    flag("overwrite", false, "apply a copy of the directory that does not descend from the last one applied, or let --back undo later settings"),
+    flag("yes", false, "agree to replace the last Go member of an adopted cluster, or to pause writes for --back"),
     flag("back", false, "undo an adoption: give every machine its former unit, settings and program"),
     flag("timeout", "120", "how long each step may wait, in seconds or as a duration"),
     flag("at", "", "with the step restore: the time to restore"),
@@ -86,7 +87,7 @@ async function apply(context: Context): Promise<undefined> {
     goal.places.map(({ name, host }) => {
       const machine = new SshMachine({
         name,
-        host,
+        host: goal.origins.find((one) => one.host === host)?.sshName ?? host,
         login: { user, acceptsNewHosts: flags.bool("accept-new-hosts") },
         files: goal.wanted.find((one) => one.host === host)?.files,
         packageFile: !flags.bool("back") && named.some((one) => one.host === host) ? packageFile : undefined,
@@ -141,9 +142,10 @@ function goalOf({ args, flags }: Context, description: Description): Goal {
   if (flags.bool("back") && (origins.length === 0 || args.length > 0))
     throw usageError('--back needs a directory that "etcdutl adopt" has written, and takes no step');
   const adopted = wanted.filter(({ host }) => origins.some((one) => one.host === host));
+  const leaving = leavingOf(earlier, wanted);
   const whole = flags.bool("back")
-    ? stepsBack(wanted)
-    : [...adoptionSteps(adopted), ...planSteps(earlier, wanted)];
+    ? stepsBack(wanted, leaving)
+    : [...adoptionSteps(adopted, leaving), ...planSteps(earlier, wanted)];
   const steps = args.length === 0 ? whole : stepsOf(isRestore ? args.slice(0, 2) : args, description);
   const checked = steps.find(({ name }) => name === "check")?.places ?? [];
   for (const one of wanted) if (checked.includes(one)) description.requireDistributed(one);
@@ -197,7 +199,8 @@ function stepsOf([word, ...entries]: readonly string[], { wanted }: Description)
 
 function summaryOf({ steps, command }: Goal, members: number): string {
   const { name, places } = steps[steps.length - 1];
-  if (name === "revert") return `All members run their former etcd, and are healthy (members: ${members}).\n`;
+  if (name === "returned")
+    return `All members run their former etcd, and are healthy (members: ${members}).\n`;
   if (name === "restore")
     return `${places[0].name}: is restored and running. To add the other members, run: ${command}\n`;
   return name === "finish" ? `The cluster is healthy and up to date (members: ${members}).\n` : "";

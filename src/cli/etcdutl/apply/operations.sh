@@ -82,7 +82,9 @@ start() {
   for _ in 1 2 3; do
     timeout "$1" systemctl start etcd 2>/dev/null && return || [ $? != 124 ] || return 124
   done
-  fail "etcd has exited three times in a row, for the reason in its log above. Correct that, or apply the previous settings or package"
+  remedy="or apply the previous settings or package"
+  ! grep -qsx reverted $KEPT/phase || remedy="and run etcdutl apply --back again"
+  fail "etcd has exited three times in a row, for the reason in its log above. Correct that, $remedy"
 }
 
 # stop SECONDS

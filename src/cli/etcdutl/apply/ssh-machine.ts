@@ -159,6 +159,8 @@ export class SshMachine implements Machine {
         const lines = Object.entries(operation.checksums).map(([path, checksum]) => `${checksum}  ${path}\n`);
         return void (await this.run(`survey ${quoted(lines.join(""))}`));
       }
+      case "keep":
+        return void (await this.run(["keep", ...operation.paths.map(quoted)].join(" ")));
       case "switch":
         await this.stage(operation.files);
         return void (await this.run("switch"));

@@ -55,6 +55,16 @@ test("the rebuilt directory describes the same cluster, and trusts the old and t
   expect(await etcdutl("rebuild-setup m1=127.0.0.1", rebuilt)).toMatchObject({ code: 128 });
 });
 
+test("members that identify no user by a certificate need admin/login", async () => {
+  const warnings: string[] = [];
+  const adopted = members.map((one) => ({
+    ...one,
+    variables: { ...one.variables, ETCD_CLIENT_CERT_AUTH: "false" },
+  }));
+  await writeRebuilt(rebuilt, adopted, (text) => warnings.push(text));
+  expect(warnings).toEqual([expect.stringContaining(join(rebuilt, "admin/login"))]);
+});
+
 test("a member that is not named is reported", async () => {
   const warnings: string[] = [];
   await writeRebuilt(rebuilt, members.slice(1), (text) => warnings.push(text));

@@ -23,7 +23,7 @@ import type { Login } from "../apply/login.js";
 import { SshMachine } from "../apply/ssh-machine.js";
 import type { Context } from "../context.js";
 import { commandFor, DEFAULT_DIRECTORY } from "./apply-script.js";
-import { HISTORY } from "./description.js";
+import { HISTORY, LOGIN } from "./description.js";
 import { emptyDirectory, storeFiles } from "./new-directory.js";
 import { isOwnFile } from "./own-files.js";
 import { type Machine, namedMachines } from "./request.js";
@@ -112,6 +112,11 @@ export async function writeRebuilt(
       warn(
         `${name} is not in the command, so this directory removes it from the cluster. If its machine exists, delete ${root}, and name it too`,
       );
+
+  if (members.some(({ variables }) => variables["ETCD_CLIENT_CERT_AUTH"] !== "true"))
+    warn(
+      `these members identify no user by a certificate. If they have RBAC, write NAME:PASSWORD of a user with the role root into ${join(root, LOGIN)}`,
+    );
 
   const created = existsSync(root) ? ["admin", ...members.map(({ name }) => name)] : [""];
   await allOrNothing(
