@@ -114,9 +114,11 @@ prove() {
   ! lacks_program "$program" || can_write "$program" || fail "$program cannot be put back, because its directory is read-only"
   while IFS= read -r path; do
     [ -f "$KEPT/files$path" ] || fail "the kept file $KEPT/files$path is missing. $remedy"
-    ! cmp -s "$KEPT/files$path" "$path" || continue
-    can_write "$path" || fail "$path cannot be put back, because its directory is read-only"
-    [ ! -e "$path" ] || cut -c67- $INSTALLED 2>/dev/null | grep -qxF "$path" || grep -qx 'revert.*' $KEPT/phase ||
+    cmp -s "$KEPT/files$path" "$path" || can_write "$path" || fail "$path cannot be put back, because its directory is read-only"
+  done <$KEPT/needed
+  ! grep -q ^revert $KEPT/phase || return 0
+  while IFS= read -r path; do
+    [ ! -e "$path" ] || cmp -s "$KEPT/files$path" "$path" || cut -c67- $INSTALLED 2>/dev/null | grep -qxF "$path" ||
       echo "Warning: $path differs from the kept file, which replaces it. It stays beside that, with a suffix such as .~1~" >&2
   done <$KEPT/needed
 }

@@ -47,7 +47,7 @@ export async function discover(query: Query): Promise<Discovered> {
     lines.flatMap((line) => (line.startsWith(`${word} `) ? line.slice(word.length + 1) : []));
   if (lines.includes("managed"))
     throw new Error(
-      'etcdutl apply manages it already. If its directory is lost, see "A lost directory" in production.md',
+      'etcdutl apply manages it already. If its directory is lost, see "A lost directory" in cluster-operations.md',
     );
   const root = mkdtempSync(join(tmpdir(), "etcd-adopt-"));
   try {
