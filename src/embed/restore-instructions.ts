@@ -9,7 +9,7 @@ import { shellWord } from "#text";
 const WITH_SETTINGS =
   "restore one member with `etcdutl snapshot restore --config-file /etc/default/etcd`, which prints the further steps";
 const FOR_OTHERS =
-  "Give the other members that first command, with their own names, directories and URLs, and with the changes that it prints. Do not use the commands in their logs";
+  "Give the other members the same command, with their own names, directories and URLs, and with the changes that it prints";
 const START_EMPTY = "To start an empty cluster instead, use a backup location without backups";
 
 /** An S3 server may be starting together with the member. */
@@ -42,6 +42,10 @@ export async function restoreInstructions(given: EtcdConfig): Promise<string | u
   const inventory = location === "" ? undefined : await inventoryOf(location);
   if (inventory === undefined) return undefined;
   if (inventory.backups.length === 0) return recoveryInstructions(inventory);
+  // Commands of their own would give the members different revisions and tokens.
+  const [first] = config.initialCluster.split("=");
+  if (first !== config.name)
+    return `${WITH_SETTINGS}. Without a settings file, follow the log of ${first}. ${START_EMPTY}`;
   const { source, what } = restoreSource(inventory);
   const command = [
     "etcdutl snapshot restore",
@@ -57,7 +61,7 @@ export async function restoreInstructions(given: EtcdConfig): Promise<string | u
     "--auto-bump",
   ].join(" ");
   return (
-    `${WITH_SETTINGS}. Without a settings file, and only if no member has been restored yet, this restores ${what}: ` +
+    `${WITH_SETTINGS}. Without a settings file, this restores ${what}: ` +
     `\`${command}\`. ${FOR_OTHERS}. ${START_EMPTY}`
   );
 }

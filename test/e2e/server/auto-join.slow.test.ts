@@ -231,8 +231,17 @@ test("with two disks lost the members wait, and with all lost they print a comma
   for (const [n, member] of processes.entries()) {
     expect((await member.ended).code).toBe(1);
     expect(existsSync(join(machines.dataDir(n), "member"))).toBe(false);
-    const [, command] = /`etcdutl (.*)`/.exec(String(member.fatalLine["error"])) ?? [];
-    await promisify(execFile)("sh", ["-c", `"${process.execPath}" "${ownBin()}/etcdutl" ${command}`]);
+  }
+  const [first, ...others] = processes.map(({ fatalLine }) => String(fatalLine["error"]));
+  for (const error of others) expect(error).toContain("follow the log of m0");
+  const [, command] = /`etcdutl ([^`]*--auto-bump)`/.exec(first) ?? [];
+  const restore = (args: string) =>
+    promisify(execFile)("sh", ["-c", `"${process.execPath}" "${ownBin()}/etcdutl" ${args}`]);
+  const [, bump] = /replace --auto-bump with: (.*)/.exec((await restore(command)).stdout) ?? [];
+  for (const n of [1, 2]) {
+    const [, url] = new RegExp(`m${n}=([^,' ]+)`).exec(command) ?? [];
+    const own = `--name m${n} --data-dir "${machines.dataDir(n)}" --initial-advertise-peer-urls ${url}`;
+    await restore(`${command.replace("--auto-bump", bump)} ${own}`);
   }
   await Promise.all(THREE.map((n) => start(n).ready()));
   expect(await machines.client(THREE).namespace("").get("key")).toBe("value");
