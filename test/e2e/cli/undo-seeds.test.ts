@@ -120,6 +120,8 @@ test.each(Array.from({ length: SEEDS }, (_, i) => i + 1))("seed %i", async (seed
   /** Without --until, later deletions belong to the mistake once a key that it changed has been deleted. */
   const hasDeleted = (): boolean => mistaken.some(([number]) => !world.keys.has(number));
   let isDeletion = hasDeleted();
+  /** A revision that deletes several keys is the whole mistake. */
+  const isWhole = mistaken.filter(([number]) => !world.keys.has(number)).length > 1;
   const writeLater = async (deletePercent: number): Promise<void> => {
     const numbers = world.some(2);
     await world.write(numbers, deletePercent);
@@ -170,7 +172,7 @@ test.each(Array.from({ length: SEEDS }, (_, i) => i + 1))("seed %i", async (seed
   for (let number = 0; number < KEYS; number++) {
     const [old, now] = [atTarget.get(number), world.keys.get(number)];
     const isLeaseGone = old !== undefined && old.lease !== 0n && !world.leases.includes(old.lease);
-    const isConflict = later.has(number) && (now !== undefined || hasUntil || !isDeletion);
+    const isConflict = later.has(number) && (now !== undefined || hasUntil || isWhole || !isDeletion);
     const entry = isLeaseGone || isConflict || world.revoked.has(number) ? now : old;
     if (entry !== undefined) expected.set(number, entry);
   }

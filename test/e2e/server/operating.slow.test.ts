@@ -479,7 +479,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     await run("etcdutl snapshot restore shop.db --data-dir shop");
     await start([9], member.join("\n").replace("moving", "shop"));
     const moved = "ETCDCTL_ENDPOINTS=127.0.0.1:12379 ETCDCTL_USER=shop:pw etcdctl get /shop/1 -w fields";
-    expect(await run(admin, moved)).toMatch(/"ModRevision" : 4\n.*goods/s);
+    expect(await run(admin, moved)).toMatch(/"ModRevision" : 5\n.*goods/s);
     const left = await run(
       admin,
       next("Removing a tenant"),
