@@ -176,7 +176,7 @@ export class Backups {
       adoption: this.adoption,
       store: destination.store,
       clusterId,
-      compare: (labels) => compareWithLog(labels, this.terms, server.replica),
+      compare: (labels) => compareWithLog(labels, this.terms, server),
       policy: settings,
       history: () => server.history.current,
       isClosed: () => this.isClosed,

@@ -28,18 +28,20 @@ export type Comparison = ReadonlyMap<string, boolean>;
 export async function compareWithLog(
   labels: readonly BackupLabel[],
   terms: LogTerms,
-  replica: Server["replica"],
+  { replica, state }: Server,
 ): Promise<Comparison> {
   // After a linearizable read, the log has every entry that another member had saved before.
   const isAhead = labels.some(({ index = 0 }) => index > replica.appliedIndex);
   const isCurrent = isAhead && replica.hasLeader && (await confirmed(replica)) === undefined;
   const runs = terms.update();
+  // A copy of the only voter's disk reaches the same terms as the original, so an equal term proves nothing there.
+  const hasOwnTerms = state.members.state().members.filter(({ isLearner }) => !isLearner).length > 1;
   const comparison = new Map<string, boolean>();
   for (const { backup, index, term } of labels) {
     if (index === undefined) continue;
     if (isCurrent && index > replica.node.last.index) comparison.set(stemOf(backup), false);
     const isOwn = term === undefined ? undefined : hasEntry(runs, index, term);
-    if (isOwn !== undefined) comparison.set(stemOf(backup), isOwn);
+    if (isOwn === false || (isOwn && hasOwnTerms)) comparison.set(stemOf(backup), isOwn);
   }
   return comparison;
 }
