@@ -86,7 +86,9 @@ async function settingsOfChart(): Promise<Settings> {
   // The kubelet gives a volume this mode for the pod's fsGroup.
   chmodSync(root, 0o2770);
   const inPod = (text: string): string => localized(text.replaceAll("$(POD_NAME)", "etcd-0"), root);
-  const variables = env.map(({ name, value = "$(POD_NAME)" }) => [name, inPod(value)]);
+  // A new release has no record yet that its cluster exists.
+  const given = env.filter(({ name }) => name !== "ETCD_INITIAL_CLUSTER_STATE");
+  const variables = given.map(({ name, value = "$(POD_NAME)" }) => [name, inPod(value)]);
   return { args: args.map(inPod), env: Object.fromEntries(variables) };
 }
 
