@@ -44,8 +44,10 @@ test.each([
     await client.kv.put("k", "v");
     return new WeakRef(client);
   };
+  const closed = await useOnce();
+  // Creating the next client drops the closed ones.
   const open = owner.client();
-  await expectCollected(await useOnce());
+  await expectCollected(closed);
   await owner.stop();
   expect(open.isClosed).toBe(true);
 });
