@@ -11,7 +11,8 @@
 // The data directory is not locked. While a restore runs, a Go etcd may start there, a volume may be mounted, or
 // another restore may finish. So a restore that fails deletes only what it has written itself.
 
-import { existsSync, readdirSync, renameSync, statSync } from "node:fs";
+import { existsSync, readdirSync, renameSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { dirname, join, relative, resolve } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
 import { errorCode, type Logger, uint64Bytes, utf8, utf8Text } from "#base";
@@ -165,10 +166,12 @@ async function restoreMarked(
       logger,
     );
   };
-  const verifyAndRestore = (database: string): Promise<void> => {
+  const verifyAndRestore = async (database: string): Promise<void> => {
     if (options.skipHashCheck) return restore(database);
-    if (!hasTrailer(statSync(database).size))
-      throw new OfflineError("snapshot missing hash but --skip-hash-check=false");
+    // A missing file must fail in `open`, as in etcd.
+    const file = await open(database);
+    const { size } = await file.stat().finally(() => file.close());
+    if (!hasTrailer(size)) throw new OfflineError("snapshot missing hash but --skip-hash-check=false");
     return besideHashCheck(database, (verified) => restore(database, verified));
   };
   await withSnapshotFile(snapshotPath, copy, verifyAndRestore, options.identities);
