@@ -48,6 +48,8 @@ class Entry {
   nextRevision: bigint;
   /** True once a server has created the watch. */
   established = false;
+  /** True if the next creation is not reported, because the reader knows of an earlier one. */
+  isAnnounced = false;
   /** True while the watch is canceled on the server because its reader has fallen behind. */
   isSuspended = false;
   fragments: WatchEvent[] = [];
@@ -142,7 +144,10 @@ export class WatchStream implements StreamObserver {
   onMessage(message: Uint8Array): void {
     this.reopenings = 0;
     const response = fromBinary(rpcpb.WatchResponseSchema, message);
-    if (response.canceled && this.isRetryableRejection(response.cancelReason)) return this.restart();
+    // Any rejection of a probe shows that the member is alive, even one for an expired token.
+    const isOfProbe = response.created && this.pending.peek() === "probe";
+    if (response.canceled && !isOfProbe && this.isRetryableRejection(response.cancelReason))
+      return this.restart();
     if (response.created) return this.onCreated(response);
     // The response to a progress request applies to every watch on the stream.
     if (response.watchId === NO_ID && !response.canceled) {
@@ -195,9 +200,9 @@ export class WatchStream implements StreamObserver {
     if (entry.nextRevision === 0n) entry.nextRevision = BigInt(header.revision) + 1n;
     if (header.revision < this.seen.revision) this.checkIfAhead(entry, header.revision);
     else this.seen.revision = header.revision;
-    const notifies =
-      entry.watcher.isMonitored || (!entry.established && entry.watcher.options.createdNotify === true);
+    const notifies = !entry.isAnnounced && entry.watcher.options.createdNotify === true;
     entry.established = true;
+    entry.isAnnounced = true;
     if (notifies) entry.watcher.deliver({ header, events: [], created: true, progress: false });
   }
 
@@ -354,6 +359,7 @@ export class WatchStream implements StreamObserver {
     for (const entry of this.entries.values()) {
       entry.id = NO_ID;
       entry.fragments = [];
+      if (entry.watcher.isMonitored) entry.isAnnounced = false;
     }
   }
 

@@ -63,7 +63,7 @@ interface Carrier {
  * is closed, the iteration ends without an error.
  */
 export class Watcher implements AsyncIterable<WatchResponse>, AsyncDisposable {
-  /** Set by a view or a mirror. The client then probes the stream itself, and reports each resumption as `created`. */
+  /** Set by a view or a mirror. The client then probes the stream itself, and reports each new stream as `created`. */
   isMonitored = false;
   private readonly queue = new Queue<WatchResponse>();
   private stopListening: () => void = () => {};

@@ -3,7 +3,7 @@
 // one revision are written in one transaction, unless they exceed the operation limit. It waits through
 // outages of either cluster.
 //
-// After an interruption of the watch, the mirror goes on only if the source has exactly the keys that it has copied.
+// After an interruption of the watch, the mirror goes on only if the source still has the keys that it has copied.
 
 import { latin1Text } from "#base";
 import {
@@ -20,7 +20,7 @@ import { EtcdError, isTooLarge } from "../errors.js";
 import type { WatchEvent } from "../messages.js";
 import { checkOptions, type OptionNames } from "../options.js";
 import type { WatchResponse } from "../watcher.js";
-import { type Fingerprint, fingerprintOf, revisionIfSame } from "./fingerprint.js";
+import { type Fingerprint, fingerprintOf, headerIfSame } from "./fingerprint.js";
 import { MirrorWriter, type Write } from "./mirror-writer.js";
 import { type Page, pagesOf } from "./pages.js";
 import { isTransient, persist } from "./persist.js";
@@ -171,8 +171,7 @@ class Mirror {
    * whether that is the case, and then skips to the current revision.
    */
   private async skipIdle(): Promise<boolean> {
-    const compare = (): Promise<number | undefined> => this.revisionIfSame(undefined);
-    const revision = await persist(this.options.signal, compare, (error) => isRow(error, ErrCompacted));
+    const revision = await this.revisionIfSame(undefined);
     if (revision !== undefined) this.next = revision + 1;
     return revision !== undefined;
   }
@@ -189,7 +188,12 @@ class Mirror {
   }
 
   private async revisionIfSame(at: number | undefined): Promise<number | undefined> {
-    return this.known && revisionIfSame(this.known, nameOf, (keysOnly) => this.pages(at, keysOnly));
+    const { prefix, known } = this;
+    if (known === undefined) return undefined;
+    const { source, signal, onRetry } = this.options;
+    const options = { revision: at, signal, retries: { onRetry } };
+    const header = await headerIfSame(source, { prefix, known, keyOf }, options);
+    return header && (at ?? header.revision);
   }
 
   /** The revisions of a restored cluster do not continue those that the mirror has copied. Proxies may omit the ID. */
@@ -221,9 +225,9 @@ class Mirror {
     this.known?.set(nameOf(kv), fingerprintOf(kv));
   }
 
-  private pages(revision: number | undefined, keysOnly = false): AsyncIterable<Page> {
+  private pages(revision: number | undefined): AsyncIterable<Page> {
     const { source, signal, onRetry } = this.options;
-    return pagesOf(source, this.prefix, { revision, keysOnly, signal, retries: { onRetry } });
+    return pagesOf(source, this.prefix, { revision, signal, retries: { onRetry } });
   }
 
   private retrying<T>(work: () => Promise<T>): Promise<T> {
@@ -237,6 +241,10 @@ class Mirror {
 
 function nameOf({ key }: KeyValue): string {
   return latin1Text(key);
+}
+
+function keyOf(name: string): Uint8Array {
+  return Buffer.from(name, "latin1");
 }
 
 function restored(sign: string): EtcdError {

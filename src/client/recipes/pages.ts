@@ -7,7 +7,7 @@ import type { BaseClient } from "../base-client.js";
 import type { CallOptions } from "../config.js";
 import { EtcdError, UnreachableError } from "../errors.js";
 import type { GetResponse } from "../kv-messages.js";
-import { OPEN_END, prefixEnd } from "../range.js";
+import { type GetOptions, OPEN_END, prefixEnd } from "../range.js";
 import { isTransient, persist } from "./persist.js";
 
 /** The number of keys per page. */
@@ -21,11 +21,9 @@ export interface Page {
   readonly header: ResponseHeader;
 }
 
-interface PageOptions extends Pick<CallOptions, "signal"> {
+export interface PageOptions extends Pick<CallOptions, "signal"> {
   /** The revision at which all pages are read. Default: the current one when the first page is read. */
   readonly revision?: number | undefined;
-  /** Leaves out the values. */
-  readonly keysOnly?: boolean | undefined;
   /** The time that a page gets at first. Default: the client's `callTimeoutMs`. */
   readonly timeoutMs?: number | undefined;
   /** Waits through outages, and gives a page that has timed out more time, because it may just be large. */
@@ -54,27 +52,38 @@ export async function wholeOf(client: BaseClient, prefix: Uint8Array, options: P
 export async function* pagesOf(
   client: BaseClient,
   prefix: Uint8Array,
-  { revision: wanted, retries, timeoutMs, ...options }: PageOptions = {},
+  options: PageOptions = {},
 ): AsyncGenerator<Page, void> {
   const rangeEnd = prefix.length === 0 ? OPEN_END : prefixEnd(prefix);
   let key = prefix.length === 0 ? OPEN_END : prefix;
-  let revision = wanted;
-  const read = async (): Promise<GetResponse> => {
-    const began = performance.now();
-    try {
-      return await client.kv.get(key, { rangeEnd, limit: PAGE_KEYS, revision, timeoutMs, ...options });
-    } catch (error) {
-      if (isTooSlow(error)) timeoutMs = 2 * (performance.now() - began);
-      throw error;
-    }
-  };
+  let { revision } = options;
+  const read = readerOf(client, options);
   for (;;) {
-    const page = await (retries ? persist(options.signal, read, isTransient, retries.onRetry) : read());
+    const page = await read(key, { rangeEnd, limit: PAGE_KEYS, revision });
     revision ??= page.header.revision;
     yield { kvs: page.kvs, revision, header: page.header };
     if (!page.more) return;
     key = successorOf(page.kvs[page.kvs.length - 1].key);
   }
+}
+
+/** Returns a function like `client.kv.get` that applies the options, including their `retries`. */
+export function readerOf(
+  client: BaseClient,
+  { retries, timeoutMs, ...options }: PageOptions,
+): (key: Uint8Array, range: GetOptions) => Promise<GetResponse> {
+  return (key, range) => {
+    const read = async (): Promise<GetResponse> => {
+      const began = performance.now();
+      try {
+        return await client.kv.get(key, { ...options, ...range, timeoutMs });
+      } catch (error) {
+        if (isTooSlow(error)) timeoutMs = 2 * (performance.now() - began);
+        throw error;
+      }
+    };
+    return retries ? persist(options.signal, read, isTransient, retries.onRetry) : read();
+  };
 }
 
 /** Whether a call has timed out although it had a connection. */

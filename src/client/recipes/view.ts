@@ -1,9 +1,9 @@
 // `View` is a local cache of the keys under a prefix, exposed as a read-only Map. It reads all keys at one
 // revision, and then applies every later change from a watch, which resumes after an outage.
 //
-// The cluster may have been restored during the outage. So whenever its watch resumes, the view compares its keys
-// with those that the cluster has at the view's revision. If they differ, or the cluster does not have that revision,
-// the view reads all keys again, and reports the differences as changes.
+// The cluster may have been restored during the outage. So when its watch resumes on a new stream, the view checks
+// that the cluster has the same keys at the view's revision (fingerprint.ts). If not, the view reads all keys again,
+// and reports the differences as changes.
 
 import { ErrCompacted, ErrFutureRev, type KeyValue } from "#proto";
 import type { BaseClient } from "../base-client.js";
@@ -15,9 +15,9 @@ import type { Watcher, WatchResponse } from "../watcher.js";
 import { onAbort } from "../within.js";
 import { guarded } from "./callbacks.js";
 import { type Change, decoded, putChange } from "./change.js";
-import { type Fingerprint, fingerprintOf, isSameWrite, revisionIfSame } from "./fingerprint.js";
-import { nameOf } from "./key-name.js";
-import { type Page, pagesOf, wholeOf } from "./pages.js";
+import { type Fingerprint, fingerprintOf, headerIfSame, isSameWrite } from "./fingerprint.js";
+import { keyOf, nameOf } from "./key-name.js";
+import { wholeOf } from "./pages.js";
 import { pause } from "./persist.js";
 
 /** The backoff before a failed watch is recreated. */
@@ -231,10 +231,10 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
   private async verify(isFresh: boolean): Promise<void> {
     this.isVerified = false;
     const { client, scope, known, shown: revision, onRetry } = this;
+    const hidden = scope.prefix.subarray(0, scope.hiddenBytes);
+    const keys = { prefix: scope.prefix, known, keyOf: (name: string) => keyOf(hidden, name) };
     const options = { revision, signal: this.over.signal, timeoutMs: VERIFY_MS, retries: { onRetry } };
-    const read = (keysOnly: boolean): AsyncIterable<Page> =>
-      pagesOf(client, scope.prefix, { ...options, keysOnly });
-    if (!isFresh && (await revisionIfSame(known, (kv) => this.nameOf(kv), read)) === undefined)
+    if (!isFresh && (await headerIfSame(client, keys, options))?.clusterId !== this.clusterId)
       throw errorOfRow(ErrFutureRev);
     this.isVerified = true;
   }

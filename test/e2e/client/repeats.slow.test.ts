@@ -1,7 +1,7 @@
 // Mirrors, leaderships, registrations and views against a real member, when a request arrives after its retry,
 // a member is away, or a proxy hides that it is frozen. test/reliability/recipes has the same under seeded faults.
 
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import {
   CallFailure,
   Client,
@@ -249,20 +249,44 @@ describe.each(selectedTargets())("with %s", (target) => {
     },
   );
 
-  test("a view and a mirror go on after a new connection, and miss no change", async () => {
+  test.each<[string, (restored: Client) => Promise<unknown>]>([
+    ["changed an older key", (restored) => restored.kv.put("flags/old", "changed")],
+    ["deleted an older key", (restored) => restored.kv.delete("flags/old")],
+  ])("a view notices that a restored cluster with its newest key has %s", async (_name, change) => {
+    const { client, after, restore } = await restorable("overtaken");
+    await after.kv.delete("flags/a");
+    await client.kv.delete("flags/a");
+    for (let i = 0; i < 5; i++) await client.kv.put("other", "");
+    for (const key of ["flags/old", "flags/newest"])
+      expect((await client.kv.put(key, "")).header.revision).toBe(
+        (await after.kv.put(key, "")).header.revision,
+      );
+    await Promise.all([client.kv.put("other", ""), change(after)]);
+    const view = await client.view("flags/");
+    restore();
+    const wanted = await after.namespace("").list("flags/");
+    await expect.poll(() => !view.stale && new Map(view), { timeout: 20_000 }).toEqual(wanted);
+  });
+
+  test("a view and a mirror go on after a new connection, without a missed change or a listing", async () => {
     const relay = await Relay.to(member.endpoint);
     onTestFinished(() => relay.close());
-    await direct.kv.put("resumed/a", "1");
+    await direct.kv.txn({ success: [op.put("resumed/a", "1"), op.put("resumed/c", "1")] });
+    await direct.kv.put("unrelated", "");
     const client = open(() => {}, { endpoints: [relay.endpoint] });
     const changes = (await client.view("resumed/")).changes();
     void startMirror("resumed", client, direct);
-    await expect.poll(() => stateOf("resumed-copy/")).toEqual({ a: "1" });
+    await expect.poll(() => stateOf("resumed-copy/")).toEqual({ a: "1", c: "1" });
+    const get = vi.spyOn(client.kv, "get");
     relay.forward("nothing", "nothing");
     for (const value of ["2", "3"]) await direct.kv.put("resumed/b", value);
     client.setEndpoints([member.endpoint]);
     for (const value of ["2", "3"])
       expect((await changes.next()).value).toMatchObject({ key: "resumed/b", value });
-    await expect.poll(() => stateOf("resumed-copy/"), { timeout: 20_000 }).toEqual({ a: "1", b: "3" });
+    await expect
+      .poll(() => stateOf("resumed-copy/"), { timeout: 20_000 })
+      .toEqual({ a: "1", b: "3", c: "1" });
+    expect(Math.max(...get.mock.settledResults.map(({ value }) => value.kvs?.length ?? 0))).toBe(1);
   });
 
   test("a mirror creates the keys of a transaction together in an empty copy, and leaves no lease", async () => {
