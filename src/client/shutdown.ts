@@ -5,6 +5,7 @@
 // Each recipe releases its own keys once the application's function has returned. The shutdown itself releases
 // nothing, so it cannot hand over what is still in use: such keys stay until their lease expires.
 
+import { AsyncLocalStorage } from "node:async_hooks";
 import { setImmediate } from "node:timers/promises";
 import { getOrCreate, sharedByCopies, withDeadline } from "#base";
 import { mustBe } from "./check.js";
@@ -29,6 +30,9 @@ const STOP_MS_MIN = 2000;
 const UNLOCK_MS = 500;
 
 const SHUTDOWNS = sharedByCopies("clientShutdowns", () => new WeakMap<object, Shutdown>());
+
+/** The job or function of a lock that the current code belongs to. It has a `shutdown` until it has returned. */
+const CALLERS = new AsyncLocalStorage<{ shutdown: Shutdown | undefined }>();
 
 /** @throws TypeError for an unknown option or an invalid value */
 export function graceOf(options: ShutdownOptions): number {
@@ -69,6 +73,21 @@ export class Shutdown {
   /** Like `graceOver`, but not before the `endless` workers have stopped, because their jobs may use locks. */
   get interrupted(): AbortSignal {
     return this.interruption.signal;
+  }
+
+  /** Whether the current code was called by a function that `runAsCaller` is still running. */
+  get isNested(): boolean {
+    return CALLERS.getStore()?.shutdown === this;
+  }
+
+  /** Runs a job or the function of a lock, so that `isNested` recognizes the calls that it makes. */
+  async runAsCaller<T>(work: () => T | Promise<T>): Promise<T> {
+    const caller: { shutdown: Shutdown | undefined } = { shutdown: this };
+    try {
+      return await CALLERS.run(caller, work);
+    } finally {
+      caller.shutdown = undefined;
+    }
   }
 
   /** Whether `error` is what a call throws when this shutdown has aborted its signal. */

@@ -245,14 +245,17 @@ export async function withLock<T>(
   work: (lock: Lock) => T | Promise<T>,
 ): Promise<T | undefined> {
   checkFunction(work, "work");
-  const { begun, running, recipes } = Shutdown.of(client);
+  const shutdown = Shutdown.of(client);
+  const { begun, running, recipes } = shutdown;
+  const isCalledInShutdown = begun.aborted;
   const run = async (): Promise<T | undefined> => {
     const lock = await acquire(client, name, options);
     if (lock === undefined) return undefined;
     try {
-      // During a shutdown, a function starts only if a running one, or a job, may be waiting for it.
-      if (begun.aborted && running.isEmpty) throw canceled(begun);
-      const result = await running.during(async () => work(lock));
+      // Of the waits from before a shutdown, only those of a running job or lock function go on.
+      const mayStart = isCalledInShutdown ? !running.isEmpty : !begun.aborted || shutdown.isNested;
+      if (!mayStart) throw canceled(begun);
+      const result = await running.during(() => shutdown.runAsCaller(() => work(lock)));
       // The function may have returned early because of its signal.
       lock.signal.throwIfAborted();
       return result;

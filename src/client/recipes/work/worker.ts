@@ -44,8 +44,9 @@ export async function work<T>(
 ): Promise<void> {
   const rules = rulesOf(options);
   checkFunction(handler, "the job handler");
-  const worker = new Worker(client, new QueueKeys(queue), rules, handler);
   const shutdown = Shutdown.of(client);
+  const run: JobHandler<T> = (job, context) => shutdown.runAsCaller(() => handler(job, context));
+  const worker = new Worker(client, new QueueKeys(queue), rules, run);
   await shutdown.cover(options.signal, (signal) => {
     onAbort(signal, () => worker.stop());
     const isEndless = rules.graceMs === Number.POSITIVE_INFINITY;
