@@ -76,6 +76,25 @@ test("a schema that transforms its input checks what is stored", () => {
   expect(() => json(z.string().transform((text) => text.length)).encode(3)).toThrow("could not be read back");
 });
 
+test("a value that the schema would convert once more is not written", () => {
+  for (const seconds of [z.number(), z.number().max(3600)]) {
+    const codec = json(z.object({ n: z.number(), ms: seconds.transform((s) => s * 1000) }));
+    const { ms } = codec.decode(bytesOf({ n: 1, ms: 2 }));
+    expect(ms).toBe(2000);
+    expect(() => codec.encode({ ms, n: 2 })).toThrow("would read back as another one");
+  }
+});
+
+test.each<[string, z.ZodType, unknown]>([
+  ["trims", z.string().trim(), " a "],
+  ["adds a default", z.object({ n: z.number().default(1) }), {}],
+  ["drops and reorders fields", z.object({ a: z.number(), b: z.number() }), { c: 3, b: 2, a: 1 }],
+  ["splits", z.object({ hosts: z.string().transform((list) => list.split(",")) }), { hosts: "a,b" }],
+  ["yields a bigint", z.coerce.bigint(), "5"],
+])("the input of a schema that %s is written", (_name, schema, input) => {
+  expect(json(schema).encode(input)).toBe(JSON.stringify(input));
+});
+
 test("the parse functions of earlier releases keep their types, including untyped ones", () => {
   expectTypeOf(json()).toEqualTypeOf<Codec<unknown>>();
   expectTypeOf(json<{ a: 1 }>()).toEqualTypeOf<Codec<{ a: 1 }>>();

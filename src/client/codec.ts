@@ -1,10 +1,11 @@
 // Codecs convert an application's values to the bytes that etcd stores, and back. Namespaces, views and work
 // queues accept one. This file defines the interface and the built-in codecs `text`, `bytes` and `json`.
 
-import { errorText, utf8Text } from "#base";
+import { utf8Text } from "#base";
 import { type BytesLike, checkFunction, mustBe } from "./check.js";
 import { jsonText } from "./json-text.js";
-import { atOnce, isSchema, parseBy, type StandardSchema } from "./schema.js";
+import { checkReadBack } from "./read-back.js";
+import { isSchema, parseBy, type StandardSchema } from "./schema.js";
 
 /** Converts values to bytes and back. */
 export interface Codec<T> {
@@ -67,7 +68,7 @@ export type NotSynchronous<P> = 0 extends 1 & P
 
 /**
  * Stores values as JSON. A write throws a TypeError if JSON would change the value, as with a Map or NaN, or
- * if the schema would reject it at the next read.
+ * if the schema would reject it at the next read, or convert it once more.
  * @param schema validates each value and determines its type. It is either a function that returns the value
  *   or throws, or a synchronous Standard Schema, such as one from zod, valibot or arktype. Without it, any
  *   JSON value is assumed to be a `T`.
@@ -83,12 +84,7 @@ export function json<T>(schema?: StandardSchema<T> | ((value: unknown) => T)): C
   return {
     encode: (value) => {
       const written = jsonText(value);
-      // A schema may transform its input, so it is given what a reader would get, and not the value itself.
-      try {
-        atOnce(read(written));
-      } catch (cause) {
-        throw new TypeError(`the value could not be read back: ${errorText(cause)}`, { cause });
-      }
+      checkReadBack(written, read);
       return written;
     },
     decode: (value) => read(utf8Text(value)),

@@ -1,7 +1,7 @@
 // `Namespace` is a typed key-value interface to the keys under one prefix. It adds and strips the prefix, and
 // converts values with a codec. It also offers watches, views and optimistic transactions on those keys.
 
-import { type InspectOptions, inspect } from "node:util";
+import { isDeepStrictEqual } from "node:util";
 import type { BaseClient } from "../base-client.js";
 import { type BytesLike, bytesOf } from "../check.js";
 import { type Codec, checkCodec, encodeValue, renamed } from "../codec.js";
@@ -31,7 +31,6 @@ export interface ChangesOptions {
   signal?: AbortSignal | undefined;
 }
 
-const IN_FULL: InspectOptions = { depth: null, maxArrayLength: null, maxStringLength: null };
 const CHANGES_OPTIONS: OptionNames<ChangesOptions> = { startRevision: true, signal: true };
 const VIEW_OPTIONS: OptionNames<FollowOptions> = { signal: true, onRetry: true };
 const UPDATE_OPTIONS = { lease: true, ...TRANSACTION_OPTIONS };
@@ -172,8 +171,8 @@ export class Namespace<T = string> {
       return (after) => after === before && written.equals(encoded(after));
     } catch {
       // A schema may transform its input into what it cannot write. Only a real change may fail for that.
-      const shown = inspect(before, IN_FULL);
-      return (after) => after === before && inspect(after, IN_FULL) === shown;
+      const copy = copyOf(before);
+      return (after) => after === before && isDeepStrictEqual(after, copy);
     }
   }
 
@@ -183,5 +182,17 @@ export class Namespace<T = string> {
 
   private keyOf(key: string): Uint8Array {
     return keyOf(this.prefix, key);
+  }
+}
+
+/**
+ * Returns a copy that equals the value only if all of its state is visible. An instance of a class, which may have
+ * private fields, loses its prototype, and a function cannot be copied.
+ */
+function copyOf(value: unknown): unknown {
+  try {
+    return structuredClone(value);
+  } catch {
+    return undefined;
   }
 }

@@ -94,6 +94,25 @@ describe.each(selectedTargets())("against %s", (target) => {
     expect((await client.kv.get("sets/a")).kvs[0].version).toBe(2);
   });
 
+  test("`update` neither converts a field again nor drops a change that it cannot see", async () => {
+    class Counter {
+      #count = 0;
+      add(): this {
+        this.#count = this.#count + 1;
+        return this;
+      }
+    }
+    const raw = client.namespace("converted/");
+    const Stored = z.object({ n: z.number(), t: z.number() });
+    const units = raw.as(json(Stored.transform(({ n, t }) => ({ n, t: t * 1000 }))));
+    const counters = raw.as(json(Stored.transform(() => new Counter())));
+    await raw.put("a", '{"n":1,"t":5}');
+    await expect(units.update("a", (now) => ({ ...now!, n: 2 }))).rejects.toThrow("as another one");
+    await expect(counters.update("a", (now) => now!.add())).rejects.toThrow("could not be read back");
+    expect(await units.update("a", (now) => now!)).toEqual({ n: 1, t: 5000 });
+    expect((await client.kv.get("converted/a")).kvs[0].version).toBe(1);
+  });
+
   test.each<[string, (own: Client) => Promise<unknown>]>([
     ["a put", (own) => own.kv.put("grace/put", "7", { ttl: 600 })],
     ["an enqueue", (own) => own.enqueue("grace/jobs/", 7)],
@@ -121,6 +140,25 @@ describe.each(selectedTargets())("against %s", (target) => {
     await Promise.all([next, shutdown]);
     expect([await paying, await leasesAt("pay/")]).toEqual([true, []]);
   });
+
+  test.each(["lock", "job"])(
+    "a shutdown starts only the waiter that a running %s has called",
+    async (kind) => {
+      const own = connect();
+      const [standby, inner] = await Promise.all([client.lock("waits/standby"), client.lock("waits/inner")]);
+      let hasRun = false;
+      const nest = (): Promise<boolean> => own.lock("waits/inner", () => (hasRun = true));
+      await client.enqueue("nesting/", 7);
+      const outer = kind === "lock" ? own.lock("nest", nest) : own.work("nesting/", { concurrency: 1 }, nest);
+      await until(async () => (await leasesAt("waits/")).length === 3);
+      const unrelated = own.lock("waits/standby", () => expect.unreachable());
+      await until(async () => (await leasesAt("waits/")).length === 4);
+      const shutdown = own.shutdown({ graceMs: Infinity });
+      await Promise.all([expect(unrelated).rejects.toThrow("shutting down"), standby.unlock()]);
+      await Promise.all([inner.unlock(), outer, shutdown]);
+      expect([hasRun, await leasesAt("waits/")]).toEqual([true, []]);
+    },
+  );
 
   test("a shutdown does not wait for a lock that another client holds", async () => {
     const own = connect();
