@@ -25,7 +25,7 @@ export interface Origin {
   readonly variables: Variables;
   /** See `fileChecksums`. */
   readonly files: Variables;
-  /** The name by which ssh has reached its machine. */
+  /** The name by which ssh has reached its machine. It may lead elsewhere by now, or for another administrator. */
   readonly sshName: string;
 }
 

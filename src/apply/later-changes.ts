@@ -57,7 +57,7 @@ function exceedsQuota({ facts, place }: MemberTurn, { variables }: Origin): Obje
   if (probe === undefined || quota < 0 || quota > probe.dbBytes || quota >= probe.quotaBytes)
     return undefined;
   return fail(
-    `its database has ${size(probe.dbBytes)}, so its former space quota of ${size(quota)} would stop all writes. Nothing was changed. Compact and defragment the database. Or raise that quota in /usr/local/lib/etcd-before-adoption/files on every machine, and then record it as ETCD_QUOTA_BACKEND_BYTES in admin/adoption.json`,
+    `its database has ${size(probe.dbBytes)}, so its former space quota of ${size(quota)} would stop all writes. Nothing was changed. Compact and defragment the database. Or raise that quota in the former settings on every machine, and then record it as ETCD_QUOTA_BACKEND_BYTES in admin/adoption.json. If those settings were in /etc/default/etcd, or have been deleted, edit their copy in /usr/local/lib/etcd-before-adoption/files`,
   );
 }
 

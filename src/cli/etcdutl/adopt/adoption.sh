@@ -4,9 +4,12 @@
 #
 #   $KEPT/phase           how far the adoption has come
 #   $KEPT/etcd            the former program, and in "program" the path at which the unit starts it
-#   $KEPT/files           the unit and every file that it reads, which "needed" lists, and what else install.sh may replace
+#   $KEPT/files           the unit and every file that it reads, which "needed" lists, and what else install.sh may replace.
+#                         Only root can enter it. A path that led through a link is a link to the copy of its target.
+#   $KEPT/links           those of these paths that were links themselves, as they were
 #
 # The former unit stays in force, with its user, limits and dependencies. A drop-in makes it start etcd-ts.
+. ../setup/machine.sh
 OWN_UNIT=/etc/systemd/system/etcd.service
 ADOPTED_DROP_IN=$OWN_UNIT.d/etcdutl-adopted.conf
 # The former drop-ins get this prefix, so that they apply before ours.
@@ -66,7 +69,7 @@ keep() {
   pid=$(main_pid)
   rm -rf $KEPT.part
   install -d -m 0755 $KEPT.part
-  mkdir -m 0700 $KEPT.part/files
+  mkdir -m 0700 $KEPT.part/files $KEPT.part/links
   if [ -n "$(go_version "$pid")" ]; then
     install -m 0755 "/proc/$pid/exe" $KEPT.part/etcd
     { tr '\0' '\n' <"/proc/$pid/cmdline" | head -n 1 | grep ^/ || readlink "/proc/$pid/exe"; } | sed 's/ (deleted)$//; s,^/bin/,/usr/bin/,'
@@ -76,11 +79,14 @@ keep() {
     property ExecStart | sed -n 's|^{ path=\(/[^ ]*/etcd\) ;.*|\1|p' | grep . || echo /usr/bin/etcd
   fi >$KEPT.part/program
   # The package replaces a unit in /usr/lib.
-  [ -e $OWN_UNIT ] || install -m 0644 "$(property FragmentPath)" $OWN_UNIT
+  if [ ! -e $OWN_UNIT ] || realpath $OWN_UNIT | grep -qE '^(/usr)?/lib/'; then
+    install -m 0644 "$(property FragmentPath)" $OWN_UNIT.part
+    mv $OWN_UNIT.part $OWN_UNIT
+  fi
   # systemd provides its credentials at each start.
   printf '%s\n' $OWN_UNIT "$@" | grep -v ^/run/credentials/ | sort -u >$KEPT.part/needed
   { cat $KEPT.part/needed; find -L $SETTINGS /etc/etcd $OWN_UNIT.d -type f 2>/dev/null || true; } | while IFS= read -r path; do
-    (cd / && cp -aL --parents ".$path" $KEPT.part/files) || fail "$path cannot be kept, so nothing was replaced"
+    keep_file "$path" || fail "$path cannot be kept, so nothing was replaced"
   done
   [ ! -d /etc/etcd ] || copy_directory /etc/etcd "" $KEPT.part/files
   echo kept >$KEPT.part/phase
@@ -90,19 +96,55 @@ keep() {
   sync -f $KEPT
 }
 
+# A file may be protected only by the directory of a link's target, so both places are kept.
+keep_file() {
+  real=$(realpath -e "$1") &&
+    copy_directory "$(dirname "$real")" "" $KEPT.part/files &&
+    cp -a "$real" "$KEPT.part/files$real" &&
+    copy_directory "$(dirname "$1")" "" $KEPT.part/files &&
+    { [ -e "$KEPT.part/files$1" ] || ln -sr "$KEPT.part/files$real" "$KEPT.part/files$1"; } &&
+    { [ ! -L "$1" ] || { mkdir -p "$(dirname "$KEPT.part/links$1")" && cp -PT "$1" "$KEPT.part/links$1"; }; }
+}
+
+# Prints the path, without links, from which a kept file was copied.
+source_of() { echo "/$(realpath --relative-to $KEPT/files "$KEPT/files$1")"; }
+
 # copy_directory PATH FROM TO creates a directory and its parents below TO, with the owners and modes of those below FROM.
 copy_directory() {
   [ ! -d "$3$1" ] || return 0
-  copy_directory "$(dirname "$1")" "$2" "$3"
-  mkdir "$3$1"
-  chown --reference "$2$1" "$3$1"
-  chmod --reference "$2$1" "$3$1"
+  copy_directory "$(dirname "$1")" "$2" "$3" &&
+    { [ -d "$3$1" ] || { mkdir -m 0700 "$3$1" && copy_access "$2$1" "$3$1"; }; }
+}
+
+# copy_access FROM TO
+copy_access() { chown --reference "$1" "$2" && chmod --reference "$1" "$2"; }
+
+# Succeeds if the way back removes what is at this path, because install.sh has put it there. The settings and drop-ins
+# of etcd-ts are of no use to the former etcd, even if they have been edited.
+is_ours() {
+  case $1 in
+  "$SETTINGS" | /etc/systemd/*) cut -c67- $INSTALLED 2>/dev/null | grep -qxF "$1" && ! cmp -s "$KEPT/files$1" "$1" ;;
+  *) [ ! -L "$1" ] && is_as_installed "$1" ;;
+  esac
 }
 
 can_write() { if [ -d "$1" ]; then [ -w "$1" ]; else can_write "$(dirname "$1")"; fi; }
 
 # Succeeds if the unit would not find the former program at its path.
 lacks_program() { if [ -L $KEPT/etcd ]; then [ ! -x "$1" ]; else [ ! -x "$1" ] || ! cmp -s $KEPT/etcd "$1"; fi; }
+
+# permits_others PERMISSION PATH
+permits_others() { [ -n "$(find -L "$2" -maxdepth 0 -perm "-o=$1" 2>/dev/null)" ]; }
+
+# Fails if a file would return without the protection that one of its directories gave it. "revert" closes /etc/etcd itself.
+require_protection() {
+  [ ! -e "$1" ] && permits_others r "$KEPT/files$1" || return 0
+  directory=$1
+  while directory=$(dirname "$directory") && [ "$directory" != / ]; do
+    [ "$directory" = /etc/etcd ] || ! permits_others x "$directory" || permits_others x "$KEPT/files$directory" ||
+      fail "$1 cannot be put back, because $directory is no longer closed to other users. Run: chmod o-rwx $directory"
+  done
+}
 
 prove() {
   remedy="Restore it, or see \"Downgrading to the Go etcd\" in migrating-from-etcd.md"
@@ -112,14 +154,20 @@ prove() {
   output=$(as_service timeout 60 "$source" --version 2>&1) && echo "$output" | grep -q '^etcd Version' ||
     fail "the kept program $source does not run. $remedy. $output"
   ! lacks_program "$program" || can_write "$program" || fail "$program cannot be put back, because its directory is read-only"
+  # The data is converted for the kept program, so another one cannot be started in its place.
+  [ "$program" = /usr/bin/etcd ] || [ ! -e "$program" ] || ! lacks_program "$program" ||
+    as_service timeout 60 "$program" --version 2>/dev/null | grep -q ^etcd-ts ||
+    fail "$program has been replaced since the adoption. Move it away, so that the kept program can return, and run the command again"
   while IFS= read -r path; do
     [ -f "$KEPT/files$path" ] || fail "the kept file $KEPT/files$path is missing. $remedy"
-    cmp -s "$KEPT/files$path" "$path" || can_write "$path" || fail "$path cannot be put back, because its directory is read-only"
+    [ -e "$path" ] && ! is_ours "$path" || { can_write "$path" && { [ -e "$(source_of "$path")" ] || can_write "$(source_of "$path")"; }; } ||
+      fail "$path cannot be put back, because its directory is read-only"
+    [ -e "$path" ] || require_protection "$(source_of "$path")"
   done <$KEPT/needed
   ! grep -q ^revert $KEPT/phase || return 0
   while IFS= read -r path; do
-    [ ! -e "$path" ] || cmp -s "$KEPT/files$path" "$path" || cut -c67- $INSTALLED 2>/dev/null | grep -qxF "$path" ||
-      echo "Warning: $path differs from the kept file, which replaces it. It stays beside that, with a suffix such as .~1~" >&2
+    [ ! -e "$path" ] || cmp -s "$KEPT/files$path" "$path" || is_ours "$path" ||
+      echo "Warning: $path has changed since the adoption, and stays as it is. Its former version is $KEPT/files$path" >&2
   done <$KEPT/needed
 }
 
@@ -129,6 +177,18 @@ put_back() {
   mv -T ${3:+"$3"} "$2.part" "$2"
 }
 
+# Puts a kept file back if it is missing. What was reached through a link returns to its own directory, and gets a link.
+restore_missing() {
+  [ ! -e "$1" ] || return 0
+  real=$(source_of "$1")
+  copy_directory "$(dirname "$real")" $KEPT/files ""
+  copy_directory "$(dirname "$1")" $KEPT/files ""
+  # The former link may lead to a renewed file by now.
+  [ -L "$1" ] || [ ! -L "$KEPT/links$1" ] || cp -PT "$KEPT/links$1" "$1"
+  [ -e "$1" ] || [ -e "$real" ] || put_back "$KEPT/files$real" "$real"
+  [ -e "$1" ] || ln -sT --backup=numbered "$real" "$1"
+}
+
 switch() {
   mark kept
   # Root trusts the files in this directory from now on, so the service must not be able to replace them.
@@ -136,7 +196,7 @@ switch() {
   mkdir -p $OWN_UNIT.d
   former_drop_ins | while IFS= read -r name; do [ ! -e "$OWN_UNIT.d/$name" ] || mv "$OWN_UNIT.d/$name" "$OWN_UNIT.d/$EARLIER$name"; done
   systemctl daemon-reload
-  install_member >/dev/null
+  sh "$work/member/install.sh" >/dev/null
   cat >$ADOPTED_DROP_IN.part <<END
 # etcdutl apply has adopted this service. "etcdutl apply --back" undoes that.
 [Service]
@@ -184,15 +244,18 @@ downgrade() {
 revert() {
   mark reverting
   rm -f $ADOPTED_DROP_IN
+  [ ! -d $KEPT/files/etc/etcd ] || copy_access $KEPT/files/etc/etcd /etc/etcd
   [ ! -f $INSTALLED ] || cut -c67- $INSTALLED | sort -u | while IFS= read -r path; do
-    if [ -e "$KEPT/files$path" ]; then put_back "$KEPT/files$path" "$path"; else rm -f "$path"; fi
+    if [ -e "$path" ] && is_ours "$path"; then
+      if is_as_installed "$path"; then rm "$path"; else mv --backup=numbered "$path" "$path.edited"; fi
+    fi
+    [ ! -e "$KEPT/files$path" ] || restore_missing "$path"
   done
-  former_drop_ins | while IFS= read -r name; do [ ! -e "$OWN_UNIT.d/$EARLIER$name" ] || mv --backup=numbered "$OWN_UNIT.d/$EARLIER$name" "$OWN_UNIT.d/$name"; done
-  while IFS= read -r path; do
-    copy_directory "$(dirname "$path")" $KEPT/files ""
-    cmp -s "$KEPT/files$path" "$path" || put_back "$KEPT/files$path" "$path" --backup=numbered
-  done <$KEPT/needed
-  [ ! -d $KEPT/files/etc/etcd ] || { chown --reference $KEPT/files/etc/etcd /etc/etcd && chmod --reference $KEPT/files/etc/etcd /etc/etcd; }
+  former_drop_ins | while IFS= read -r name; do
+    if [ -e "$OWN_UNIT.d/$name" ]; then suffix=.before-adoption; else suffix=; fi
+    [ ! -e "$OWN_UNIT.d/$EARLIER$name" ] || mv --backup=numbered "$OWN_UNIT.d/$EARLIER$name" "$OWN_UNIT.d/$name$suffix"
+  done
+  while IFS= read -r path; do restore_missing "$path"; done <$KEPT/needed
   program=$(cat $KEPT/program)
   if lacks_program "$program" && [ "$program" != /usr/bin/etcd ]; then
     (umask 022 && mkdir -p "$(dirname "$program")")
@@ -204,7 +267,7 @@ revert() {
     done
     echo "its unit $OWN_UNIT starts $KEPT/etcd, because /usr/bin/etcd now belongs to the package etcd-ts."
   fi
-  rm -f $INSTALLED $STAMP $TRIAL
+  rm -f $INSTALLED "$STAMP" "$TRIAL"
   sync -f /etc
   systemctl daemon-reload
   systemctl --quiet enable etcd
@@ -225,6 +288,13 @@ describe_etcd() {
   find /proc -maxdepth 2 -name comm -exec grep -slx etcd {} + 2>/dev/null | cut -d/ -f3 | while read -r pid; do
     echo "process $pid"
     for link in exe cwd; do echo "link $pid/$link $(readlink "/proc/$pid/$link")"; done
+  done
+}
+
+# Prints "yes" if a host name or address is one of this machine's.
+is_at() {
+  for address in "$1" $(timeout 10 getent ahosts "$1" | cut -d' ' -f1); do
+    ! has_address "$address" || { echo yes && return; }
   done
 }
 

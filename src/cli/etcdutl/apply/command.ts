@@ -87,7 +87,8 @@ async function apply(context: Context): Promise<undefined> {
     goal.places.map(({ name, host }) => {
       const machine = new SshMachine({
         name,
-        host: goal.origins.find((one) => one.host === host)?.sshName ?? host,
+        host,
+        sshName: goal.origins.find((one) => one.host === host)?.sshName,
         login: { user, acceptsNewHosts: flags.bool("accept-new-hosts") },
         files: goal.wanted.find((one) => one.host === host)?.files,
         packageFile: !flags.bool("back") && named.some((one) => one.host === host) ? packageFile : undefined,

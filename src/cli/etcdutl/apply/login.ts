@@ -4,9 +4,10 @@
 import { execFile } from "node:child_process";
 import { userInfo } from "node:os";
 import type { Unknown } from "#apply";
-import { Disconnected, SshSession } from "./ssh-session.js";
+import { Disconnected, quoted, SshSession } from "./ssh-session.js";
 
 const CONFIG_TIMEOUT_MS = 10_000;
+const ADDRESS_CHECK_TIMEOUT_MS = 60_000;
 
 export interface Login {
   /** The value of --user. */
@@ -53,6 +54,32 @@ export async function logIn(host: string, { user, acceptsNewHosts }: Login): Pro
     }
   }
   return failures[0];
+}
+
+/** Uses a name only if it leads to the machine that has the address `host`, and otherwise logs in at that address. */
+export async function logInByName(name: string, host: string, login: Login): Promise<SshSession | Unknown> {
+  const named = await logIn(name, login);
+  if (named instanceof SshSession) {
+    if (await isAt(named, host)) return named;
+    await named.close();
+  }
+  const direct = await logIn(host, login);
+  if (direct instanceof SshSession) return direct;
+  const reason = `${direct.reason}. If you reach this machine by another name or through a jump host, give ${host} a Host entry with those settings in ~/.ssh/config`;
+  if (named instanceof SshSession)
+    return { ...direct, reason: `${reason}. The name ${name} leads to a machine without that address` };
+  if (named.isSilent) return { ...direct, reason };
+  return { state: "unknown", reason: `${reason}. Under the name ${name}, ${named.reason}` };
+}
+
+async function isAt(session: SshSession, host: string): Promise<boolean> {
+  try {
+    const { out } = await session.run(`is_at ${quoted(host)}`, ADDRESS_CHECK_TIMEOUT_MS);
+    return out.toString() === "yes\n";
+  } catch (error) {
+    if (error instanceof Disconnected) return false;
+    throw error;
+  }
 }
 
 function configurationFor(host: string): Promise<Configuration> {

@@ -1,10 +1,9 @@
 # shellcheck shell=sh disable=SC2154
 # The operations of "etcdutl apply" on a machine. They report or do what they are told, and decide nothing.
 # session.sh runs them, and provides $work, which has the new settings in new.env, and $large, which has the package.
-. ../setup/machine.sh
+. ../adopt/adoption.sh
 STAMP=/etc/etcd/applied
 TRIAL=/etc/etcd/on-trial
-. ../adopt/adoption.sh
 
 # Prints one fact per line. The arguments are files of a member's directory, whose installed versions are listed too.
 inspect() {

@@ -36,7 +36,11 @@ describe.runIf(have("mount"))("a machine", () => {
     fs.rmSync(root, { recursive: true });
   });
 
-  async function connect(author = "someone", print: (text: string) => void = () => {}): Promise<SshMachine> {
+  async function connect(
+    author = "someone",
+    print: (text: string) => void = () => {},
+    names = {},
+  ): Promise<SshMachine> {
     const login = { user: "root", acceptsNewHosts: false };
     const options = {
       name: "m1",
@@ -48,7 +52,7 @@ describe.runIf(have("mount"))("a machine", () => {
       commands: { apply: "etcdutl apply --dir x", setup: "etcdutl setup --dir x" },
       timeoutMs: 10_000,
     };
-    const machine = new SshMachine({ ...options, print, printError: print });
+    const machine = new SshMachine({ ...options, ...names, print, printError: print });
     onTestFinished(() => machine.close());
     await machine.connect();
     return machine;
@@ -69,6 +73,28 @@ describe.runIf(have("mount"))("a machine", () => {
     await expect.poll(async () => (await stateOf(second)).holder, { timeout: 10_000 }).toBeUndefined();
     await second.perform({ kind: "lock" });
     expect(await first.inspect()).toMatchObject({ state: "unknown" });
+  });
+
+  test.each([
+    ["leads to the machine", "192.0.2.1", "", "db1"],
+    ["is unknown", "", "192.0.2.1", "192.0.2.1"],
+    ["leads to another machine", "192.0.2.2", "192.0.2.1", "192.0.2.1"],
+    ["is unknown, and the address fails", "", "", /give 192.0.2.1 a Host entry/],
+    ["leads elsewhere, and the address fails", "192.0.2.2", "", /Host entry.*db1 leads to a machine without/],
+  ])("is never mistaken if its ssh name %s", async (_, byName, byAddress, expected) => {
+    fs.renameSync(join(root, "bin/ssh"), join(root, "bin/session"));
+    write(
+      "bin/ssh",
+      `#!/bin/sh
+case $* in -G*) exit ;; *root@db1*) export VIA=db1 OWN=${byName} ;; *) export VIA=192.0.2.1 OWN=${byAddress} ;; esac
+[ -n "$OWN" ] || { echo "ssh: Could not resolve hostname $VIA" >&2; exit 255; }
+exec session "$@"`,
+    );
+    write("bin/hostname", "#!/bin/sh\necho $OWN\n");
+    for (const name of ["ip", "getent"]) write(`bin/${name}`, "#!/bin/sh\n");
+    const machine = await connect("someone", undefined, { host: "192.0.2.1", sshName: "db1" });
+    if (typeof expected === "string") expect(`${await machine.query("printenv VIA")}`).toBe(`${expected}\n`);
+    else await expect(machine.query("true")).rejects.toThrow(expected);
   });
 
   test("reports its files, stamp and trial", async () => {

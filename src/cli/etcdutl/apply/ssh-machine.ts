@@ -19,7 +19,7 @@ import { bracketed, splitUrl } from "#base";
 import { environmentFile } from "../../systemd/syntax.js";
 import INSTALL_PACKAGE from "../setup/install-package.sh.js";
 import { fileAt, type PackageFile, parseInspection } from "./inspection.js";
-import { type Login, logIn } from "./login.js";
+import { type Login, logIn, logInByName } from "./login.js";
 import { Disconnected, quoted, SshSession } from "./ssh-session.js";
 
 /** The machine's lease must outlast the upload of one chunk. */
@@ -34,6 +34,8 @@ const RESTORE_TIMEOUT_MS = 24 * 3_600_000;
 export interface MachineOptions {
   readonly name: string;
   readonly host: string;
+  /** Another name that may lead to the machine. */
+  readonly sshName?: string | undefined;
   readonly login: Login;
   /** The member's directory, unless the machine leaves. */
   readonly files: Files | undefined;
@@ -61,8 +63,8 @@ export class SshMachine implements Machine {
 
   async connect(): Promise<void> {
     if (this.session instanceof SshSession && this.session.isOpen) return;
-    const { host, login, files, packageFile } = this.options;
-    this.session = await logIn(host, login);
+    const { host, sshName = host, login, files, packageFile } = this.options;
+    this.session = await (sshName === host ? logIn(host, login) : logInByName(sshName, host, login));
     this.sessionId = randomBytes(8).toString("hex");
     this.staged = new Map();
     if (!(this.session instanceof SshSession)) return;

@@ -51,7 +51,7 @@ describe.runIf(process.platform === "linux")("install.sh", () => {
 
   /** Returns also whether the running member needs a restart, and whether systemd has read its units again. */
   function install(...args: string[]): Record<string, unknown> {
-    const relocated = (text: string): string => text.replace(/\/etc\b/g, `${root}/etc`);
+    const relocated = (text: string): string => text.replace(/\/etc\b|\/usr\/local\/lib\b/g, `${root}$&`);
     remove("m1");
     fs.cpSync(join(root, "cluster/m1"), join(root, "m1"), { recursive: true });
     write("m1/install.sh", relocated(read("m1/install.sh")).replace("-g etcd", ""));
@@ -92,6 +92,20 @@ describe.runIf(process.platform === "linux")("install.sh", () => {
     write(file, "second");
     expect(install()).toEqual({ status: 0, stderr: "", needsRestart: false, hasReloaded: false });
     expect(read(file)).toBe("second");
+  });
+
+  test.each([
+    ["stays readable if anyone could read it", 0, 0o755],
+    ["is closed if only its directory has protected it", 1, 0o640],
+  ])("an adopted machine's linked key %s", async (_, statusOfNobody, mode) => {
+    write("bin/runuser", `#!/bin/sh\n[ $2 != nobody ] || exit ${statusOfNobody}\nshift 3; "$@"\n`);
+    write("usr/local/lib/etcd-before-adoption/phase", "kept\n");
+    write(`usr/local/lib/etcd-before-adoption/files${root}/etc/etcd/m1.key`, "former");
+    write("etc/etcd/archive/key", "former");
+    fs.symlinkSync("archive/key", join(root, "etc/etcd/m1.key"));
+    await setup("m1=10.0.0.1");
+    expect(install()).toMatchObject({ status: 0, stderr: "" });
+    expect(fs.lstatSync(join(root, "etc/etcd/m1.key")).mode & 0o777).toBe(mode);
   });
 
   test("neither replaces nor removes what was copied or edited by hand", async () => {

@@ -72,7 +72,8 @@ if [ "$*" != --certificates ]; then
 fi
 
 is_same() { [ -f "$2" ] && [ "$(checksum "$1")" = "$(checksum "$2")" ]; }
-is_as_installed() { [ -f "$1" ] && grep -qsxF "$(checksum "$1")  $1" $INSTALLED; }
+# Succeeds for a link to a file that only its directory protects from other users.
+is_sheltered() { [ -L "$1" ] && [ -n "$(find -L "$1" -perm -o=r)" ] && ! runuser -u nobody -- test -r "$1"; }
 
 # require_file VARIABLE PATH checks that a file that a setting names will be there.
 require_file() {
@@ -190,7 +191,8 @@ for file in $FILES; do
   esac
   # A client on an adopted machine may have read this file all along.
   case $file in *.pem | *.key)
-    [ ! -f "$KEPT/files$(target "$file")" ] || { chown --reference "${new%.part}" "$new" && chmod --reference "${new%.part}" "$new"; } ;;
+    [ ! -f "$KEPT/files$(target "$file")" ] || is_sheltered "${new%.part}" ||
+      { chown --reference "${new%.part}" "$new" && chmod --reference "${new%.part}" "$new"; } ;;
   esac
 done
 # Until 0.10.0, the machine's umask could close these directories to the service.

@@ -34,6 +34,7 @@ is_unclaimed() {
   [ "$(stat -Lc %d "$1")" != "$(stat -c %d /)" ] && [ "$(stat -Lc %u:%g "$1")" = 0:0 ] && entries=$(ls -A "$1") && [ -z "$entries" ]
 }
 checksum() { sha256sum <"$1" | cut -d' ' -f1; }
+is_as_installed() { [ -f "$1" ] && grep -qsxF "$(checksum "$1")  $1" $INSTALLED; }
 
 # Prints where a file of a member's directory is installed.
 target() {
