@@ -6,6 +6,7 @@ import { restoreActor } from "./state/actor.js";
 import { SECRET } from "./state/api.js";
 import { startCluster } from "./state/cluster.js";
 import { hasModifiedDrafts } from "./state/drafts.js";
+import { noteUserAction } from "./state/pace.js";
 import { isHidden } from "./state/resource.js";
 import { App } from "./views/app.js";
 
@@ -15,6 +16,10 @@ if (secret !== null) {
   localStorage.setItem(SECRET, secret);
   history.replaceState(null, "", location.pathname + location.hash);
 }
+
+noteUserAction();
+for (const type of ["click", "keydown", "input", "hashchange", "visibilitychange"])
+  addEventListener(type, noteUserAction, { capture: true });
 
 isHidden.value = document.hidden;
 document.addEventListener("visibilitychange", () => {

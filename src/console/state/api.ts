@@ -3,7 +3,7 @@
 
 import { type Actor, actor, expire, isEditing } from "./actor.js";
 import { ApiError, errorOfResponse, isKind, noConnection } from "./errors.js";
-import { spend } from "./pace.js";
+import { turn } from "./pace.js";
 import { writes } from "./resource.js";
 
 /** The JSON API encodes 64-bit integers as strings, bytes in base64, and leaves out fields that are zero. */
@@ -58,6 +58,7 @@ const GRACE_SECONDS = 3;
 export function call<T>(method: string, request: object, options: Options = {}): Promise<T> {
   const { signal, timeoutSeconds = TIMEOUT_SECONDS, isAnonymous = false, bytesMax } = options;
   const send = async (who?: Actor): Promise<T> => {
+    await turn(signal);
     const init = {
       method: "POST",
       body: JSON.stringify(request),
@@ -100,12 +101,18 @@ export async function get<T>(
 export function stream<Response, Result>(
   method: string,
   requests: readonly object[],
+  headers: Readonly<Record<string, string>>,
   signal: AbortSignal,
   receive: (responses: readonly Response[]) => Result | undefined,
 ): Promise<Result> {
   const ended = new AbortController();
-  const init = { method: "POST", body: requests.map((request) => JSON.stringify(request)).join("\n") };
+  const init = {
+    method: "POST",
+    headers,
+    body: requests.map((request) => JSON.stringify(request)).join("\n"),
+  };
   return asActor(async (who) => {
+    await turn(signal);
     const { body } = await open(`../v3/${method}`, init, who, AbortSignal.any([signal, ended.signal]));
     const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
     for (let rest = ""; ; ) {
@@ -139,7 +146,6 @@ async function open(
   signal: AbortSignal,
 ): Promise<Response> {
   signal.throwIfAborted();
-  if (init.method === "POST") spend();
   const headers = new Headers(init.headers);
   headers.set("Console-Secret", localStorage.getItem(SECRET) ?? "");
   if (who?.token !== undefined) headers.set("Authorization", who.token);

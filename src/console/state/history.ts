@@ -1,5 +1,5 @@
 // Loads the revisions that changed some ranges of keys, for the web console. etcd can only replay changes from
-// old to new, so this replays a window of revisions, and shows nothing while changes keep arriving.
+// old to new, so this replays a window of revisions, which is complete when the member has confirmed that.
 
 import type { Bytes, Range } from "../data/bytes.js";
 import { call } from "./api.js";
@@ -11,10 +11,8 @@ import { type Kind, kindOf, Watch, type WatchEvent } from "./watch.js";
 /** How many revisions of the cluster a page searches, and how many it shows at most. */
 const SPAN = 10_000;
 const REVISIONS_MAX = 100;
-/** A member ignores a progress request while it replays, so the replay counts as finished after this much silence. */
-const QUIET_MS = 1000;
-/** After this much silence, the result so far is shown. The Go etcd sends a batch every 100 ms while it finds changes. */
-const LULL_MS = 200;
+/** How often the result so far is shown during a replay. */
+const PART_MS = 200;
 
 export interface Revision {
   readonly revision: number;
@@ -45,30 +43,27 @@ export function historyOf(ranges: readonly Range[], upTo: number): Load<History>
     const newest = Math.min(upTo || Number.POSITIVE_INFINITY, Number(header.revision));
     const window = new Window(Math.max(1, newest - SPAN), upTo, marks);
     const watch = new Watch(ranges, window.after + 1);
-    let isReady = false;
-    let quiet: ReturnType<typeof setTimeout> | undefined;
+    let isComplete = false;
+    let timer: ReturnType<typeof setTimeout> | undefined;
     const publish = (): void => {
-      isReady = true;
-      show({ ...window.history, isComplete: true });
+      clearTimeout(timer);
+      timer = undefined;
+      show({ ...window.history, isComplete });
     };
-    const publishPart = (): void => {
-      show({ ...window.history, isComplete: false });
-      quiet = setTimeout(publish, QUIET_MS - LULL_MS);
+    const receive = (events: readonly WatchEvent[], isCaughtUp: boolean): void => {
+      window.add(events);
+      isComplete ||= isCaughtUp || watch.hasReached(newest);
+      if (isComplete) publish();
+      else timer ??= setTimeout(publish, PART_MS);
     };
     try {
       for (;;) {
-        const { to } = await watch.follow(signal, (events, isCaughtUp) => {
-          window.add(events);
-          clearTimeout(quiet);
-          if (isReady || isCaughtUp || (ranges.length === 1 && watch.revision >= newest)) publish();
-          else quiet = setTimeout(publishPart, LULL_MS);
-        });
-        clearTimeout(quiet);
+        const { to } = await watch.follow(signal, receive, !watch.hasReached(newest));
         window.compact(to);
-        isReady = false;
+        isComplete = false;
       }
     } finally {
-      clearTimeout(quiet);
+      clearTimeout(timer);
     }
   };
 }

@@ -4,9 +4,9 @@
 // Leases are treated as by `etcdctl import`. An overwritten key keeps its lease. A new key gets the lease that it
 // was exported with, and is left out if the cluster lacks that, because a lock would otherwise never expire.
 
-import { single } from "../data/bytes.js";
+import { type Bytes, single } from "../data/bytes.js";
 import type { Entry } from "../data/entries.js";
-import { spell } from "../data/names.js";
+import { leaseName, spell } from "../data/names.js";
 import { changeQuietly, type TxnResponse } from "./api.js";
 import { ApiError, isKind } from "./errors.js";
 import { readLease } from "./leases.js";
@@ -49,7 +49,8 @@ export function previewing(entries: readonly Entry[]): Load<readonly Planned[]> 
       for (const one of planned) plan.push(leftOut.includes(one) ? { ...one, effect: "left out" } : one);
       show([...plan]);
     };
-    for (const batch of batchesOf(entries)) await namingDenied(batch, "read", compare);
+    for (const batch of batchesOf(entries))
+      await namingDenied(batch, compare, (one) => keyDenial("read", one));
     return plan;
   };
 }
@@ -87,8 +88,8 @@ export async function importAll(
       skipped.push(...expired);
       await namingDenied(
         batch.filter((one) => !expired.includes(one)),
-        "write",
         write,
+        writeDenial,
       );
     }
   } finally {
@@ -106,19 +107,36 @@ async function withoutLease(batch: readonly Planned[], signal: AbortSignal): Pro
 /** A denial does not say which key it is about. So a batch that is denied is sent again key by key. */
 async function namingDenied<T extends Entry>(
   batch: readonly T[],
-  verb: string,
   send: (batch: readonly T[]) => Promise<void>,
+  explain: (denied: T) => string | Promise<string>,
 ): Promise<void> {
   try {
     await send(batch);
   } catch (error) {
     if (!isKind(error, "denied")) throw error;
-    if (batch.length === 1)
-      throw new ApiError(
-        "denied",
-        `Your roles do not allow you to ${verb} ${spell(batch[0].key)}. Remove its line from the file, or ask a user with the root role for the permission.`,
-      );
-    for (const one of batch) await namingDenied([one], verb, send);
+    if (batch.length === 1) throw new ApiError("denied", await explain(batch[0]));
+    for (const one of batch) await namingDenied([one], send, explain);
+  }
+}
+
+function keyDenial(verb: string, { key }: Entry): string {
+  return `Your roles do not allow you to ${verb} ${spell(key)}. Remove its line from the file, or ask a user with the root role for the permission.`;
+}
+
+/** A put with a lease also needs the permission to write the lease's other keys. */
+async function writeDenial(denied: Planned): Promise<string> {
+  if (denied.lease === undefined || !(await mayWrite(denied.key))) return keyDenial("write", denied);
+  return `${spell(denied.key)} cannot be attached to the lease ${leaseName(denied.lease)}, because that has a key which your roles do not allow you to write. Remove the lease from the key's line in the file, or ask a user with the root role for the permission.`;
+}
+
+/** Writes nothing: a transaction without a comparison never takes its failure branch, but both are authorized. */
+async function mayWrite(key: Bytes): Promise<boolean> {
+  try {
+    await changeQuietly("kv/txn", { failure: [{ request_put: { key: btoa(key) } }] });
+    return true;
+  } catch (error) {
+    if (isKind(error, "denied")) return false;
+    throw error;
   }
 }
 

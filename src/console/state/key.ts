@@ -3,7 +3,7 @@
 import { type Bytes, single } from "../data/bytes.js";
 import type { KeyValue } from "./api.js";
 import { isKind } from "./errors.js";
-import { turn } from "./pace.js";
+import { pace } from "./pace.js";
 import { getKey, isLost } from "./reads.js";
 import type { Load } from "./resource.js";
 import { Watch } from "./watch.js";
@@ -28,7 +28,7 @@ export function liveKey(key: Bytes): Load<LiveKey> {
       last = kv ?? last;
       show({ kv, isNews, last, losses });
     };
-    for (; ; await turn(signal)) {
+    for (; ; pace(signal)) {
       const { header, kvs } = await getKey(key, 0, signal);
       const hasLost = last !== undefined && (await isLost(last, header, signal));
       signal.throwIfAborted();

@@ -5,7 +5,6 @@ import { type Bytes, order, type Range, within } from "../data/bytes.js";
 import { leaseName } from "../data/names.js";
 import { call, change, type KeyValue } from "./api.js";
 import { isKind } from "./errors.js";
-import { turn } from "./pace.js";
 import { type Load, writes } from "./resource.js";
 import { scanning } from "./scan.js";
 
@@ -48,7 +47,7 @@ export function findingLeases(text: Bytes, ranges: readonly Range[]): Load<Found
       for (const { key, lease } of page) if (lease !== undefined) add(lease, atob(key).startsWith(text));
     };
     // The Go etcd 3.7 leaves the lease out if only keys are read.
-    const scan = scanning(listed === undefined ? ranges : within(text, ranges), true, onPage, isRefresh);
+    const scan = scanning(listed === undefined ? ranges : within(text, ranges), true, onPage);
     await scan({ signal, show: () => isRefresh || show(found(false)) });
     return found(true);
   };
@@ -65,12 +64,14 @@ async function listLeases(signal: AbortSignal): Promise<string[] | undefined> {
   }
 }
 
+/** Reads the new leases first, and then those that were read longest ago, so an interrupted round starves none. */
 export function readingLeases(ids: readonly string[]): Load<ReadonlyMap<string, Lease>> {
-  return async ({ signal, show, previous }) => {
-    const leases = new Map(previous);
-    for (const id of ids) {
-      if (leases.has(id)) await turn(signal);
-      leases.set(id, await readLease(id, signal));
+  return async ({ signal, show, previous = [] }) => {
+    const leases = new Map([...previous].filter(([id]) => ids.includes(id)));
+    for (const id of [...ids.filter((one) => !leases.has(one)), ...leases.keys()]) {
+      const lease = await readLease(id, signal);
+      leases.delete(id);
+      leases.set(id, lease);
       show(new Map(leases));
     }
     return leases;

@@ -3,7 +3,6 @@
 // remembers where it skipped to, so that a refresh reads all those pieces in one transaction.
 
 import { type Bytes, common, folderOf, prefixEnd, prefixed, type Range } from "../data/bytes.js";
-import { turn } from "./pace.js";
 import { countKeys, range, rangeEach } from "./reads.js";
 import type { Load } from "./resource.js";
 
@@ -24,8 +23,6 @@ export interface Listed {
 
 export class Listing {
   private wanted = PAGE;
-  /** What `wanted` was in the last complete listing. While it is the same, a load is only a refresh. */
-  private listed = 0;
   /** Where the pieces of the last listing began, except the first one. */
   private cuts: readonly Bytes[] = [];
 
@@ -72,13 +69,11 @@ export class Listing {
         }
         if (!hadMore || next >= end || entries.length === wanted) break;
         onPiece(entries);
-        if (wanted === this.listed) await turn(signal);
         start = next;
         response = await range({ start, end }, request, signal);
       }
     }
     this.cuts = cuts;
-    this.listed = wanted;
     return { entries, next: entries.length < wanted ? keys.end : next };
   }
 

@@ -1,12 +1,13 @@
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { ApiError } from "./errors.js";
-import { spend } from "./pace.js";
+import { noteUserAction, turn } from "./pace.js";
 import { epoch, isHidden, Resource, writes } from "./resource.js";
 
-beforeEach(() => void vi.useFakeTimers());
+// The budget outlives a test, so all tests share one clock.
+beforeAll(() => void vi.useFakeTimers());
+afterAll(() => void vi.useRealTimers());
 afterEach(() => {
   isHidden.value = false;
-  vi.useRealTimers();
 });
 
 const pass = (ms = 0) => vi.advanceTimersByTimeAsync(ms);
@@ -67,9 +68,34 @@ test("a response that arrives after a reload does not replace the newer one", as
   expect(seen).toEqual([undefined, "new"]);
 });
 
+/** A load of `size` requests, each of which calls `send`. */
+const requesting =
+  (size, send) =>
+  async ({ signal }) => {
+    for (let i = 0; i < size && !signal.aborted; i++) await turn(signal).then(() => signal.aborted || send());
+  };
+
+test("only a load that follows an action of the user is not paced, even if resources are created again", async () => {
+  const send = vi.fn();
+  noteUserAction();
+  started(requesting(200, send), "once");
+  await pass();
+  expect(send).toHaveBeenCalledTimes(200);
+  await pass(10_000);
+  send.mockClear();
+  for (let i = 0; i < 10; i++) {
+    const resource = started(requesting(200, send), 100);
+    await pass(5000);
+    resource.reload();
+    await pass(5000);
+  }
+  expect(send.mock.calls.length).toBeGreaterThan(350);
+  expect(send.mock.calls.length).toBeLessThanOrEqual(410);
+});
+
 test("however many resources refresh, they send four requests a second together", async () => {
-  const load = vi.fn(async () => spend());
-  for (let i = 0; i < 15; i++) started(load, 100);
+  const load = vi.fn();
+  for (let i = 0; i < 15; i++) started(requesting(1, load), 100);
   await pass(20_000);
   load.mockClear();
   await pass(100_000);

@@ -4,7 +4,7 @@
 
 import { effect, type Signal, signal } from "@preact/signals";
 import { isTransient } from "./errors.js";
-import { pause, turn } from "./pace.js";
+import { hasUserJustActed, pace, pause } from "./pace.js";
 
 export interface Loading<T> {
   readonly signal: AbortSignal;
@@ -40,7 +40,7 @@ export class Resource<T> {
   readonly state: Signal<State<T>> = signal({});
   private attempt = new AbortController();
 
-  /** @param isHeartbeat whether this resource determines `epoch`. It then neither follows that, nor waits for its turn. */
+  /** @param isHeartbeat whether this resource determines `epoch`. It then does not follow that. */
   constructor(
     private readonly load: Load<T>,
     private readonly refresh: Refresh,
@@ -66,19 +66,21 @@ export class Resource<T> {
     };
   }
 
-  /** Cancels a load that is in progress, and loads again at once. The value stays until then. */
+  /** Cancels a load that is in progress, and loads again. The value stays until then. */
   reload(): void {
     this.attempt.abort();
   }
 
   private async run(life: AbortSignal): Promise<void> {
     for (let isFirst = true; !life.aborted; isFirst = false) {
+      const isScheduled = !isFirst && !this.attempt.signal.aborted;
       this.attempt = new AbortController();
       const { signal } = this.attempt;
+      // A refresh can also start or reload a resource, so that alone does not show that the user is waiting.
+      if (isScheduled || !hasUserJustActed()) pace(signal);
       // A tab that was opened in the background loads once, so that it is not empty when it is first shown.
       const isResting = isHidden.peek() && this.refresh !== "once" && (!isFirst || this.refresh === "watch");
       await pause(isResting ? Number.POSITIVE_INFINITY : await this.loadOnce(signal), signal);
-      if (!this.isHeartbeat) await turn(signal);
     }
   }
 

@@ -4,7 +4,6 @@
 import type { Range } from "../data/bytes.js";
 import type { KeyValue, RangeResponse } from "./api.js";
 import { isKind } from "./errors.js";
-import { turn } from "./pace.js";
 import { range, rangeEach } from "./reads.js";
 import type { Loading } from "./resource.js";
 
@@ -25,14 +24,12 @@ export interface Progress {
 
 /**
  * Reads all keys at one revision. @param onPage gets each key once
- * @param isRefresh whether nobody is waiting for it, so that its requests are paced
  * @returns the `load` function of a resource
  */
 export function scanning(
   ranges: readonly Range[],
   hasValues: boolean,
   onPage: (page: readonly KeyValue[]) => void,
-  isRefresh = false,
 ): (loading: Omit<Loading<Progress>, "previous">) => Promise<Progress> {
   const left = [...ranges];
   const size = new PageSize(hasValues ? KEYS_FIRST : KEYS_MAX / GROWTH);
@@ -60,7 +57,6 @@ export function scanning(
       if (left.length === 0) break;
       show(progress);
       size.adapt(kvs);
-      if (isRefresh) await turn(signal);
     }
     return { ...progress, isDone: true };
   };

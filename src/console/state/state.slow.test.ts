@@ -16,7 +16,7 @@ import { draftOf, edit, NEW_KEY, save, update } from "./drafts.js";
 import { historyOf } from "./history.js";
 import { importAll, permanent, previewing } from "./import.js";
 import { liveKey } from "./key.js";
-import { findingLeases, readingLeases, readLease, revoke } from "./leases.js";
+import { readingLeases, readLease, revoke } from "./leases.js";
 import { Listing } from "./listing.js";
 import { turn } from "./pace.js";
 import { getKey } from "./reads.js";
@@ -160,13 +160,15 @@ test("an import attaches the leases that exist, and leaves out the keys of the o
   expect(kvs.map((kv) => kv && (kv.lease ?? "none"))).toEqual(["1", "none", undefined, "4"]);
 });
 
-test("an import names the key that the user may not read or write", async () => {
+test("an import names the key or the lease that is denied", async () => {
+  await call("lease/grant", { ID: "1", TTL: 600 });
+  await call("kv/put", { key: btoa("foreign"), lease: "1" });
   for (const name of ["root", "app"]) {
     await call("auth/user/add", { name, password: "p" });
     await call("auth/role/add", { name });
     await call("auth/user/grant", { user: name, role: name });
   }
-  for (const [key, permType] of Object.entries({ own: "READWRITE", shared: "READ" }))
+  for (const [key, permType] of Object.entries({ own: "READWRITE", leased: "READWRITE", shared: "READ" }))
     await call("auth/role/grant", { name: "app", perm: { key: btoa(key), permType } });
   await call("auth/enable", {});
   const { token } = await call("auth/authenticate", { name: "app", password: "p" });
@@ -177,6 +179,11 @@ test("an import names the key that the user may not read or write", async () => 
   const report = vi.fn();
   await expect(importAll(await preview("own", "shared"), signal, report)).rejects.toThrow("to write shared.");
   expect(report.mock.lastCall[0].written).toBe(1);
+  const attach = async (key) =>
+    importAll(await previewing([{ key, value: "", lease: "1" }])(LOADING), signal, report);
+  await expect(attach("shared")).rejects.toThrow("to write shared.");
+  await expect(attach("leased")).rejects.toThrow("leased cannot be attached to the lease 0000000000000001");
+  expect(await read("leased")).toBeUndefined();
 });
 
 test("a lease is not revoked if it has a key that the user has not seen", async () => {
@@ -189,19 +196,14 @@ test("a lease is not revoked if it has a key that the user has not seen", async 
   expect(await read("k")).toBeUndefined();
 });
 
-test("what the user waits for is not paced, and its refresh is", async () => {
-  const { ID } = await call("lease/grant", { TTL: 600 });
-  const listing = new Listing(EVERYTHING, "");
-  for (const [at, load] of [listing.load, findingLeases("/", [EVERYTHING]), readingLeases([ID])].entries()) {
-    const fill = (name) => putAll(Array.from({ length: 210 }, (_, i) => `${name}${at}${i % 3}/${i}`));
-    await fill("a");
-    turn.mockClear();
-    const previous = await load(LOADING);
-    expect(turn).not.toHaveBeenCalled();
-    await fill("/");
-    await load({ ...LOADING, previous });
-    expect(turn).toHaveBeenCalled();
-  }
+test("each request waits for its turn, and a new lease is read before those that are known", async () => {
+  for (const ID of ["1", "2", "3", "4"]) await call("lease/grant", { ID, TTL: 600 });
+  const previous = await readingLeases(["1", "2", "3"])(LOADING);
+  const show = vi.fn();
+  turn.mockClear();
+  await readingLeases(["2", "3", "4"])({ signal, show, previous });
+  expect(show.mock.calls.map(([leases]) => [...leases.keys()].join(""))).toEqual(["234", "342", "423"]);
+  expect(turn.mock.calls).toEqual([[signal], [signal], [signal]]);
 });
 
 test("a scan accepts no huge page when large values follow small ones", async () => {
@@ -311,20 +313,48 @@ test.each([0, 5])("the log of changes notices other data that is %i revisions fu
   await expect.poll(() => shown().changes[0].key).toBe("next");
 });
 
-test("a history is shown at the first lull, and is complete with its newest revision on top", async () => {
+test("a history of several ranges is complete only at its newest revision, despite a stall and further writes", async () => {
   for (let i = 0; i < 25; i++)
     await Promise.all(Array.from({ length: 100 }, () => client.kv.put("/busy/k", "")));
   await client.kv.put("/other", "");
+  const direct = fetch;
+  let resume = () => {};
+  const stall = new Promise<void>((resolve) => (resume = resolve));
+  vi.stubGlobal("fetch", async (path, init) => {
+    const response = await direct(path, init);
+    if (!path.endsWith("watch")) return response;
+    let bytes = 0;
+    const transform = async (chunk, controller) => {
+      const before = chunk.subarray(0, Math.max(0, 200_000 - bytes));
+      bytes += chunk.length;
+      controller.enqueue(before);
+      if (before.length < chunk.length) await stall;
+      controller.enqueue(chunk.subarray(before.length));
+    };
+    return new Response(response.body.pipeThrough(new TransformStream({ transform })));
+  });
   const ended = new AbortController();
   const shown = [];
-  await new Promise((resolve, reject) => {
-    const show = (history) => shown.push(history) && history.isComplete && resolve();
-    historyOf([prefixed("/busy/")], 0)({ ...LOADING, signal: ended.signal, show }).catch(reject);
-  });
+  const show = (history) => shown.push(history);
+  const loading = historyOf(
+    [prefixed("/busy/"), prefixed("/idle/")],
+    0,
+  )({ ...LOADING, signal: ended.signal, show });
+  await expect.poll(() => shown.at(-1)?.revisions.length, { timeout: 20_000 }).toBe(100);
+  expect(shown.at(-1).isComplete).toBe(false);
+  resume();
+  while (!shown.at(-1).isComplete) await client.kv.put("/busy/k", "");
   ended.abort();
-  const { revisions, after } = shown.at(-1);
-  expect([revisions[0].revision, revisions.length, after]).toEqual([2501, 100, 2401]);
-  expect(shown.at(-2)).toMatchObject({ revisions, isComplete: false });
+  await expect(loading).rejects.toThrow();
+  const { revisions } = shown.find(({ isComplete }) => isComplete);
+  expect(revisions[0].revision).toBeGreaterThanOrEqual(2501);
+  expect(revisions).toHaveLength(100);
+});
+
+test("the history of a new cluster is complete", async () => {
+  await expect
+    .poll(watching(historyOf([EVERYTHING], 0)).shown)
+    .toMatchObject({ revisions: [], isComplete: true });
 });
 
 test("endpoints that have never responded are no lost quorum", () => {

@@ -51,13 +51,21 @@ export class Watch {
     return Math.max(...this.next) - 1;
   }
 
-  /** Reports the changes. It returns only if some have been compacted, and the next call continues after those. */
-  follow(signal: AbortSignal, receive: Receive): Promise<Compacted> {
+  /** Whether every range has had a change at or after a revision, so that no earlier one is missing. */
+  hasReached(revision: number): boolean {
+    return Math.min(...this.next) > revision;
+  }
+
+  /**
+   * Reports the changes. It returns only if some have been compacted, and the next call continues after those.
+   * @param awaitsProgress whether the member is asked to confirm the end of the replay
+   */
+  follow(signal: AbortSignal, receive: Receive, awaitsProgress = false): Promise<Compacted> {
     const creations = this.ranges.map((keys, i) => ({
       create_request: { ...rangeFields(keys), start_revision: this.next[i], watch_id: i + 1 },
     }));
-    const requests = [...creations, { progress_request: {} }];
-    return stream("watch", requests, signal, (responses: readonly WatchResponse[]) => {
+    const headers: Record<string, string> = awaitsProgress ? { "Await-Progress": "true" } : {};
+    return stream("watch", creations, headers, signal, (responses: readonly WatchResponse[]) => {
       signal.throwIfAborted();
       for (const { watch_id, events = [] } of responses) {
         // While a watch catches up, the header's revision is ahead of the events.

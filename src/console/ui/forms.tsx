@@ -58,20 +58,20 @@ export function Form({ class: classes, onSubmit, question, done, children }: For
     setAsked(undefined);
     setDone(false);
   };
-  const perform = (fields: Fields, form: HTMLFormElement): Promise<void> =>
-    run(async () => {
-      reset();
-      await onSubmit(fields);
-      if (done !== undefined) form.reset();
-      setDone(true);
-    });
+  const perform = async (fields: Fields, form: HTMLFormElement): Promise<void> => {
+    reset();
+    await onSubmit(fields);
+    if (done !== undefined) form.reset();
+    setDone(true);
+  };
   const submit = (event: Event): void => {
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
     const fields = Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value)]));
-    const text = question?.(fields);
-    if (text) setAsked({ text, fields, form });
-    else void perform(fields, form);
+    void run(() => {
+      const text = question?.(fields);
+      return text ? setAsked({ text, fields, form }) : perform(fields, form);
+    });
   };
   return (
     <form class={classes} aria-busy={isBusy} onSubmit={submit} onInput={reset}>
@@ -79,7 +79,7 @@ export function Form({ class: classes, onSubmit, question, done, children }: For
       {asked && (
         <p class="notice question" role="alert">
           {asked.text}
-          <button type="button" class="sure" onClick={() => perform(asked.fields, asked.form)}>
+          <button type="button" class="sure" onClick={() => run(() => perform(asked.fields, asked.form))}>
             Confirm
           </button>
           <button type="button" onClick={reset}>
@@ -140,6 +140,9 @@ export function SureButton({
     setAsked(isAsking ? undefined : subject);
     if (isAsking) void run(onConfirm);
   };
+  const ignoreHeldEnter = (event: KeyboardEvent): void => {
+    if (event.repeat && event.key === "Enter") event.preventDefault();
+  };
   if (!isEditing.value) return null;
   return (
     <span class="sure-button">
@@ -147,6 +150,7 @@ export function SureButton({
         type="button"
         class={isAsking ? "danger sure" : "danger"}
         onClick={click}
+        onKeyDown={ignoreHeldEnter}
         onBlur={() => setAsked(undefined)}
       >
         {isAsking ? question : children}

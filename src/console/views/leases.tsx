@@ -1,7 +1,7 @@
 // The Leases view of the web console, which finds leases, and lists them with their remaining time and their keys.
 
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type Address, addressOf } from "../data/address.js";
 import type { Bytes } from "../data/bytes.js";
 import { count, plural } from "../data/format.js";
@@ -103,11 +103,20 @@ function List({
 }
 
 function Rows({ ids, rank }: { ids: readonly string[]; rank?: (lease: Lease) => number }): JSX.Element {
-  const details = useResource(() => readingLeases(ids), DETAILS_MS, [ids.join()]);
+  // The resource outlives a change of the IDs, so that the rows of the other leases stay.
+  const load = useRef(readingLeases(ids));
+  load.current = readingLeases(ids);
+  const details = useResource<ReadonlyMap<string, Lease>>(
+    () => (loading) => load.current(loading),
+    DETAILS_MS,
+    [],
+  );
+  useLayoutEffect(() => () => details.reload(), [ids.join()]);
   return (
     <Loaded from={details}>
       {(leases) => {
-        const sorted = rank && [...leases.values()].sort((a, b) => rank(a) - rank(b)).map(({ id }) => id);
+        const known = ids.flatMap((id) => leases.get(id) ?? []);
+        const sorted = rank && known.sort((a, b) => rank(a) - rank(b)).map(({ id }) => id);
         return (
           <>
             {sorted && sorted.length < ids.length && (

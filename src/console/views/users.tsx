@@ -9,7 +9,7 @@ import { actor, isEditing } from "../state/actor.js";
 import { call, change } from "../state/api.js";
 import { isKind } from "../state/errors.js";
 import type { Loading } from "../state/resource.js";
-import { Form, SureButton, VERBATIM } from "../ui/forms.js";
+import { type Fields, Form, SureButton, VERBATIM } from "../ui/forms.js";
 import { Loaded, useResource } from "../ui/loaded.js";
 import { HistoryLink } from "../ui/names.js";
 import { Pages } from "../ui/pages.js";
@@ -183,6 +183,7 @@ function Role({ name, canEdit }: { name: string; canEdit: boolean }): JSX.Elemen
     REFRESH_MS,
     [],
   );
+  const held = permissions.state.value.value;
   const onDelete = canEdit && (() => change("auth/role/delete", { role: name }));
   if (name === "root")
     return (
@@ -202,13 +203,11 @@ function Role({ name, canEdit }: { name: string; canEdit: boolean }): JSX.Elemen
           </ul>
         )}
       </Loaded>
-      {canEdit && (
+      {canEdit && held !== undefined && (
         <Form
           class="line"
           done=""
-          question={({ access, prefix }) =>
-            prefix === "" && `Let the role ${name} ${ACCESS[access as keyof typeof ACCESS]} all keys?`
-          }
+          question={(fields) => questionBeforeGrant(name, held, fields)}
           onSubmit={({ access, prefix }) =>
             change("auth/role/grant", {
               name,
@@ -234,6 +233,19 @@ function Role({ name, canEdit }: { name: string; canEdit: boolean }): JSX.Elemen
       )}
     </Card>
   );
+}
+
+/** etcd replaces a role's permission for the same range, so a grant can take access away. */
+function questionBeforeGrant(
+  role: string,
+  held: readonly Permission[],
+  { access, prefix }: Fields,
+): string | false {
+  const [keys, granted] = [prefixed(keyOf(prefix)), ACCESS[access as keyof typeof ACCESS]];
+  const old = held.find((one) => rangeOf(one).start === keys.start && rangeOf(one).end === keys.end);
+  if (old !== undefined && access !== "READWRITE" && access !== (old.permType ?? "READ"))
+    return `Let the role ${role} only ${granted} ${nameOfRange(keys)}? It will lose the permission to ${access === "READ" ? "write" : "read"}.`;
+  return prefix === "" && `Let the role ${role} ${granted} all keys?`;
 }
 
 function Grant({

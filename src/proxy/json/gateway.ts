@@ -25,6 +25,7 @@ import {
   resetSocket,
   type ServerConnection,
 } from "#rpc";
+import { AWAIT_PROGRESS_HEADER, AwaitedProgress } from "./awaited-progress.js";
 import { errorJson, failure, httpStatusOf, statusOf } from "./errors.js";
 import { JSON_BYTES_PER_MS, jsonObjects, REQUEST_MS } from "./json-body.js";
 import { readJsonMessage } from "./json-reader.js";
@@ -147,9 +148,13 @@ export class JsonGateway {
     // etcd completes a renewal before it stops. Patroni takes an error line for the loss of its lease and demotes
     // PostgreSQL, but after a closed connection it retries on another member.
     const isCutOnError = () => method === rpcpb.Lease.method.leaseKeepAlive && this.rpc.isStopping;
-    const stream = new GatewayStream(method, response, link, this.memory, isCutOnError);
+    const awaitsProgress = method === rpcpb.Watch.method.watch && AWAIT_PROGRESS_HEADER in request.headers;
+    const progress = awaitsProgress ? new AwaitedProgress() : undefined;
+    const stream = new GatewayStream(method, response, link, this.memory, isCutOnError, progress);
     const call = await connection.stream(pathOf(method), stream, options);
-    await stream.run(call, single ?? this.allMessages(method.input, request, served, call));
+    if (single !== undefined) return stream.run(call, single);
+    const messages = this.allMessages(method.input, request, served, call);
+    await stream.run(call, progress?.after(messages) ?? messages);
   }
 
   /** Reads the first message of a body and ignores the rest. An empty body is an empty message. */

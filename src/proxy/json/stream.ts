@@ -12,6 +12,7 @@ import type { ServerResponse } from "node:http";
 import type { DescMethod } from "@bufbuild/protobuf";
 import type { FreeMemory as Claimable } from "#base";
 import type { CallStatus, ClientCall, ClientObserver } from "#rpc";
+import type { AwaitedProgress } from "./awaited-progress.js";
 import { errorJson, httpStatusOf } from "./errors.js";
 import { CHUNK_CHARS, messageToJson } from "./json-writer.js";
 import { drained, LargeMessage, type ReplyLink } from "./large-message.js";
@@ -41,6 +42,7 @@ export class GatewayStream implements ClientObserver {
     private readonly link: ReplyLink,
     private readonly memory: FreeMemory | undefined,
     private readonly isCutOnError: () => boolean,
+    private readonly progress?: AwaitedProgress,
   ) {}
 
   /** Sends the client's messages. `messages` ends at the end of the body, or at the first invalid input. */
@@ -59,6 +61,7 @@ export class GatewayStream implements ClientObserver {
   }
 
   onMessage(message: Uint8Array): void {
+    this.progress?.onMessage(message);
     if (this.waiting.length > 0 || message.length > CHUNK_CHARS)
       return this.enqueue(message.length).add(message);
     this.begin(200, GRPC_CONTENT);

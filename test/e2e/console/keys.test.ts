@@ -155,6 +155,40 @@ describe.runIf(have("chromium"))("keys", () => {
       .waitFor();
   });
 
+  test("an Enter that is held on Delete does not answer the question", async () => {
+    await put("/held", "v");
+    const page = await editing("#/keys//held");
+    await page.getByRole("button", { name: "Delete", exact: true }).focus();
+    for (let i = 0; i < 2; i++) await page.keyboard.down("Enter");
+    await page.keyboard.up("Enter");
+    await page.getByRole("button", { name: "Really delete this key" }).waitFor();
+    expect(await stored("/held")).toBe("v");
+    await page.keyboard.press("Enter");
+    await page.getByText("There is no such key.").waitFor();
+  });
+
+  test("a grant asks before it takes access away", async () => {
+    const { roleAdd, roleGet } = rpcpb.Auth.method;
+    await client.must(roleAdd, { name: "app" });
+    const page = await editing("#/users");
+    const grant = async (access: string) => {
+      await page.getByLabel("Permission for app").selectOption(access);
+      await page.getByLabel("Key prefix for app").fill("/a/");
+      await press(page, "Grant permission");
+    };
+    await grant("READ");
+    await page.getByText("read /a/").waitFor();
+    await grant("WRITE");
+    await page.getByText("It will lose the permission to read.").waitFor();
+    expect((await client.must(roleGet, { role: "app" })).perm).toMatchObject([{ permType: 0 }]);
+    await grant("READWRITE");
+    await page.getByText("read and write /a/").waitFor();
+    await grant("READ");
+    await page.getByText("It will lose the permission to write.").waitFor();
+    await press(page, "Confirm");
+    await page.getByText("read /a/").waitFor();
+  });
+
   test("a diff shows changes far apart and line endings, stays open, and compares any two revisions", async () => {
     const json = (end: string) =>
       JSON.stringify([`first ${end}`, ...Array.from({ length: 700 }, (_, i) => i), `last ${end}`]);
