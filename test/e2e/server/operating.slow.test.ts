@@ -485,7 +485,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
       next("Removing a tenant"),
       "etcdctl get --prefix --count-only -w fields ''",
     );
-    expect(left).toContain('"Count" : 2\n');
+    expect(left).toContain('"Count" : 3\n');
   });
 
   test("every block of commands was run", () => {
