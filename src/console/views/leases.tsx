@@ -9,8 +9,8 @@ import { leaseName } from "../data/names.js";
 import type { Access } from "../state/access.js";
 import { type Found, findingLeases, type Lease, readingLeases, revoke } from "../state/leases.js";
 import { KeyForm, SureButton } from "../ui/forms.js";
+import { KeyList } from "../ui/key-list.js";
 import { Loaded, useResource } from "../ui/loaded.js";
-import { KeyLink } from "../ui/names.js";
 import { Pages, Table } from "../ui/pages.js";
 
 const LIST_MS = 15_000;
@@ -176,17 +176,5 @@ export function leftOf({ leftSeconds }: Lease): string {
 export function LeaseKeys({ keys }: { keys: readonly Bytes[] | undefined }): JSX.Element {
   if (keys === undefined) return <span class="quiet">It has keys that you may not read.</span>;
   if (keys.length === 0) return <span class="quiet">none</span>;
-  return (
-    <Pages of={keys} size={5} noun="keys">
-      {(page) => (
-        <ul class="found">
-          {page.map((key) => (
-            <li key={key}>
-              <KeyLink to={key} />
-            </li>
-          ))}
-        </ul>
-      )}
-    </Pages>
-  );
+  return <KeyList keys={keys} pageSize={5} />;
 }

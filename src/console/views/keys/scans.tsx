@@ -11,8 +11,9 @@ import { containing } from "../../data/names.js";
 import type { KeyValue } from "../../state/api.js";
 import { type Progress, scanning, sizeOf } from "../../state/scan.js";
 import { CommandFor } from "../../ui/command.js";
+import { KeyList } from "../../ui/key-list.js";
 import { Loaded, useResource } from "../../ui/loaded.js";
-import { HistoryLink, KeyLink, Name } from "../../ui/names.js";
+import { HistoryLink, Name } from "../../ui/names.js";
 import { Pages, Table } from "../../ui/pages.js";
 
 interface ScanProps<T> {
@@ -82,17 +83,7 @@ export function Search({ text, ranges }: { text: Bytes; ranges: readonly Range[]
             <p role="status">
               {isDone && (found.length === 0 ? "No key matches." : `Found ${plural(found.length, "key")}.`)}
             </p>
-            <Pages of={found} size={100} noun="keys">
-              {(page) => (
-                <ul class="found">
-                  {page.map((key) => (
-                    <li key={key}>
-                      <KeyLink to={key} />
-                    </li>
-                  ))}
-                </ul>
-              )}
-            </Pages>
+            <KeyList keys={found} pageSize={100} />
           </>
         )}
       </Scan>
