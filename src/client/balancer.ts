@@ -196,7 +196,7 @@ export class Balancer implements LinkOwner {
     else endpoint.dropSpare();
     for (const { link: other } of this.endpoints) {
       if (other?.isStuck !== true) continue;
-      // What moves must not land on a member that is trusted only because nobody has asked it.
+      // What moves must not land on a member that is trusted only because it has not been probed.
       if (other.hasSomethingToMove) this.doubtAll(link, false);
       other.failOver();
     }

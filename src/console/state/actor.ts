@@ -15,7 +15,7 @@ export const ANYONE: Actor = { kind: "anyone", user: "" };
 const SESSION = "etcd-console";
 const DECLINED = "etcd-console-declines-certificate";
 
-/** Undefined while nobody is signed in. The page then sends no request for data. */
+/** Undefined while no user is signed in. The page then sends no request for data. */
 export const actor = signal<Actor | undefined>(undefined);
 /** No request that changes the cluster is sent unless this is on. */
 export const isEditing = signal(false);

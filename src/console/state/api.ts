@@ -127,7 +127,7 @@ export function stream<Response, Result>(
   }).finally(() => ended.abort());
 }
 
-/** Without a token, `etcdctl console` would use its certificate. So nothing is sent while nobody is signed in. */
+/** Without a token, `etcdctl console` would use its certificate. So nothing is sent while no user is signed in. */
 async function asActor<T>(send: (who: Actor) => Promise<T>): Promise<T> {
   const who = actor.peek();
   if (who === undefined) throw new ApiError("session", "Sign in first.");

@@ -1,5 +1,5 @@
 // Ties the serial number of a renewed certificate to that of its first version. A renewal keeps the key, so it must
-// not make a revoked key valid again, even if whoever renews it does not have the CRL. Each version still has a
+// not make a revoked key valid again, even if the CRL is not available at the renewal. Each version still has a
 // number of its own, as RFC 5280 §4.1.2.2 requires: the first version's, a marker, and two random bytes.
 
 import { randomBytes } from "node:crypto";

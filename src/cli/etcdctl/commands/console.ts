@@ -10,7 +10,7 @@ import type { Context, CtlCommand } from "../context.js";
 export const CONSOLE: CtlCommand = {
   long: `Serves a web page that shows the cluster: findings, members, keys and their history, live changes, leases,
 users and roles. The command prints the page's URL, and runs until it is interrupted. The URL works only on this
-machine, and contains a secret: whoever has it can use your access to the cluster until the command exits.
+machine, and contains a secret: anyone who has it can use your access to the cluster until the command exits.
 
 --endpoints and the TLS flags select the cluster. --user is ignored, because you sign in on the page.
 `,

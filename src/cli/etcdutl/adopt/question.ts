@@ -2,7 +2,7 @@
 
 import { createInterface } from "node:readline/promises";
 
-/** Without a terminal, nobody can agree. */
+/** Without a terminal, the operator cannot confirm. */
 export async function askOperator(question: string): Promise<boolean> {
   if (!process.stdin.isTTY) return false;
   const editor = createInterface({ input: process.stdin, output: process.stderr });
