@@ -10,29 +10,36 @@ const INTRODUCTION = `# Command reference
 
 <!-- Generated from the command trees: npx vitest run src/cli/command/reference.test.ts -u -->
 
-This is an index of the commands. \`COMMAND --help\` explains each flag and gives its default, and
-\`etcdctl options\` does that for the global ones.
+This is an index of the commands, with their subcommands in parentheses. \`COMMAND --help\` explains each subcommand and flag, and
+\`etcdctl options\` explains the global flags.
 [Configuration](configuration.md) lists the flags of a member.
 `;
 
-/** Returns the entries of a command and of all commands below it. */
-async function entries<C>(unloaded: Command<C>, parents: readonly string[] = []): Promise<string> {
-  const command = { ...unloaded, ...(await unloaded.load?.()) };
-  const path = [...parents, command.name];
-  const children = (command.children ?? [])
-    .filter(({ name, hidden }) => hidden !== true && name !== "help")
-    .sort((a, b) => (a.name < b.name ? -1 : 1));
-  const below = await Promise.all(children.map((child) => entries(child, path)));
-  return entry(command, path) + below.join("");
+/** Loads a command, and sorts the subcommands that its help shows. */
+async function load<C>(
+  unloaded: Command<C>,
+): Promise<{ name: string; summary: string; children: Command<C>[] }> {
+  const { name, short, children = [] } = { ...unloaded, ...(await unloaded.load?.()) };
+  const shown = children.filter((child) => child.hidden !== true && child.name !== "help");
+  return {
+    name,
+    summary: short.replace(/\.?$/, "."),
+    children: shown.sort((a, b) => (a.name < b.name ? -1 : 1)),
+  };
 }
 
-function entry<C>(command: Command<C>, [tool, ...names]: readonly string[]): string {
-  const text = `${command.short.replace(/\.$/, "")}.`;
-  if (names.length === 0) return `\n## ${tool}\n\n${text}\n\n`;
-  return `${"  ".repeat(names.length - 1)}- \`${names.join(" ")}\`: ${text}\n`;
+async function entry<C>(command: Command<C>): Promise<string> {
+  const { name, summary, children } = await load(command);
+  const names = children.map((child) => `\`${child.name}\``).join(", ");
+  return `- \`${name}\`${names && ` (${names})`}: ${summary}\n`;
+}
+
+async function section<C>(tool: Command<C>): Promise<string> {
+  const { name, summary, children } = await load(tool);
+  return `\n## ${name}\n\n${summary}\n\n${(await Promise.all(children.map(entry))).join("")}`;
 }
 
 test("docs/commands.md lists the current commands", async () => {
-  const tools = await Promise.all([entries(ETCDCTL), entries(ETCDUTL), entries(PROXIES)]);
+  const tools = await Promise.all([section(ETCDCTL), section(ETCDUTL), section(PROXIES)]);
   await expect(INTRODUCTION + tools.join("")).toMatchFileSnapshot("../../../docs/commands.md");
 });

@@ -1,10 +1,12 @@
-// Keeps the pages of errors complete: they must have every error text of our own that a client can see.
+// Keeps the pages of errors complete: they must have every error text of our own that a client can see,
+// except those of unlisted-errors.ts.
 // scripts/check-docs.mjs checks the other direction, that the texts in their tables still exist.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
 import { errorTexts } from "./error-texts.js";
+import { PROTOCOL_VIOLATIONS, SELF_EXPLANATORY } from "./unlisted-errors.js";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
 /** The modules that take part in serving a client. */
@@ -14,8 +16,10 @@ const read = (file: string): string => readFileSync(join(ROOT, file), "utf8");
 
 const PAGES = read("docs/troubleshooting.md") + read("docs/errors.md");
 
-/** The pages' code spans, each of which must match a whole text. In a span, "..." stands for any part. */
-const DOCUMENTED = [...PAGES.matchAll(/(?<!`)`([^`\n]*\w[^`\n]*)`/g)].map(([, span]) => {
+const SPANS = [...PAGES.matchAll(/(?<!`)`([^`\n]*\w[^`\n]*)`/g)].map(([, span]) => span);
+
+/** Each of these must match a whole text. In a span, "..." stands for any part. */
+const DOCUMENTED = [...SPANS, ...SELF_EXPLANATORY, ...PROTOCOL_VIOLATIONS].map((span) => {
   const parts = span.split("...").map((part) => part.trim().replaceAll(/[^\w ]/g, "\\$&"));
   return new RegExp(`^${parts.join(".*")}$`);
 });
