@@ -15,9 +15,9 @@ import {
   type Wanted,
   withRevision,
 } from "#apply";
-import { badArgs, ExitCode, ExitError, splitAddresses } from "#base";
+import { badArgs, ExitCode, ExitError, errorText, splitAddresses } from "#base";
 import { writeFiles } from "#ca";
-import type { TlsOptions } from "#client";
+import { decodePassword, type TlsOptions } from "#client";
 import { environmentFile } from "../../systemd/syntax.js";
 import { commandFor } from "./apply-script.js";
 import { earlierOf, placesIn, UNFINISHED, withoutBackups } from "./earlier.js";
@@ -139,10 +139,12 @@ export class Description {
   }
 
   rootPassword(): string {
-    const password = new TextDecoder().decode(this.read("admin/root-password")).trim();
-    if (!/^[^\r\n]+$/.test(password))
-      throw failure("admin/root-password must contain one line with the password");
-    return password;
+    const content = this.read("admin/root-password");
+    try {
+      return decodePassword(content);
+    } catch (error) {
+      throw failure(`cannot read admin/root-password: ${errorText(error)}`);
+    }
   }
 
   async saveHistory(): Promise<void> {
