@@ -100,6 +100,28 @@ test("a founder that starts late joins beside its cluster's backups, and three e
   await Promise.all([0, 1, 2].map((i) => expect(start("empty", i, 3)).rejects.toThrow("has backups")));
 });
 
+test.each<[string, (service: Etcd, i: number) => EtcdSettings]>([
+  [
+    "lists of their own order",
+    (_, i) => ({ initialCluster: [0, 1, 2].map((at) => ` m${(i + at) % 3}=${urls[(i + at) % 3]}`).join() }),
+  ],
+  [
+    "discovery",
+    (service) => ({ initialCluster: undefined, discovery: { token: "t", endpoints: service.config.advertiseClientUrls } }),
+  ],
+])("of three empty members with %s, one prints the restore of all three", async (_, settings) => {
+  const service = await start("lost", 0, 1);
+  await until(() => backups().length > 0);
+  await service.client().kv.put("/_etcd/registry/t/_config/size", "3");
+  for (const i of urls.keys()) urls[i] = `http://127.0.0.1:${await freePort()}`;
+  const [first, ...others] = await Promise.all(
+    [0, 1, 2].map((i) => start("empty", i, 3, settings(service, i)).catch(String)),
+  );
+  const [, list] = /--initial-cluster (.*) --initial-cluster-token/.exec(String(first)) ?? [];
+  for (const url of urls) expect(list).toContain(url);
+  for (const error of others) expect(error).toContain("follow the log of m0.");
+});
+
 test.each([
   { before: [KEY], after: [], isPlain: false },
   { before: [KEY], after: ["none"], isPlain: true },

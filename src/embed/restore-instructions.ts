@@ -3,7 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { type Inventory, inventoryOf, isTransient, newestArguments } from "#backup";
 import { errorText } from "#base";
-import { dataDirOf, type EtcdConfig, withDefaults } from "#config";
+import { dataDirOf, type EtcdConfig, listedMembers, withDefaults } from "#config";
 import { shellWord } from "#text";
 
 const WITH_SETTINGS =
@@ -43,7 +43,7 @@ export async function restoreInstructions(given: EtcdConfig): Promise<string | u
   if (inventory === undefined) return undefined;
   if (inventory.backups.length === 0) return recoveryInstructions(inventory);
   // Commands of their own would give the members different revisions and tokens.
-  const [first] = config.initialCluster.split("=");
+  const [first] = [...listedMembers(config).keys()].sort();
   if (first !== config.name)
     return `${WITH_SETTINGS}. Without a settings file, follow the log of ${first}. ${START_EMPTY}`;
   const { source, what } = restoreSource(inventory);

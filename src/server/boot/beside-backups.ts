@@ -3,13 +3,13 @@
 
 import { errorText } from "#base";
 import { parseMembers } from "#cluster";
-import { ConfigError } from "#config";
+import { ConfigError, type EtcdConfig } from "#config";
 import { JoinFile } from "../auto-join/join-file.js";
 import type { FirstCluster } from "./first-start.js";
 import type { BootContext } from "./open-files.js";
 
 /** Resolves to the instructions for a restore, or to undefined if the location has no backups. */
-export type FindBackups = () => Promise<string | undefined>;
+export type FindBackups = (config: EtcdConfig) => Promise<string | undefined>;
 
 const RESPONSE_MS_MAX = 2000;
 
@@ -19,7 +19,7 @@ export async function rejectBesideBackups(
   cluster: FirstCluster,
   findBackups: FindBackups,
 ): Promise<void> {
-  const objection = await findBackups().then(
+  const objection = await findBackups(parts.config).then(
     (remedy) =>
       remedy &&
       `its backup location has backups, so it does not start empty. Remedy: if its disk is not mounted, mount it. If the cluster still has a quorum, replace this member. Otherwise ${remedy}`,

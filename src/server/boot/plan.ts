@@ -61,6 +61,6 @@ async function clusterOf(parts: BootContext, sources: ClusterSources): Promise<F
   await checkInitialCluster(config, parts.logger);
   if (config.initialClusterState === "existing") return findCluster(config, parts.ask);
   const cluster = newCluster(config);
-  if (findBackups !== undefined) await rejectBesideBackups(parts, cluster, findBackups);
+  if (findBackups !== undefined) await rejectBesideBackups({ ...parts, config }, cluster, findBackups);
   return cluster;
 }
