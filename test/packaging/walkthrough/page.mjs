@@ -2,7 +2,8 @@
 
 import { readFileSync } from "node:fs";
 
-const PAGE = readFileSync(new URL("../../../docs/production.md", import.meta.url), "utf8");
+/** @type {(name: string) => string} */
+const readPage = (name) => readFileSync(new URL(`../../../docs/${name}`, import.meta.url), "utf8");
 
 /**
  * @typedef {{ machine: string, command: string, output: string }} Step
@@ -11,11 +12,13 @@ const PAGE = readFileSync(new URL("../../../docs/production.md", import.meta.url
 
 /** @returns {Section[]} the sections that have commands */
 export function readSections() {
-  const sections = PAGE.split(/^## /m).map((text) => ({
-    title: text.split("\n")[0],
-    destroyed: /^Destroy [^.]*/m.exec(text)?.[0].match(/m\d/g) ?? [],
-    steps: [...text.matchAll(/^```console\n(.*?)^```/gms)].flatMap(([, session]) => stepsOf(session)),
-  }));
+  const sections = readPage("production.md")
+    .split(/^## /m)
+    .map((text) => ({
+      title: text.split("\n")[0],
+      destroyed: /^Destroy [^.]*/m.exec(text)?.[0].match(/m\d/g) ?? [],
+      steps: [...text.matchAll(/^```console\n(.*?)^```/gms)].flatMap(([, session]) => stepsOf(session)),
+    }));
   return sections.filter(({ steps }) => steps.length > 0);
 }
 
@@ -39,11 +42,12 @@ export function isAsPrinted(actual, printed) {
 }
 
 /**
- * Returns the script that the page gives below a heading.
- * @type {(heading: string) => string}
+ * Returns the script that a page gives below a heading.
+ * @type {(name: string, heading: string) => string}
  */
-export function scriptBelow(heading) {
-  return /^```sh\n(.*?)^```/ms.exec(PAGE.slice(PAGE.indexOf(`# ${heading}\n`)))[1];
+export function scriptBelow(name, heading) {
+  const [, section] = readPage(name).split(`# ${heading}\n`);
+  return /^```shell\n(.*?)^```/ms.exec(section)[1];
 }
 
 /**

@@ -304,7 +304,7 @@ const OTHER_DEPLOYMENTS = {
   },
 
   async "a lost directory is rebuilt, and the rotation is finished"() {
-    change(`mv etcd-cluster lost\n${scriptBelow("A lost directory")}`);
+    change(`mv etcd-cluster lost\n${scriptBelow("cluster-operations.md", "A lost directory")}`);
     const withOldCertificate =
       "ETCDCTL_CERT=lost/admin/root.pem ETCDCTL_KEY=lost/admin/root.key etcdctl get a";
     run("admin", withOldCertificate);
