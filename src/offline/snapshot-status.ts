@@ -46,8 +46,18 @@ function statusOf(file: DatabaseFile): SnapshotStatus {
   const keys = new KeyCounter();
   for (const bucket of file.buckets) {
     hash = crc32c(hash, utf8(bucket));
-    file.walk(bucket, (bytes, key, value, end) => {
-      hash = crc32c(hash, bytes, key, end);
+    // Adjacent records are hashed together, because each call of the native CRC has a fixed cost.
+    let [from, to] = [0, 0];
+    file.walk(bucket, (bytes, key, value, end, _, hasNext) => {
+      if (key !== to) {
+        hash = crc32c(hash, bytes, from, to);
+        from = key;
+      }
+      to = end;
+      if (!hasNext) {
+        hash = crc32c(hash, bytes, from, to);
+        from = to;
+      }
       if (bucket === "key") keys.add(bytes, value, end, value - key > REVISION_KEY);
     });
   }

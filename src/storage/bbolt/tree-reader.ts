@@ -24,6 +24,7 @@ const BUFFER_BYTES_KEPT = 8 * 1024 * 1024;
  * Receives a record whose key is `bytes[key, value)` and whose value is `bytes[value, end)`. Return false to
  * stop.
  * @param leftOut the number of value bytes that were removed (see leaf-heads.ts)
+ * @param hasNext whether the next record is in the same `bytes`, which then stay valid
  */
 export type PlaceVisitor = (
   bytes: Uint8Array,
@@ -31,6 +32,7 @@ export type PlaceVisitor = (
   value: number,
   end: number,
   leftOut?: number,
+  hasNext?: boolean,
 ) => unknown;
 
 /** Receives a leaf's page number, its parent branch, and its position in that branch. */
@@ -376,7 +378,7 @@ export function visitLeaf(
     const key = element + view.getUint32(element + 4, true);
     const value = key + view.getUint32(element + 8, true);
     const end = value + view.getUint32(element + 12, true);
-    if (visit(bytes, key, value, end, view.getUint32(element, true)) === false) return false;
+    if (visit(bytes, key, value, end, view.getUint32(element, true), at + 1 < count) === false) return false;
   }
   return true;
 }
