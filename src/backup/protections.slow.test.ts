@@ -107,7 +107,10 @@ test.each<[string, (service: Etcd, i: number) => EtcdSettings]>([
   ],
   [
     "discovery",
-    (service) => ({ initialCluster: undefined, discovery: { token: "t", endpoints: service.config.advertiseClientUrls } }),
+    (service) => ({
+      initialCluster: undefined,
+      discovery: { token: "t", endpoints: service.config.advertiseClientUrls },
+    }),
   ],
 ])("of three empty members with %s, one prints the restore of all three", async (_, settings) => {
   const service = await start("lost", 0, 1);
