@@ -249,9 +249,12 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     expect((await renderParent(own, values))["StatefulSet/db-etcd"].spec.replicas).toBe(5);
     const both = { auth: { rbac: { create: false, enabled: true } } };
     await expect(renderParent(both, "replicas=3")).rejects.toThrow("auth.rootPassword.secretName");
-    const global = { global: { storageClass: "fast" } };
-    await expect(renderParent(global, "replicas=3")).rejects.toThrow("storage.className=fast");
     await expect(renderParent({ configuration: "a: b" }, "replicas=3")).rejects.toThrow("into env");
+  });
+
+  test("a parent's global StorageClass leaves the class that an installed StatefulSet cannot change", async () => {
+    const objects = await renderParent({ global: { storageClass: "fast" } }, "storage.className=slow");
+    expect(objects["StatefulSet/db-etcd"].spec.volumeClaimTemplates[0].spec.storageClassName).toBe("slow");
   });
 
   test("a parent gets this chart's name from Bitnami's helper, unless another dependency brings that helper", async () => {
