@@ -27,9 +27,13 @@ const STEPS: readonly (readonly [name: string, file: string, before: RegExp, aft
   ["Watcher.fail", "client/watcher", /^ +fail\(.*/m, ""],
   ["checkInitialCluster", "embed/legacy/initial-cluster", /^export .*\): void;/m, ""],
   ["EtcdConfig", "config/row", /Partial<(ValuesOf<T, NewFields<T>>)>/, "$1"],
+  ["marksUploads", "client/transport", /^ +(readonly )?marksUploads\b.*/m, ""],
 ];
 
-/** A type that gains each new setting, a symbol, options that hold whole clients, and a class that no program can construct. */
+/**
+ * A type that gains each new setting, a symbol, options that hold whole clients, and a class that no program can construct.
+ * Of options, only the keys are compared.
+ */
 const INCOMPARABLE = [
   "./embed EtcdConfig",
   "./compat/etcd3 RecoverableError",
@@ -100,10 +104,16 @@ test("today's values fit the release's types, and the release's options fit toda
       .get(entry)!
       .replace(/d\.ts$/, "js")}")`;
     return [...exportsIn(release, entry)].flatMap(([name, kind]) => {
-      if (REMOVED_EXPORTS.includes(name) || INCOMPARABLE.includes(`${entry} ${name}`)) return [];
-      if (!/^(interface|type)/.test(kind)) return `check<typeof ${then}.${name}, typeof ${today}.${name}>();`;
+      if (REMOVED_EXPORTS.includes(name)) return [];
+      const isComparable = !INCOMPARABLE.includes(`${entry} ${name}`);
+      if (!/^(interface|type)/.test(kind))
+        return isComparable ? `check<typeof ${then}.${name}, typeof ${today}.${name}>();` : [];
       const type = kind.endsWith("<") ? `${name}<unknown>` : name;
-      return /(Options|Config|Settings|Txn)$/.test(name) ? `check<${today}.${type}, ${then}.${type}>();` : [];
+      if (!/(Options|Config|Settings|Txn)$/.test(name)) return [];
+      // A type without one of its optional fields still accepts the release's type, so the keys are compared too.
+      return (isComparable ? ["", "keyof "] : ["keyof "]).map(
+        (of) => `check<${of}${today}.${type}, ${of}${then}.${type}>();`,
+      );
     });
   });
   expect(checks.length).toBeGreaterThan(400);
