@@ -93,7 +93,7 @@ export class LinkStream implements ClientStream, StreamObserver {
 
   /**
    * Reports that a response is overdue, which only the stream's owner can know. Unless it arrives first, the
-   * stream fails as soon as a member has shown that it serves. The name is in the released declarations.
+   * stream fails as soon as a member has shown that it serves.
    */
   distrust(): void {
     if (this.isOverdue) return;

@@ -222,7 +222,7 @@ function summaryOf(restored: RestoredPoint, point: RestorePoint, forOthers: read
   const isRevision = point !== "newest" && "revision" in point;
   const meaning = isRevision || completeMs !== undefined ? "written by" : "the state at";
   const when = timeMs === undefined ? "" : `, ${meaning} ${formatTime(timeMs)},`;
-  const archive = history === undefined ? "" : ` and the archive of history ${history}`;
+  const archive = history === undefined ? "" : ` and the archive directory ${history}`;
   const lines = [`Restored revision ${revision}${when} from ${backup}${archive}.`, ...forOthers];
   if (completeMs !== undefined)
     lines.push(`The archive is known to be complete only up to ${formatTime(completeMs)}.`);

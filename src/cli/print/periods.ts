@@ -9,7 +9,7 @@ export function periodLines(periods: readonly Period[]): string {
     const label = kind === "span" ? "Can be restored:" : "GAP, cannot be restored: between";
     const word = kind === "span" ? "to" : "and";
     const times = `${formatTime(from.timeMs)} ${word} ${formatTime(to.timeMs)}`;
-    return `${label} ${times}, revisions ${from.revision} ${word} ${to.revision} (history ${history}${historyId ? ` with the ID ${historyId}` : ""}, cluster ${clusterId})\n`;
+    return `${label} ${times}, revisions ${from.revision} ${word} ${to.revision} (archive directory ${history}${historyId ? ` with the history ID ${historyId}` : ""}, cluster ${clusterId})\n`;
   });
   return lines.join("");
 }

@@ -87,7 +87,7 @@ test("restores the newest state, and prints the arguments that pin it", async ()
   expect(newestArguments(await inventoryOf(own.location))).toEqual(pinned);
   pinned.push("--at-index", String(mark.index));
   expect(newest.stdout).toBe(
-    `Restored revision ${mark.revision}, the state at ${iso(mark.timeMs)}, from ${own.backups[1]} and the archive of history ${HISTORY}.\n` +
+    `Restored revision ${mark.revision}, the state at ${iso(mark.timeMs)}, from ${own.backups[1]} and the archive directory ${HISTORY}.\n` +
       `Restore the other members from the same state: etcdutl snapshot restore ${pinned.join(" ")} ...\n` +
       `If their machines do not share ${own.location}, copy it to them first.\n`,
   );
