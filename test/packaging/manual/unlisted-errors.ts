@@ -2,6 +2,11 @@
 
 /** A row would only repeat these texts. */
 export const SELF_EXPLANATORY = [
+  "context canceled",
+  "etcdserver: request timed out, leader transfer took too long",
+  "RANGE ERROR:...",
+  "GET ERROR:...",
+  "no member answers",
   "unknown service",
   "unknown service ...",
   "unknown method ... for service ...",
@@ -37,12 +42,8 @@ export const SELF_EXPLANATORY = [
   "the body is too long",
   "the header list is too large",
   "a header block is too long",
-  "graceful_stop",
-  "the server is closing",
   "the connection was closed here",
   "the client has left",
-  "a keepalive PING was not answered",
-  "the peer does not read",
   "Method Not Allowed",
 ];
 
