@@ -249,6 +249,8 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     expect((await renderParent(own, values))["StatefulSet/db-etcd"].spec.replicas).toBe(5);
     const both = { auth: { rbac: { create: false, enabled: true } } };
     await expect(renderParent(both, "replicas=3")).rejects.toThrow("auth.rootPassword.secretName");
+    const overridden = { global: { storageClass: "fast" }, persistence: { storageClass: "slow" } };
+    await expect(renderParent(overridden, "replicas=3")).rejects.toThrow("storage.className=fast");
     await expect(renderParent({ configuration: "a: b" }, "replicas=3")).rejects.toThrow("into env");
   });
 

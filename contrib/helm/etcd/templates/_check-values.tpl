@@ -49,10 +49,10 @@ of the letters, or one letter. Short keys keep all their letters, or `path` woul
 {{- $policy := $values.networkPolicy | default dict }}
 {{- $problems := list }}
 
-{{- /* Each row has Bitnami's name and value, and then ours. Globals have none, as other dependencies may need them. */}}
+{{- /* Each row has Bitnami's name and value, and then ours. A global alone may be meant for another dependency. */}}
 {{- $pairs := list
   (list "replicaCount" $values.replicaCount "replicas" $values.replicas)
-  (list "persistence.storageClass" (and (not ($values.global).storageClass) ($values.persistence).storageClass) "storage.className" $values.storage.className)
+  (list "persistence.storageClass" (and ($values.persistence).storageClass (or ($values.global).storageClass $values.persistence.storageClass)) "storage.className" $values.storage.className)
   (list "service.ports.client" ($service.ports).client "service.port" $service.port)
   (list "service.nodePorts.client" ($service.nodePorts).client "service.nodePort" $service.nodePort)
 }}
