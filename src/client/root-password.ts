@@ -1,6 +1,7 @@
 // Enables authentication with a password for root, for `etcdctl auth enable` and for a member with
 // --auth-root-password-file. Each step can be repeated, so a failed attempt can start again from the beginning.
 
+import { isUtf8 } from "node:buffer";
 import { ErrRoleAlreadyExist, ErrRootRoleNotExist, ErrUserAlreadyExist } from "#proto";
 import type { AuthClient } from "./auth.js";
 import type { CallOptions } from "./config.js";
@@ -10,7 +11,8 @@ const ROOT = "root";
 
 /** Ignores a byte order mark and surrounding whitespace, such as a final newline. */
 export function decodePassword(content: Uint8Array): string {
-  const password = new TextDecoder("utf-8", { fatal: true }).decode(content).trim();
+  if (!isUtf8(content)) throw new Error("the file must be saved as UTF-8");
+  const password = new TextDecoder().decode(content).trim();
   if (!/^[^\r\n]+$/.test(password)) throw new Error("the file must contain one line with the password");
   return password;
 }

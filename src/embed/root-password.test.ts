@@ -72,4 +72,6 @@ test("a member that cannot read the password does not start", async () => {
   await expect(start()).rejects.toThrow("cannot read --auth-root-password-file");
   writeFileSync(file, "\n");
   await expect(start()).rejects.toThrow("must contain one line");
+  writeFileSync(file, "\ufeffsecret", "utf16le");
+  await expect(start()).rejects.toThrow("must be saved as UTF-8");
 });
