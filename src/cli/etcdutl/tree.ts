@@ -25,7 +25,7 @@ const GLOBAL_FLAGS: readonly Flag[] = [
 
 export const ROOT: Command<Context> = {
   name: "etcdutl",
-  short: "Works on etcd's snapshot files, and on the data directories of stopped members.",
+  short: "Sets up clusters, and works on snapshots and on the data directories of stopped members.",
   flags: [{ ...HELP_FLAG, help: "help for etcdutl" }],
   sharedFlags: GLOBAL_FLAGS,
   children: [
@@ -87,12 +87,12 @@ export const ROOT: Command<Context> = {
     },
     {
       name: "adopt",
-      short: "Writes a directory of setup for a running etcd cluster, which apply then moves to etcd-ts",
+      short: "Writes a setup directory for a running etcd cluster, which apply then moves to etcd-ts",
       load: async () => (await import("./adopt/command.js")).ADOPT,
     },
     {
       name: "rebuild-setup",
-      short: "Writes a lost directory of setup again, from the files on the machines",
+      short: "Writes a lost setup directory again, from the files on the machines",
       load: async () => (await import("./setup/rebuild.js")).REBUILD_SETUP,
     },
     { name: "help", args: "[command]", short: "Explains a command and its flags" },
