@@ -71,6 +71,8 @@ describe.each(selectedTargets())("the gateway's check of %s", (target) => {
       onTestFinished(() => check.close());
       for (let i = 0; i < 20; i++) await until(async () => (await check.health()) === "serving");
       const thaw = freeze(member.pid);
+      // A thread of the member may still respond after the signal was sent.
+      await until(async () => (await check.health()) !== "serving");
       expect(await check.health().finally(thaw)).toBe("silent");
       await until(async () => (await check.health()) === "serving");
       await member.kill();
