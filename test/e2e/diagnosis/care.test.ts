@@ -145,7 +145,8 @@ const FAULTS: readonly Fault[] = [
     how: "the clock of a member is ahead",
     cause: "EtcdClock",
     needs: "faketime",
-    plant: (cluster) => cluster.run(1, { wrapper: ["env", `LD_PRELOAD=${fakeTime()}`, "FAKETIME=+10m"] }),
+    // A member that is ahead by more than the TTL of a token would also end the console's session.
+    plant: (cluster) => cluster.run(1, { wrapper: ["env", `LD_PRELOAD=${fakeTime()}`, "FAKETIME=+1m"] }),
     mend: (cluster) => cluster.run(1),
   },
   {
