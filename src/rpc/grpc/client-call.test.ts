@@ -118,6 +118,13 @@ test.each<[string, Buffer[], StatusCode, string, string]>([
     "NO_ERROR",
   ],
   [
+    "half a message and an error",
+    [HEAD, data(1, message("hi").subarray(0, 6)), last({ "grpc-status": "4", "grpc-message": "late" })],
+    StatusCode.DeadlineExceeded,
+    "late",
+    "NO_ERROR",
+  ],
+  [
     "too large a message",
     [HEAD, data(1, message(Buffer.alloc(MAX_BYTES + 1)).subarray(0, 5))],
     StatusCode.ResourceExhausted,

@@ -94,9 +94,10 @@ export class ClientCall extends GrpcStream {
     if (this.head !== undefined || (last && head.grpcStatus >= 0)) {
       if (!last)
         return this.connection.streamError(this, ErrorCode.ProtocolError, "trailers without END_STREAM");
-      return this.finish(
-        this.partial === undefined ? head.status() : new CallStatus(StatusCode.Internal, "unexpected EOF"),
-      );
+      const status = head.status();
+      // An error explains why a message is incomplete. The server's timer may be the first to reach the deadline.
+      const isCutShort = this.partial !== undefined && status.code === StatusCode.OK;
+      return this.finish(isCutShort ? new CallStatus(StatusCode.Internal, "unexpected EOF") : status);
     }
     if (head.httpStatus >= 100 && head.httpStatus < 200 && !last) return;
     const failure = head.httpFailure();
