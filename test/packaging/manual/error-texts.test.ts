@@ -18,23 +18,28 @@ const PAGES = read("docs/troubleshooting.md") + read("docs/errors.md");
 
 const SPANS = [...PAGES.matchAll(/(?<!`)`([^`\n]*\w[^`\n]*)`/g)].map(([, span]) => span);
 
-/** Each of these must match a whole text. In a span, "..." stands for any part. */
-const DOCUMENTED = [...SPANS, ...SELF_EXPLANATORY, ...PROTOCOL_VIOLATIONS].map((span) => {
+const UNLISTED = [...SELF_EXPLANATORY, ...PROTOCOL_VIOLATIONS];
+const DOCUMENTED = [...SPANS, ...UNLISTED].map(patternOf);
+
+/** A span must match a whole text. In it, "..." stands for any part. */
+function patternOf(span: string): RegExp {
   const parts = span.split("...").map((part) => part.trim().replaceAll(/[^\w ]/g, "\\$&"));
   return new RegExp(`^${parts.join(".*")}$`);
-});
-
-function undocumented(sources: ReadonlyMap<string, string>): string[] {
-  return [...errorTexts(sources)].filter((text) => !DOCUMENTED.some((span) => span.test(text)));
 }
 
-test("the manual has every error text that a client can see", () => {
+function undocumented(texts: Iterable<string>): string[] {
+  return [...texts].filter((text) => !DOCUMENTED.some((span) => span.test(text)));
+}
+
+test("the manual has every error text that a client can see, and each exemption is such a text", () => {
   const files = MODULES.split(" ")
     .flatMap((name) =>
       readdirSync(join(ROOT, "src", name), { recursive: true }).map((file) => `src/${name}/${file}`),
     )
     .filter((file) => file.endsWith(".ts") && !/\.test\.ts$|\/testing\/|\/testkit|\/gen\//.test(file));
-  expect(undocumented(new Map(files.map((file) => [file, read(file)])))).toEqual([]);
+  const texts = [...errorTexts(new Map(files.map((file) => [file, read(file)])))];
+  expect(undocumented(texts)).toEqual([]);
+  expect(UNLISTED.filter((span) => !texts.some((text) => patternOf(span).test(text)))).toEqual([]);
 });
 
 test.each([
@@ -51,10 +56,10 @@ test.each([
   ["a returned value", 'function why() { return isBad ? "a new text" : undefined; } call.fail(code, why());'],
   ["a promise", 'start().catch(() => "a new text").then((why) => call.fail(code, why));'],
 ])("an undocumented text is found in %s", (_, source) => {
-  expect(undocumented(new Map([["new.ts", source]]))).toEqual(["a new text"]);
+  expect(undocumented(errorTexts(new Map([["new.ts", source]])))).toEqual(["a new text"]);
 });
 
 test("a documented text does not cover a longer one", () => {
   const source = 'call.fail(code, "etcdserver: no leader"); call.fail(code, "etcdserver: no leader today");';
-  expect(undocumented(new Map([["new.ts", source]]))).toEqual(["etcdserver: no leader today"]);
+  expect(undocumented(errorTexts(new Map([["new.ts", source]])))).toEqual(["etcdserver: no leader today"]);
 });

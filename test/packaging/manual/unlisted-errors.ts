@@ -5,7 +5,6 @@ export const SELF_EXPLANATORY = [
   "context canceled",
   "etcdserver: request timed out, leader transfer took too long",
   "RANGE ERROR:...",
-  "GET ERROR:...",
   "no member answers",
   "unknown service",
   "unknown service ...",
