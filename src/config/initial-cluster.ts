@@ -12,18 +12,28 @@ export interface InitialCluster {
 }
 
 /**
- * Parses `name=url,name=url` into a map from names to sorted URLs, in order of appearance. Spaces around
- * names are ignored.
+ * Splits `name=url,name=url` into a map from names to URLs, in order of appearance. Spaces around names are
+ * ignored, and the URLs are not checked.
  * @param localName this member's name, which is matched even if it has surrounding spaces itself
- * @throws ConfigError for an entry whose URL is missing or invalid
  */
-export function parseInitialCluster(text: string, localName = ""): Map<string, string[]> {
+export function splitInitialCluster(text: string, localName = ""): Map<string, string[]> {
   const listed = new Map<string, string[]>();
   for (const part of splitAddresses(text)) {
     const [, written, url = ""] = /^([^=]*)=?(.*)$/s.exec(part)!;
     const name = written.trim() === localName.trim() ? localName : written.trim();
     listed.set(name, [...(listed.get(name) ?? []), url]);
   }
+  return listed;
+}
+
+/**
+ * Parses `name=url,name=url` into a map from names to sorted URLs, in order of appearance. Spaces around
+ * names are ignored.
+ * @param localName this member's name, which is matched even if it has surrounding spaces itself
+ * @throws ConfigError for an entry whose URL is missing or invalid
+ */
+export function parseInitialCluster(text: string, localName = ""): Map<string, string[]> {
+  const listed = splitInitialCluster(text, localName);
   return new Map([...listed].map(([name, urls]) => [name, parsePeerUrls(urls)]));
 }
 

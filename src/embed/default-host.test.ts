@@ -38,9 +38,9 @@ test("a listener with a specific address or an ephemeral port does not advertise
     expect(hostUrl(url)).toBeUndefined();
 });
 
-test("a member keeps the default URL that its initial cluster has", () => {
+test.each([",", ", ", "\n"])("a member keeps the default URL of an initial cluster with %j", (separator) => {
   const config = { ...defaultConfig(), name: "a", listenPeerUrls: ["http://0.0.0.0:2380"] };
-  const listed = "b=http://localhost:2390,a=http://localhost:2380";
+  const listed = `b=http://localhost:2390${separator}a=http://localhost:2380`;
   expect(advertisedPeerUrls(config, listed)).toEqual(["http://localhost:2380"]);
 });
 

@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
 import { bracketed, ifReadable } from "#base";
-import { type EtcdConfig, parseMemberUrl } from "#config";
+import { type EtcdConfig, parseMemberUrl, splitInitialCluster } from "#config";
 
 const ROUTES = { IPv4: "/proc/net/route", IPv6: "/proc/net/ipv6_route" } as const;
 
@@ -56,7 +56,7 @@ export function advertisedUrls(listenUrls: readonly string[], defaults: string[]
  */
 export function advertisedPeerUrls(config: EtcdConfig, initialCluster = ""): string[] {
   const { name, listenPeerUrls, initialAdvertisePeerUrls: defaults } = config;
-  const isListed = initialCluster.split(",").includes(`${name}=${defaults[0]}`);
+  const isListed = splitInitialCluster(initialCluster, name).get(name)?.includes(defaults[0]);
   return isListed ? defaults : advertisedUrls(listenPeerUrls, defaults);
 }
 

@@ -2,7 +2,7 @@
 // member has no peers, so it starts without a peer listener if the default port is taken.
 
 import { errorCode, type Logger } from "#base";
-import { DEFAULT_LISTEN_PEER_URL, type EtcdConfig } from "#config";
+import { DEFAULT_LISTEN_PEER_URL, type EtcdConfig, splitInitialCluster } from "#config";
 import type { Listeners } from "./listeners.js";
 
 export interface Bound {
@@ -33,9 +33,10 @@ export async function bindWithOptionalPeerPort(
 }
 
 function expectsPeers(config: EtcdConfig): boolean {
+  const listedUrls = [...splitInitialCluster(config.initialCluster).values()].flat();
   return (
     config.listenPeerUrls.join() !== DEFAULT_LISTEN_PEER_URL ||
-    config.initialCluster.replace(/^[^=]*=/, "") !== DEFAULT_LISTEN_PEER_URL ||
+    listedUrls.join() !== DEFAULT_LISTEN_PEER_URL ||
     config.initialClusterState !== "new" ||
     config.discovery.token !== "" ||
     config.discoverySrv !== "" ||

@@ -15,9 +15,10 @@ import {
   type Wanted,
   withRevision,
 } from "#apply";
-import { badArgs, ExitCode, ExitError, errorText, splitAddresses } from "#base";
+import { badArgs, ExitCode, ExitError, errorText } from "#base";
 import { writeFiles } from "#ca";
 import { decodePassword, type TlsOptions } from "#client";
+import { splitInitialCluster } from "#config";
 import { environmentFile } from "../../systemd/syntax.js";
 import { commandFor } from "./apply-script.js";
 import { earlierOf, placesIn, UNFINISHED, withoutBackups } from "./earlier.js";
@@ -196,7 +197,7 @@ export function loginOf(text: string, source: string): { username: string; passw
 }
 
 function listedIn({ variables }: Wanted): string[] {
-  return splitAddresses(variables["ETCD_INITIAL_CLUSTER"] ?? "").map((entry) => entry.split("=")[0]);
+  return [...splitInitialCluster(variables["ETCD_INITIAL_CLUSTER"] ?? "").keys()];
 }
 
 function failure(message: string): ExitError {

@@ -3,6 +3,7 @@
 
 import { type Earlier, type Place, peerUrlsIn, type Wanted } from "#apply";
 import { badArgs } from "#base";
+import { splitInitialCluster } from "#config";
 import { environmentFile } from "../../systemd/syntax.js";
 import { hostOfUrl, isOfStandby } from "./settings.js";
 
@@ -30,9 +31,8 @@ export function earlierOf(wanted: readonly Wanted[], record: string | undefined)
   const places = wanted.map(({ name, host, isStandby }) => ({ name, host, isStandby }));
   // A machine whose directory was deleted is still in the lists of the others.
   const listed = wanted
-    .flatMap(({ variables }) => variables["ETCD_INITIAL_CLUSTER"]?.split(",") ?? [])
-    .flatMap((entry) => {
-      const [name, url = ""] = entry.trim().split("=");
+    .flatMap(({ variables }) => [...splitInitialCluster(variables["ETCD_INITIAL_CLUSTER"] ?? "")])
+    .flatMap(([name, [url]]) => {
       const host = hostOfUrl(url);
       return host === undefined ? [] : { name, host, isStandby: false };
     });
