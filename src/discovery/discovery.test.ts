@@ -121,14 +121,28 @@ test("rejects a domain without records, and one whose records leave this member 
   await expect(find("plain.example")).rejects.toThrow('cannot find local etcd member "m1" in SRV records');
 });
 
-test("discovery takes precedence over a second source of the member list, with a warning", async () => {
+/** The warnings of a member that finds its cluster in DNS. */
+async function warningsBeside(initialCluster: string): Promise<unknown[]> {
   const warnings: unknown[] = [];
   const warn = (message: string, fields?: object): void => void warnings.push([message, fields]);
-  const initialCluster = "m1=http://127.0.0.1:1001,m2=http://127.0.0.1:1003";
   const config = configOf("http://127.0.0.1:1001", { initialCluster, discoverySrv: "plain.example" });
   expect((await discoverCluster(config, { ...SILENT, warn })).initialCluster).toContain("127.0.0.2");
-  const fields = { used: "discovery-srv", "without-effect": ["initial-cluster"] };
-  expect(warnings).toContainEqual(["multiple discovery or bootstrap flags are set", fields]);
+  return warnings;
+}
+
+const LIST_IGNORED = [
+  "multiple discovery or bootstrap flags are set",
+  { used: "discovery-srv", "without-effect": ["initial-cluster"] },
+];
+
+test.each([",", " ", "\n"])("discovery overrides a member list with %j, and warns", async (separator) => {
+  const entries = ["m1=http://127.0.0.1:1001", "m2=http://127.0.0.1:1003"];
+  expect(await warningsBeside(entries.join(separator))).toContainEqual(LIST_IGNORED);
+});
+
+test("the default list of a member with two peer URLs causes no warning", async () => {
+  const warnings = await warningsBeside("m1=http://127.0.0.1:1001,m1=http://127.0.0.1:1003");
+  expect(warnings).not.toContainEqual(LIST_IGNORED);
 });
 
 /** Names without a server of their own: `slow` gets its address at the `attempts`-th look-up. */

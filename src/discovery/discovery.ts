@@ -10,7 +10,7 @@ import { errorText, type Logger, type PemKind, utf8Text } from "#base";
 import { readPem } from "#certificates";
 import { Client, dialTimeoutOfFlag, EtcdError, keepaliveOfFlag } from "#client";
 import { hexId, memberIdOf } from "#cluster";
-import { ConfigError, type Discovery, type EtcdConfig } from "#config";
+import { ConfigError, type Discovery, type EtcdConfig, splitInitialCluster } from "#config";
 import { ErrCompacted } from "#proto";
 import { sha1 } from "#server";
 import { clusterFromDns } from "./dns-cluster.js";
@@ -47,8 +47,8 @@ export async function discoverCluster(
  */
 function warnOfOthers({ discovery, discoverySrv, initialCluster }: EtcdConfig, logger: Logger): void {
   const used = discovery.token !== "" ? "discovery-endpoints" : "discovery-srv";
-  // Without --initial-cluster, the value lists only this member and has no comma.
-  const ignored = initialCluster.includes(",") ? ["initial-cluster"] : [];
+  // Without --initial-cluster, the value lists only this member.
+  const ignored = splitInitialCluster(initialCluster).size > 1 ? ["initial-cluster"] : [];
   if (discovery.token !== "" && discoverySrv !== "") ignored.push("discovery-srv");
   if (ignored.length > 0)
     logger.warn("multiple discovery or bootstrap flags are set", { used, "without-effect": ignored });
