@@ -71,6 +71,8 @@ const ifChanged = (minutes, paths, options) => ({
   paths: [...COMMON, ...paths],
   ...options,
 });
+/** Go does not retry a download that has timed out. A second attempt fetches only the missing modules. */
+const retried = (command) => `${command} || ${command}`;
 const against = (version) =>
   `REFERENCE_ETCD_BIN="$(scripts/reference-etcd-${version})"; export REFERENCE_ETCD_BIN`;
 
@@ -84,7 +86,11 @@ export const STEPS = [
   // This is the only build. It leaves in dist what the release contains.
   provide("build", 1.5, "node scripts/release.mjs linux-x64", ["dependencies", "debian-packages"]),
   provide("drivers", 0.5, "scripts/test-drivers", ["debian-packages"]),
-  provide("etcd-3.7", SPARE, "scripts/reference-etcd-3.7; scripts/reference-etcd-3.6"),
+  provide(
+    "etcd-3.7",
+    SPARE,
+    `${retried("scripts/reference-etcd-3.7")}; ${retried("scripts/reference-etcd-3.6")}`,
+  ),
 
   // The manual's examples and etcd's own suites listen on fixed ports.
   check("npm-test", 2, "npm test", { lock: "ports" }),
