@@ -75,7 +75,7 @@ const common = {
 
 export default defineConfig({
   test: {
-    experimental: { fsModuleCache: true },
+    fsModuleCache: true,
     // Files wait for timers, disks and processes half of the time. In CI, other steps fill a part of it.
     maxWorkers: Math.ceil((process.env.CI ? 1.5 : 2) * availableParallelism()),
     sequence: { sequencer: LongestFirst },

@@ -44,7 +44,7 @@ async function run(tick: string): Promise<void> {
 
 /** The tick that is due, until it is known which replica runs it. */
 let open: string | undefined;
-for (let second = Math.ceil(Date.now() / 1000); !stop.signal.aborted; ) {
+for (let second = Math.ceil(Date.now() / 1000); !stop.signal.aborted;) {
   await sleep(Math.max(0, second * 1000 - Date.now()));
   // Seconds may have passed during a job or a failed call. Of their ticks, only the last one counts.
   for (; second * 1000 <= Date.now(); second++)

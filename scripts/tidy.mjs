@@ -211,7 +211,7 @@ function loadedBy(path, code) {
 function cyclesOf(graph) {
   const reachable = (from) => {
     const seen = new Set();
-    for (const left = [from]; left.length > 0; )
+    for (const left = [from]; left.length > 0;)
       for (const path of graph.get(left.pop()) ?? []) {
         if (seen.has(path)) continue;
         seen.add(path);
@@ -315,6 +315,7 @@ for (const path of sources) {
   if (lines > limit) problems.push(`${name}: ${lines} lines, the limit is ${limit}`);
   text.split("\n").forEach((line, i) => {
     if (/\b(TODO|FIXME|XXX|HACK)\b/.test(line)) problems.push(`${name}:${i + 1}: leftover note to self`);
+    if (/(?<!await )\bfc\.assert\(/.test(line)) problems.push(`${name}:${i + 1}: await the property test`);
   });
 }
 

@@ -27,7 +27,7 @@ function newCluster(size) {
 
 /** Delivers messages and handles Readys until no member has any work left. */
 function settle(members) {
-  for (let busy = true; busy; ) {
+  for (let busy = true; busy;) {
     busy = false;
     for (const member of members) {
       while (member.node.hasReady()) {

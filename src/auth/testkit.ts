@@ -53,7 +53,7 @@ export function parseRequest(lines: string[]): RequestOp {
 function parseTxn(lines: string[]): TxnRequest {
   const txn = new TxnRequest();
   const depth = lines[0]?.search(/\S/) ?? 0;
-  for (let at = 0; at < lines.length; ) {
+  for (let at = 0; at < lines.length;) {
     const own = [lines[at++]];
     while (at < lines.length && lines[at].search(/\S/) > depth) own.push(lines[at++]);
     const [, branch, text] = /^\s*(if|then|else) (.*)$/.exec(own[0]) ?? [];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   compareBytes,
@@ -25,8 +25,8 @@ describe("crc32c", () => {
     expect(crc32c(0, new Uint8Array(32).fill(0xff))).toBe(0x62a8ab43);
   });
 
-  test("gives the same checksum incrementally as at once, wherever the input is split", () => {
-    fc.assert(
+  test("gives the same checksum incrementally as at once, wherever the input is split", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), (bytes, cut) => {
         const at = Math.min(cut, bytes.length);
         expect(crc32c(crc32c(0, bytes, 0, at), bytes, at)).toBe(crc32c(0, bytes));
@@ -58,8 +58,8 @@ describe("crc32c", () => {
 });
 
 describe("Ring", () => {
-  test("behaves like an array used as a queue", () => {
-    fc.assert(
+  test("behaves like an array used as a queue", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.option(fc.integer())), (operations) => {
         const ring = new Ring<number>(2);
         const model: number[] = [];
@@ -95,8 +95,8 @@ describe("SeededRandom", () => {
 });
 
 describe("bytes", () => {
-  test("orders as unsigned bytes, prefixes first", () => {
-    fc.assert(
+  test("orders as unsigned bytes, prefixes first", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 5 }), fc.uint8Array({ maxLength: 5 }), (a, b) => {
         expect(Math.sign(compareBytes(a, b))).toBe(Math.sign(Buffer.compare(a, b)));
         expect(equalBytes(a, b)).toBe(compareBytes(a, b) === 0);
@@ -115,8 +115,8 @@ describe("bytes", () => {
 });
 
 describe("wire", () => {
-  test("knows the size of every varint that it writes", () => {
-    fc.assert(
+  test("knows the size of every varint that it writes", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }), (value) => {
         const w = new WireWriter(1);
         w.varint(value);
@@ -126,8 +126,8 @@ describe("wire", () => {
     );
   });
 
-  test("reads any 64 bits as each kind of number", () => {
-    fc.assert(
+  test("reads any 64 bits as each kind of number", async () => {
+    await fc.assert(
       fc.property(
         fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),
         fc.integer({ min: 0, max: 63 }),

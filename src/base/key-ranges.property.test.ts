@@ -1,6 +1,6 @@
 // Compares merged permission ranges with brute force, which looks up every key in every granted range.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { cases } from "#testing";
 import { compareBytes } from "./bytes.js";
@@ -29,8 +29,8 @@ const bytes = (minLength: number) =>
   fc.array(fc.constantFrom(...ALPHABET), { minLength, maxLength: 2 }).map((list) => Uint8Array.from(list));
 const range: fc.Arbitrary<KeyRange> = fc.record({ key: bytes(1), rangeEnd: bytes(0) });
 
-test("a range is covered if each of its keys is granted", () => {
-  fc.assert(
+test("a range is covered if each of its keys is granted", async () => {
+  await fc.assert(
     fc.property(fc.array(range, { maxLength: 8 }), range, (granted, asked) => {
       const wanted = KEYS.filter((key) => holds(asked, key));
       fc.pre(wanted.length > 0);
@@ -41,8 +41,8 @@ test("a range is covered if each of its keys is granted", () => {
   );
 });
 
-test("an empty range is covered if its start key is granted", () => {
-  fc.assert(
+test("an empty range is covered if its start key is granted", async () => {
+  await fc.assert(
     fc.property(fc.array(range, { maxLength: 8 }), range, (granted, asked) => {
       fc.pre(asked.rangeEnd.length > 0 && KEYS.every((key) => !holds(asked, key)));
       const expected = granted.some((one) => holds(one, asked.key));

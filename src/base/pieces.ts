@@ -14,7 +14,7 @@ export async function* piecesOf(
   let count = 0;
   let filled = 0;
   for await (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const taken = Math.min(chunk.length - at, piece.length - filled);
       copyInto(piece, filled, chunk, at, at + taken);
       at += taken;

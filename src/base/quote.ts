@@ -19,7 +19,7 @@ export const SHORT_ESCAPES: Readonly<Record<string, string>> = {
 /** Quotes bytes like Go's %q: printable characters stay as they are, and invalid UTF-8 becomes \xNN. */
 export function quoteBytes(bytes: Uint8Array): string {
   let text = '"';
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = sequenceLength(bytes, at);
     text += size > 1 ? quoteCharacter(utf8Text(bytes.subarray(at, at + size))) : quoteByte(bytes[at]);
     at += size || 1;

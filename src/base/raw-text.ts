@@ -12,7 +12,7 @@ export function rawText(bytes: Uint8Array): string {
   const whole = utf8Text(bytes);
   if (!whole.includes("\ufffd")) return whole;
   let text = "";
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = sequenceLength(bytes, at);
     text +=
       size === 0 ? String.fromCharCode(SURROGATES + bytes[at]) : utf8Text(bytes.subarray(at, at + size));

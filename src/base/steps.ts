@@ -19,7 +19,7 @@ export async function runInSlices<Result>(
   clock: Clock,
   sliceMs: number,
 ): Promise<Result> {
-  for (let untilMs = clock.now() + sliceMs; ; ) {
+  for (let untilMs = clock.now() + sliceMs; ;) {
     const step = steps.next();
     if (step.done) return step.value;
     if (clock.now() < untilMs) continue;

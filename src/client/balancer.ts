@@ -107,7 +107,7 @@ export class Balancer implements LinkOwner {
     // Without a deadline, each wait counts for at most one step, so a pause of this process does not use up
     // the limit.
     const step = timeoutMs === undefined ? limit / TICKS_PER_TIMEOUT : limit;
-    for (let waited = 0; ; ) {
+    for (let waited = 0; ;) {
       const ready = this.readyPick(criteria);
       if (ready !== undefined) return ready;
       const candidates = this.candidates(criteria.endpoint);

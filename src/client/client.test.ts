@@ -268,7 +268,7 @@ test("a pause of the application itself is not mistaken for an unreachable clust
     return new Promise((_, reject) => setTimeout(() => reject(failure), 100));
   };
   const read = client.kv.get("a");
-  for (const end = performance.now() + 500; performance.now() < end; );
+  for (const end = performance.now() + 500; performance.now() < end;);
   await read;
 });
 

@@ -1,13 +1,13 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { compareBytes, utf8 } from "#base";
 import { parseEndpoint } from "./endpoint.js";
 import { OPEN_END, prefixEnd, rangeOf, rangeRequest } from "./range.js";
 
 describe("ranges", () => {
-  test("of a prefix hold exactly the keys that start with it", () => {
+  test("of a prefix hold exactly the keys that start with it", async () => {
     const bytes = fc.uint8Array({ minLength: 1, maxLength: 4 }).map((a) => a.map((b) => (b > 128 ? 255 : b)));
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, bytes, (prefix, key) => {
         const end = prefixEnd(prefix);
         const inside = compareBytes(key, prefix) >= 0 && (end === OPEN_END || compareBytes(key, end) < 0);

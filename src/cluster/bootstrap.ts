@@ -10,8 +10,7 @@ import type { MemberId } from "#proto";
 import { byId, hexId, type Member } from "./member.js";
 
 export type Parsed<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly error: string };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: string };
 
 /** Returns the members of a new cluster, sorted by ID. `listed` is the result of `parseInitialCluster`. */
 export function initialMembers(

@@ -21,11 +21,7 @@ import { STORAGE_RULES } from "./rules/storage.js";
 
 /** These faults are rates over many minutes, or concern Prometheus itself, so they have no rule. */
 type AlertOnly =
-  | "EtcdNoTargets"
-  | "EtcdLeaderChanges"
-  | "EtcdProposalsFail"
-  | "EtcdCallsFail"
-  | "EtcdAuditLinesDropped";
+  "EtcdNoTargets" | "EtcdLeaderChanges" | "EtcdProposalsFail" | "EtcdCallsFail" | "EtcdAuditLinesDropped";
 
 export type RuleName = Exclude<CauseName, AlertOnly>;
 

@@ -47,7 +47,7 @@ class ModelLog {
   }
 
   run(forMs: number): void {
-    for (const endMs = this.nowMs + forMs; this.events[0].atMs < endMs; ) {
+    for (const endMs = this.nowMs + forMs; this.events[0].atMs < endMs;) {
       const { atMs, run } = this.events.shift()!;
       this.nowMs = atMs;
       run();

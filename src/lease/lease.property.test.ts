@@ -3,7 +3,7 @@
 // renewed lease lives for at least its TTL, whichever member is the primary later. A revoked lease is gone.
 // Without faults, an expired lease is revoked soon.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { cases, MemoryBuckets } from "#testing";
 import { type LeaseCheckpoint, Lessor } from "./index.js";
@@ -254,8 +254,8 @@ function secondsToEndUnderElections(ttl: number): number {
 }
 
 describe("leases", () => {
-  test("keep their guarantees", () => {
-    fc.assert(promises, { numRuns: cases(120), seed: 31 });
+  test("keep their guarantees", async () => {
+    await fc.assert(promises, { numRuns: cases(120), seed: 31 });
   });
 
   test("expire despite frequent elections", () => {

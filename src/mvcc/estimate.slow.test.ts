@@ -1,6 +1,6 @@
 // Tests what requests are charged, which are rejected, and how few records an estimate reads.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { runSteps, utf8, WireWriter } from "#base";
 import { Compare, CompareTarget, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from "#proto";
@@ -208,7 +208,7 @@ test("under a memory limit, small values do not hide the large ones that follow 
   expect(store.estimate(request).memoryBytes).toBeGreaterThan(200_000);
 });
 
-test("after a count, a request is rejected exactly if its response exceeds the limit", () => {
+test("after a count, a request is rejected exactly if its response exceeds the limit", async () => {
   const request = fc.oneof(
     fc
       .record({
@@ -222,7 +222,7 @@ test("after a count, a request is rejected exactly if its response exceeds the l
     ),
   );
   const limit = fc.integer({ min: 1000, max: 200_000 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 16 }), limit, request, (period, responseBytes, op) => {
       const limits = { ...writeLimits(), responseBytes };
       const store = new Store(new TestBackend(), { leases: new TestLeases(), limits });

@@ -221,7 +221,7 @@ export class Estimator {
     // Each range leaves half of the samples to the later ones.
     const stride = Math.ceil(count / Math.max(8, this.samplesLeft / 2));
     let [bytes, last, typical] = [0, 0, 0];
-    for (let i = 0; i < count && bytes <= this.limits.responseBytes && cursor.next(); ) {
+    for (let i = 0; i < count && bytes <= this.limits.responseBytes && cursor.next();) {
       if (get !== undefined && !passes(get, revision)) continue;
       if (i++ % stride !== 0) bytes += typical;
       else {

@@ -32,7 +32,7 @@ test("what the writer holds already, such as a header, does not count towards a 
     const all = Object.assign(new RangeRequest(), { key: utf8("k"), rangeEnd: utf8("l") });
     const stream = store.openRangeStream(all, 500, out);
     const sizes: number[] = [];
-    for (let isLast = false; !isLast && sizes.length < 100; ) {
+    for (let isLast = false; !isLast && sizes.length < 100;) {
       out.reset();
       for (let i = 0; i < headerBytes; i++) out.varint(0);
       isLast = stream.step();

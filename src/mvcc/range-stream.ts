@@ -100,7 +100,7 @@ export class RangeStream implements RangeSource {
     const before = out.length;
     const keysMax = this.chunkKeys > 0 ? this.chunkKeys : Number.POSITIVE_INFINITY;
     cursor.seek(this.start, this.end, this.req.revision, false);
-    for (let keys = 0; ; ) {
+    for (let keys = 0; ;) {
       const isFound = cursor.nextInLeaf();
       if (isFound === false) return true;
       if (isFound && (keys === keysMax || out.length - before > this.chunkBytes)) {

@@ -188,7 +188,7 @@ class KeyIntervals {
 
   union(other: KeyIntervals): KeyIntervals {
     const all = new KeyIntervals();
-    for (let i = 0, j = 0; i < this.starts.length || j < other.starts.length; ) {
+    for (let i = 0, j = 0; i < this.starts.length || j < other.starts.length;) {
       const mine = j === other.starts.length || (i < this.starts.length && this.starts[i] <= other.starts[j]);
       if (mine) all.append(this.starts[i], this.ends[i++]);
       else all.append(other.starts[j], other.ends[j++]);

@@ -122,7 +122,7 @@ export class TxnRunner {
     cursor.index = state.index;
     cursor.seek(compare.key, exclusiveEndOf(compare.key, compare.rangeEnd), write.readRevision, false);
     let hasKeys = false;
-    for (let isFound: boolean | undefined; isFound !== false; ) {
+    for (let isFound: boolean | undefined; isFound !== false;) {
       isFound = cursor.nextInLeaf();
       const fails = isFound && !this.holdsFor(compare, cursor.ref, cursor.revision);
       if (write.budget.spend(1 + cursor.takeSkipped())) yield* cursor.pause(state);

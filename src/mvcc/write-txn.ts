@@ -174,7 +174,7 @@ export class WriteTxn {
     const refs = new RefList();
     cursor.index = state.index;
     cursor.seek(key, exclusiveEndOf(key, rangeEnd), this.main, false);
-    for (let isFound: boolean | undefined; isFound !== false; ) {
+    for (let isFound: boolean | undefined; isFound !== false;) {
       isFound = cursor.nextInLeaf();
       if (isFound) refs.push(cursor.ref);
       if (budget.spend(1 + cursor.takeSkipped())) yield* cursor.pause(state);

@@ -20,7 +20,7 @@ export function checkSnapshotHash(path: string): boolean {
     if (!hasTrailer(size)) return false;
     const hash = createHash("sha256");
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
-    for (let left = size - TRAILER_BYTES; left > 0; ) {
+    for (let left = size - TRAILER_BYTES; left > 0;) {
       const count = readSync(fd, chunk, 0, Math.min(left, CHUNK_BYTES), null);
       if (count === 0) throw new OfflineError(`${path} became shorter while it was read`);
       hash.update(chunk.subarray(0, count));

@@ -3,7 +3,7 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { hexOf, WireError, WireWriter } from "#base";
 import { Entry, MESSAGE_TYPE_NAMES, MessageType, RaftMessage } from "#proto";
@@ -194,8 +194,8 @@ const plain = (messages: readonly RaftMessage[]) =>
 describe("streams that are split at any byte", () => {
   const cuts = fc.array(fc.integer({ min: 1, max: 200 }), { maxLength: 6 });
 
-  test("deliver their appends", () => {
-    fc.assert(
+  test("deliver their appends", async () => {
+    await fc.assert(
       fc.property(appends, cuts, (messages, sizes) => {
         const framer = new AppendFramer();
         const w = new WireWriter(16);
@@ -208,8 +208,8 @@ describe("streams that are split at any byte", () => {
     );
   });
 
-  test("deliver their other messages", () => {
-    fc.assert(
+  test("deliver their other messages", async () => {
+    await fc.assert(
       fc.property(others, cuts, (messages, sizes) => {
         const w = new WireWriter(16);
         for (const message of messages) {
@@ -221,8 +221,8 @@ describe("streams that are split at any byte", () => {
     );
   });
 
-  test("an in-memory network carries both kinds", () => {
-    fc.assert(
+  test("an in-memory network carries both kinds", async () => {
+    await fc.assert(
       fc.property(appends, others, (some, more) => {
         const link = new LinkCodec(M3, M1);
         for (const message of [...some, ...more]) {
@@ -242,7 +242,7 @@ describe("corrupt streams fail with a WireError", () => {
     }
   };
 
-  test("for a changed byte or random bytes", () => {
+  test("for a changed byte or random bytes", async () => {
     const whole = captured("stream-msgapp.json").map((frame) => frame.frame);
     const appendBytes = Buffer.from(whole.join(""), "hex");
     const messageBytes = Buffer.from(
@@ -251,7 +251,7 @@ describe("corrupt streams fail with a WireError", () => {
         .join(""),
       "hex",
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), fc.nat(255), fc.uint8Array({ maxLength: 100 }), (place, value, noise) => {
         for (const [original, reader] of [
           [appendBytes, () => new AppendReader(M3, M1)],

@@ -91,6 +91,6 @@ function frameOf(numbers: readonly bigint[]): RaftMessage {
 
 function numbersIn(bytes: Uint8Array): bigint[] {
   const numbers: bigint[] = [];
-  for (const reader = new WireReader(bytes); !reader.done; ) numbers.push(reader.bigInt64());
+  for (const reader = new WireReader(bytes); !reader.done;) numbers.push(reader.bigInt64());
   return numbers;
 }

@@ -2,7 +2,7 @@
 // It is separate from http-client.ts because most single-member clusters never need to load Node's TLS.
 
 import { type AgentOptions, Agent as HttpsAgent } from "node:https";
-import type { Socket, TcpSocketConnectOpts } from "node:net";
+import type { Socket, TcpNetConnectOpts } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import { ADDRESSES, type DialOptions, dialTls } from "#rpc";
 
@@ -15,7 +15,7 @@ export class TlsAgent extends HttpsAgent {
   }
 
   override createConnection(
-    options: ConnectionOptions & Pick<TcpSocketConnectOpts, "family" | "localAddress" | "onread">,
+    options: ConnectionOptions & Pick<TcpNetConnectOpts, "family" | "localAddress" | "onread">,
   ): Socket {
     const { host, port, path, servername, timeout, family, localAddress, onread } = options;
     const address = { host, port, path, ...ADDRESSES.socketOptions };

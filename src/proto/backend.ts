@@ -7,15 +7,7 @@ import type { Steps } from "#base";
 
 /** The small buckets, under etcd's names. The revisions themselves are in etcd's bucket "key". */
 export type BucketName =
-  | "alarm"
-  | "auth"
-  | "authRoles"
-  | "authUsers"
-  | "cluster"
-  | "lease"
-  | "members"
-  | "members_removed"
-  | "meta";
+  "alarm" | "auth" | "authRoles" | "authUsers" | "cluster" | "lease" | "members" | "members_removed" | "meta";
 
 /** Visits one revision record, and returns false to stop. `value` is valid only during the call. */
 export type RevisionVisitor = (main: number, sub: number, tombstone: boolean, value: Uint8Array) => unknown;

@@ -2,7 +2,7 @@
 // include the extremes of int64.
 
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { WireReader, WireWriter } from "#base";
 import { cases } from "#testing";
@@ -56,8 +56,8 @@ function written(write: (w: WireWriter) => void): Uint8Array {
 const plain = (value: Uint8Array): number[] => Array.from(value);
 
 describe("kv codecs agree with the generated ones", () => {
-  test("for KeyValue", () => {
-    fc.assert(
+  test("for KeyValue", async () => {
+    await fc.assert(
       fc.property(bytes, safe, safe, safe, bytes, int64, (key, create_, mod, version, value, lease) => {
         const kv = Object.assign(new KeyValue(), {
           key,
@@ -89,8 +89,8 @@ describe("kv codecs agree with the generated ones", () => {
     );
   });
 
-  test("for RangeRequest", () => {
-    fc.assert(
+  test("for RangeRequest", async () => {
+    await fc.assert(
       fc.property(
         bytes,
         bytes,
@@ -127,9 +127,9 @@ describe("kv codecs agree with the generated ones", () => {
     );
   });
 
-  test("for PutRequest and DeleteRangeRequest", () => {
+  test("for PutRequest and DeleteRangeRequest", async () => {
     const used = new PutHead();
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, bytes, int64, fc.boolean(), fc.boolean(), (key, value, lease, a, b) => {
         const put = Object.assign(new PutRequest(), {
           key,
@@ -259,8 +259,8 @@ describe("raft codecs agree with the generated ones", () => {
 
   const encodedEntry = (e: Entry) => written((w) => codec.encodeEntry(w, e));
 
-  test("for Entry and its size", () => {
-    fc.assert(
+  test("for Entry and its size", async () => {
+    await fc.assert(
       fc.property(entry, (e) => {
         const mine = encodedEntry(e);
         expect(mine.length).toBe(codec.entrySize(e));
@@ -277,8 +277,8 @@ describe("raft codecs agree with the generated ones", () => {
     );
   });
 
-  test("for HardState and ConfState", () => {
-    fc.assert(
+  test("for HardState and ConfState", async () => {
+    await fc.assert(
       fc.property(unsigned, uint64, unsigned, confState, (term, vote, commit, cs) => {
         const hs = new HardState(term, vote, commit);
         expect(codec.decodeHardState(written((w) => codec.encodeHardState(w, hs)))).toEqual(hs);
@@ -289,8 +289,8 @@ describe("raft codecs agree with the generated ones", () => {
     );
   });
 
-  test("for Message", () => {
-    fc.assert(
+  test("for Message", async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 23 }),
         uint64,
@@ -327,8 +327,8 @@ describe("raft codecs agree with the generated ones", () => {
     );
   });
 
-  test("for ConfChange and ConfChangeV2", () => {
-    fc.assert(
+  test("for ConfChange and ConfChangeV2", async () => {
+    await fc.assert(
       fc.property(uint64, uint64, fc.integer({ min: 0, max: 3 }), bytes, (id, node, type, context) => {
         const v1 = new ConfChange(id, type as ConfChange["type"], node, context);
         const bytesV1 = written((w) => codec.encodeConfChange(w, v1));
@@ -357,8 +357,8 @@ describe("raft codecs agree with the generated ones", () => {
 });
 
 describe("WireReader", () => {
-  test("never reads past the end: any input gives a message or a WireError", () => {
-    fc.assert(
+  test("never reads past the end: any input gives a message or a WireError", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (garbage) => {
         for (const decode of [decodePutRequest, decodeRangeRequest, decodeTxnRequest, codec.decodeMessage]) {
           try {
@@ -372,8 +372,8 @@ describe("WireReader", () => {
     );
   });
 
-  test("reads every varint that the writer writes", () => {
-    fc.assert(
+  test("reads every varint that the writer writes", async () => {
+    await fc.assert(
       fc.property(int64, (value) => {
         const r = new WireReader(written((w) => w.bigint(value)));
         expect(r.bigInt64()).toBe(value);

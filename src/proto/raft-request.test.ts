@@ -1,5 +1,5 @@
 import { fromBinary } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { allocateWithHeadroom } from "#base";
 import { internalpb } from "./generated.js";
@@ -7,8 +7,8 @@ import { Operation } from "./operations.js";
 import { encodeCaller, ParsedRequest, parseRequest, wrapRequest } from "./raft-request.js";
 
 describe("InternalRaftRequest", () => {
-  test("wraps a client's bytes so that the generated codec reads them, and reads itself back", () => {
-    fc.assert(
+  test("wraps a client's bytes so that the generated codec reads them, and reads itself back", async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0x4000, max: 0x7fff }),
         fc.integer({ min: 1, max: 2 ** 48 - 1 }),

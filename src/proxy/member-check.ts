@@ -33,7 +33,7 @@ export class MemberCheck {
   ) {}
 
   async health(): Promise<Health> {
-    for (let rejections = 0; performance.now() - this.rejectedAt > REJECTED_MS; ) {
+    for (let rejections = 0; performance.now() - this.rejectedAt > REJECTED_MS;) {
       const health = await this.request();
       if (health !== "rejected") return health;
       this.isTls = !this.isTls;

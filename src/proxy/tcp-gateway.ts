@@ -162,7 +162,7 @@ export class Gateway {
   private async serve(client: Socket): Promise<void> {
     this.track(client);
     this.checkLater();
-    for (const untried = new Set(this.remotes); untried.size > 0 && !client.destroyed; ) {
+    for (const untried = new Set(this.remotes); untried.size > 0 && !client.destroyed;) {
       const remote = this.pick([...untried]);
       untried.delete(remote);
       const member = await remote.dial();

@@ -1,7 +1,7 @@
 // Property tests of configuration changes. After any sequence of accepted changes, the configuration keeps
 // its invariants, and every quorum overlaps every quorum of the previous configuration.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   ConfChange,
@@ -40,8 +40,8 @@ function quorums(configuration: Configuration): Set<MemberId>[] {
 }
 
 describe("accepted changes", () => {
-  test("keep every invariant, and every quorum intersects every quorum of the previous configuration", () => {
-    fc.assert(
+  test("keep every invariant, and every quorum intersects every quorum of the previous configuration", async () => {
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 8 }), (changes) => {
         let now = start;
         for (const next of changes) {
@@ -60,8 +60,8 @@ describe("accepted changes", () => {
     );
   });
 
-  test("do in one joint step what the single steps would do one by one", () => {
-    fc.assert(
+  test("do in one joint step what the single steps would do one by one", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 2, maxLength: 4 }), (steps) => {
         const joint = changeConfiguration(start, new ConfChangeV2(ConfChangeTransition.JointExplicit, steps));
         let single = start;
@@ -81,8 +81,8 @@ describe("accepted changes", () => {
     );
   });
 
-  test("survive being saved and restored", () => {
-    fc.assert(
+  test("survive being saved and restored", async () => {
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 8 }), (changes) => {
         let now = start;
         for (const next of changes) {

@@ -1,7 +1,7 @@
 // Compares the Raft log and its parts (entry windows, storage, unstable entries, in-flight windows) with
 // plain arrays.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Panic } from "#base";
 import { ConfState, Entry, EntryType, entrySize, Snapshot } from "#proto";
@@ -18,8 +18,8 @@ function entries(first: number, terms: readonly number[]): Entry[] {
 describe("an entry window", () => {
   const action = fc.record({ kind: fc.constantFrom("append", "truncate", "drop"), n: fc.nat(70) });
 
-  test("behaves like an array", () => {
-    fc.assert(
+  test("behaves like an array", async () => {
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 40 }), (actions) => {
         const window = new EntryWindow(1, 4);
         let first = 1;
@@ -126,8 +126,8 @@ describe("the log", () => {
     n: fc.integer({ min: 1, max: 9 }),
   });
 
-  test("reads the same whichever part of it is stable", () => {
-    fc.assert(
+  test("reads the same whichever part of it is stable", async () => {
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 40 }), fc.nat(60), (actions, bytesMax) => {
         const storage = new MemoryLogStorage();
         const log = new RaftLog(storage, Number.MAX_SAFE_INTEGER);
@@ -208,9 +208,9 @@ describe("the log", () => {
 });
 
 describe("the window of appends in flight", () => {
-  test("counts messages and bytes", () => {
+  test("counts messages and bytes", async () => {
     const event = fc.tuple(fc.constantFrom("add", "free"), fc.nat(20));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event), (events) => {
         const inflights = new Inflights(8, 50);
         let model: [number, number][] = [];

@@ -1,7 +1,7 @@
 // Compares quorum decisions with brute force: the commit index by trying every index, and the election by
 // trying every way in which the missing votes may still arrive.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { MemberId } from "#proto";
 import { JointQuorum, Majority, UNLIMITED_INDEX, VoteResult } from "./quorum.js";
@@ -52,8 +52,8 @@ function voteByTrying(halves: readonly (readonly MemberId[])[], given: Map<Membe
 }
 
 describe("one majority", () => {
-  test("commits the highest index that a majority has", () => {
-    fc.assert(
+  test("commits the highest index that a majority has", async () => {
+    await fc.assert(
       fc.property(ids, acks, (voters, indexes) => {
         const committed = Majority.of(voters).committedIndex(ackedBy(indexes));
         expect(committed).toBe(committedByTrying([voters], indexes));
@@ -61,8 +61,8 @@ describe("one majority", () => {
     );
   });
 
-  test("decides an election exactly when no missing vote can change it", () => {
-    fc.assert(
+  test("decides an election exactly when no missing vote can change it", async () => {
+    await fc.assert(
       fc.property(ids, votes, (voters, responses) => {
         const given = votesOf(responses);
         expect(Majority.of(voters).voteResult(given)).toBe(voteByTrying([voters], given));
@@ -78,8 +78,8 @@ describe("one majority", () => {
 });
 
 describe("a joint quorum", () => {
-  test("commits what both halves have", () => {
-    fc.assert(
+  test("commits what both halves have", async () => {
+    await fc.assert(
       fc.property(ids, ids, acks, (incoming, outgoing, indexes) => {
         const joint = new JointQuorum(Majority.of(incoming), Majority.of(outgoing));
         expect(joint.committedIndex(ackedBy(indexes))).toBe(committedByTrying([incoming, outgoing], indexes));
@@ -87,8 +87,8 @@ describe("a joint quorum", () => {
     );
   });
 
-  test("elects the candidate that both halves elect", () => {
-    fc.assert(
+  test("elects the candidate that both halves elect", async () => {
+    await fc.assert(
       fc.property(ids, ids, votes, (incoming, outgoing, responses) => {
         const joint = new JointQuorum(Majority.of(incoming), Majority.of(outgoing));
         const given = votesOf(responses);
@@ -102,8 +102,8 @@ describe("a joint quorum", () => {
     );
   });
 
-  test("is the same as one half when the other is empty", () => {
-    fc.assert(
+  test("is the same as one half when the other is empty", async () => {
+    await fc.assert(
       fc.property(ids, acks, votes, (voters, indexes, responses) => {
         const alone = Majority.of(voters);
         const joint = new JointQuorum(alone);

@@ -293,7 +293,7 @@ class World implements ScenarioSession {
   }
 
   private work(member: Member, failsAt: number): void {
-    for (let syncs = 0; member.node.hasReady() && !member.isDown; )
+    for (let syncs = 0; member.node.hasReady() && !member.isDown;)
       if (this.ready(member, syncs === failsAt)) syncs++;
   }
 

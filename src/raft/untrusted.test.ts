@@ -6,7 +6,7 @@
 // then lost entries that it had acknowledged (lost_log.txt), and for an append that contradicts a committed
 // entry (forgotten_log.txt).
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type Random, utf8 } from "#base";
 import {
@@ -217,8 +217,8 @@ function survives(member: Member, m: RaftMessage): boolean {
 }
 
 describe("random messages do not crash", () => {
-  test.each(Object.entries(ROLES))("a %s", (_, make) => {
-    fc.assert(
+  test.each(Object.entries(ROLES))("a %s", async (_, make) => {
+    await fc.assert(
       fc.property(fc.boolean(), fc.array(message, { maxLength: 12 }), (isAsync, messages) => {
         const member = make(isAsync);
         for (const m of messages) if (!survives(member, m)) return;

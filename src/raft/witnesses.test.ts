@@ -64,7 +64,7 @@ class Cluster {
   /** Reads one after the other, and returns the longest time. */
   slowestIn(ms: number): number {
     let slowest = 0;
-    for (const end = this.now + ms; this.now < end; ) slowest = Math.max(slowest, this.read());
+    for (const end = this.now + ms; this.now < end;) slowest = Math.max(slowest, this.read());
     return slowest;
   }
 

@@ -232,7 +232,7 @@ class Cluster {
   }
 
   private async settle(): Promise<void> {
-    for (let isBusy = true; isBusy; ) {
+    for (let isBusy = true; isBusy;) {
       isBusy = false;
       for (const [i, member] of this.members.entries()) {
         const messages = this.take(String(i + 1));

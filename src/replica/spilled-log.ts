@@ -101,7 +101,7 @@ export class SpilledLog implements LogStorage {
       const out = new WireWriter();
       let next = Math.max(needed + 1, memory.firstIndex());
       const before = { index: next - 1, term: memory.term(next - 1) };
-      for (let syncedAt = this.bytes; next <= last; ) {
+      for (let syncedAt = this.bytes; next <= last;) {
         const entries = memory.entries(next, last + 1, BLOCK_BYTES)!;
         out.reset();
         for (const entry of entries) {
@@ -149,7 +149,7 @@ export class SpilledLog implements LogStorage {
       return undefined;
     }
     const entries: Entry[] = [];
-    for (const reader = new WireReader(bytes, 0, length); !reader.done; )
+    for (const reader = new WireReader(bytes, 0, length); !reader.done;)
       entries.push(decodeEntry(reader.bytes()));
     return entries;
   }

@@ -1,6 +1,6 @@
 // Compares the ring buffer of waiters with a Map, which keeps insertion order.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ErrStopped, type RpcError } from "#proto";
 import { Waiter, Waiters } from "./waiters.js";
@@ -29,8 +29,8 @@ const steps = fc.array(
   { maxLength: 200 },
 );
 
-test("waiters behave as a map in arrival order", () => {
-  fc.assert(
+test("waiters behave as a map in arrival order", async () => {
+  await fc.assert(
     fc.property(steps, (script) => {
       const waiters = new Waiters(TIMEOUT_MS);
       const model = new Map<number, Listener>();

@@ -112,7 +112,7 @@ async function expectCut(client: RawClient, reason: CutReason, code = ENHANCE_YO
 
 /** Sends `make(i)` for i from 0 in large writes, until all are sent or the server has had enough. */
 async function flood(client: RawClient, count: number, make: (i: number) => Buffer): Promise<void> {
-  for (let i = 0; i < count && !client.closed; ) {
+  for (let i = 0; i < count && !client.closed;) {
     const parts: Buffer[] = [];
     for (let n = 0; n < 500 && i < count; n++) parts.push(make(i++));
     client.send(...parts);

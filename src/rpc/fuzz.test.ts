@@ -175,7 +175,7 @@ function damage(random: Random, input: Buffer): Buffer {
 
 /** Delivers bytes to a connection in random chunks. */
 function deliver(random: Random, bytes: Buffer, onData: (chunk: Buffer) => void): void {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = random.below(3) === 0 ? 1 + random.below(12) : 1 + random.below(4_000);
     // A copy of its own, as a socket delivers it: what keeps a view of it too long will read rubbish.
     const chunk = Buffer.from(bytes.subarray(at, at + size));

@@ -64,7 +64,7 @@ class Shrinker {
   async leaveOut(field: ListField, numbers: readonly number[]): Promise<void> {
     let left = numbers.filter((number) => !this.best.plan[field].includes(number));
     for (let size = Math.ceil(left.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-      for (let at = 0; at < left.length; ) {
+      for (let at = 0; at < left.length;) {
         const chunk = left.slice(at, at + size);
         const isOut = await this.tryChange({ [field]: [...this.best.plan[field], ...chunk] });
         if (isOut) left = left.filter((number) => !chunk.includes(number));

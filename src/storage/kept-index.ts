@@ -71,7 +71,7 @@ export class KeptIndex {
     const id = await this.databaseId();
     if (id === undefined || Buffer.compare(found, head(count, id)) !== 0) return undefined;
     const pieces: ArrayBuffer[] = [];
-    for (let position = HEAD_BYTES; pieces.length < count; ) {
+    for (let position = HEAD_BYTES; pieces.length < count;) {
       const start = await file.read(position, CHUNK_HEADER_BYTES);
       if (start.length < CHUNK_HEADER_BYTES) return undefined;
       const length = readUint64LE(viewOf(start), 0);

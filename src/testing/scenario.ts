@@ -73,7 +73,7 @@ async function replayBlock(
   const input = end < 0 ? lines : lines.slice(0, end);
   const output: string[] = [];
   let commands = 0;
-  for (let at = 0; at < input.length; ) {
+  for (let at = 0; at < input.length;) {
     const line = input[at++];
     const below: string[] = [];
     while (at < input.length && input[at].startsWith(" ")) below.push(input[at++]);

@@ -81,7 +81,7 @@ export class ChangeMatcher {
 
   /** @param events whole revisions, in order */
   addTheirs(events: readonly KeyValue[]): void {
-    for (let at = 0; at < events.length; ) {
+    for (let at = 0; at < events.length;) {
       const revision = events[at].modRevision;
       const changes: Change[] = [];
       while (events[at]?.modRevision === revision) changes.push(changeOf(events[at++]));

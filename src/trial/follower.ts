@@ -111,7 +111,7 @@ export class Follower {
     const { disk, walDirectory } = this.environment;
     const reader = new CommittedReader(disk, walDirectory);
     const found = [];
-    for (let from = afterIndex + 1; from <= this.copy.index; ) {
+    for (let from = afterIndex + 1; from <= this.copy.index;) {
       const entries = await reader.read(from, this.copy.index, BATCH_BYTES, this.copy.term).catch(unreadable);
       if (typeof entries === "string" || entries.length === 0) break;
       for (const entry of entries.filter(test)) found.push({ index: entry.index, kind: kindOf(entry) });
@@ -148,7 +148,7 @@ export class Follower {
   /** @param index at most the applied index of `status` */
   private async applyUpTo(index: number, status: Status, observer?: EntryObserver): Promise<void> {
     const { copy } = this;
-    for (let latest = status; copy.index < index; ) {
+    for (let latest = status; copy.index < index;) {
       await this.checkpoint();
       if (this.unapplied.length === 0) this.unapplied = await this.read(latest);
       // The member may have been killed before it wrote the entry. Its log then continues in a later term.

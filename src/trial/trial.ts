@@ -92,7 +92,7 @@ export class Trial {
 
   private async pause(ms: number): Promise<void> {
     const { clock } = this.environment;
-    for (const endMs = clock.now() + ms; !this.isOver && clock.now() < endMs; ) await sleep(clock, POLL_MS);
+    for (const endMs = clock.now() + ms; !this.isOver && clock.now() < endMs;) await sleep(clock, POLL_MS);
   }
 
   /** Returns when the trial is over, or needs another snapshot. */

@@ -71,7 +71,7 @@ export class ClusterHistory {
   /** Yields all keys of the range, selected or not, in ascending order. */
   async *keysAt(revision: number): AsyncGenerator<KeyValue, void> {
     const { rangeEnd } = this.selection;
-    for (let { key } = this.selection; ; ) {
+    for (let { key } = this.selection; ;) {
       const { kvs, more } = await this.client.kv.get(key, {
         rangeEnd,
         revision,

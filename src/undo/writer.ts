@@ -47,7 +47,7 @@ export class UndoWriter {
   /** A batch that is rejected because of some of its keys is halved, until the others are written. */
   private async writeBatch(steps: readonly Step[]): Promise<void> {
     try {
-      for (let left = steps; left.length > 0; ) left = await this.attempt(left);
+      for (let left = steps; left.length > 0;) left = await this.attempt(left);
     } catch (error) {
       if (!(error instanceof EtcdError) || !concernsKeys(error)) throw error;
       const settled = new Set([...this.written.slice(-steps.length), ...this.overtaken.slice(-steps.length)]);

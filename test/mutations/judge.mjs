@@ -22,7 +22,7 @@ export async function findKiller(sandbox, coverage, selections, mutant) {
   };
   const patientMs = (step) => 2 * deadlineMs(step);
 
-  for (let left = selections; left.length > 0; ) {
+  for (let left = selections; left.length > 0;) {
     const events = await runTests(sandbox, left, { deadlineMs, mutant });
     let failure = events.find(isFailure);
     if (failure === undefined) {

@@ -181,7 +181,7 @@ function shorten(items: readonly string[]): readonly string[] {
 /** Replaces three or more consecutive equal items with one item and a count. */
 function foldRepeats(items: readonly string[]): string[] {
   const folded: string[] = [];
-  for (let first = 0; first < items.length; ) {
+  for (let first = 0; first < items.length;) {
     let end = first + 1;
     while (end < items.length && items[end] === items[first]) end++;
     if (end - first >= 3) folded.push(`${items[first]} * ${end - first}`);

@@ -70,7 +70,7 @@ export class HistoryWriter {
   /** Reads the entries of one segment. `reached` also counts the empty entries that are left out at its end. */
   private async collect(from: number, to: number): Promise<{ entries: Entry[]; reached: number }> {
     const entries: Entry[] = [];
-    for (let bytes = 0; from + entries.length <= to && bytes < SEGMENT_BYTES; ) {
+    for (let bytes = 0; from + entries.length <= to && bytes < SEGMENT_BYTES;) {
       const batch = await this.log.read(from + entries.length, to, READ_BYTES);
       if (batch.length === 0) break;
       for (const entry of batch) {

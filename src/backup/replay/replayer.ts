@@ -144,7 +144,7 @@ export class Replayer {
    */
   *changesFrom(revision: number, wants: (key: Uint8Array) => boolean): Generator<StoredChange> {
     const next = { main: revision, sub: 0 };
-    for (let bytes = PAGE_BYTES; bytes >= PAGE_BYTES; ) {
+    for (let bytes = PAGE_BYTES; bytes >= PAGE_BYTES;) {
       const page: StoredChange[] = [];
       bytes = 0;
       this.backend.scanRevisions(next.main, next.sub, (main, sub, isDelete, value) => {

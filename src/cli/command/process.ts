@@ -59,7 +59,7 @@ class Output {
   }
 
   private async toStream(bytes: Uint8Array): Promise<void> {
-    for (let at = 0; at < bytes.length; ) at += await this.writeSome(bytes, at);
+    for (let at = 0; at < bytes.length;) at += await this.writeSome(bytes, at);
   }
 
   /** Resolves with the number of bytes written. */
@@ -76,7 +76,7 @@ class Output {
   /** Handles short writes on a full disk, which Node's own streams would treat as complete. */
   private toFile(bytes: Uint8Array): void {
     try {
-      for (let at = 0; at < bytes.length; ) at += writeSync(this.fd, bytes, at);
+      for (let at = 0; at < bytes.length;) at += writeSync(this.fd, bytes, at);
     } catch (error) {
       this.fail(error);
     }

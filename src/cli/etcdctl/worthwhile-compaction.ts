@@ -46,7 +46,7 @@ export async function compactIfWorthwhile(context: Context, revision: number): P
 /** Each request is sized by the previous response, because a full database often has large values. */
 async function liveBytes(client: Client, revision: number, options: CallOptions): Promise<number> {
   let [total, limit] = [0, 1];
-  for (let key = FIRST_KEY; ; ) {
+  for (let key = FIRST_KEY; ;) {
     const { kvs, more } = await client.kv.get(key, { ...options, rangeEnd: OPEN_END, limit, revision });
     const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length + RECORD_OVERHEAD_BYTES, 0);
     total += bytes;

@@ -10,15 +10,7 @@ import { rpcpb } from "#proto";
 import { jsonString } from "./go-format.js";
 
 export type JsonValue =
-  | string
-  | number
-  | bigint
-  | boolean
-  | null
-  | Uint8Array
-  | EncodedJson
-  | readonly JsonValue[]
-  | JsonObject;
+  string | number | bigint | boolean | null | Uint8Array | EncodedJson | readonly JsonValue[] | JsonObject;
 type JsonObject = { readonly [name: string]: JsonValue | undefined };
 
 /** JSON that is serialized already. A long list is much faster to write this way than as objects. */

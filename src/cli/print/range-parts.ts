@@ -39,7 +39,7 @@ export async function writeEach(streams: Streams, pieces: Iterable<string | Uint
 }
 
 function* fieldsOf(bytes: Uint8Array): Generator<{ isPair: boolean; start: number; end: number }> {
-  for (const reader = new WireReader(bytes); !reader.done; ) {
+  for (const reader = new WireReader(bytes); !reader.done;) {
     const start = reader.pos;
     const tag = reader.tag();
     reader.skip(tag);

@@ -118,7 +118,7 @@ export class Registration implements AsyncDisposable {
   private async stay(first: Hold): Promise<void> {
     const { signal } = this.over;
     try {
-      for (let hold = first; ; ) {
+      for (let hold = first; ;) {
         await whenAborted(hold.signal, signal);
         await this.giveUp(hold.detach());
         if (signal.aborted || this.client.isClosed) return;

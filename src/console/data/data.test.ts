@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { addressOfKey, addressOfPane, addressOfPrefix, parseAddress } from "./address.js";
 import { arrayOf, bytesOf, disjoint } from "./bytes.js";
@@ -15,8 +15,8 @@ const keys = fc
   .array(fc.constantFrom(...PIECES), { minLength: 1, maxLength: 8 })
   .map((parts) => parts.join(""));
 
-test("a key's spelling and its addresses lead back to that key", () => {
-  fc.assert(
+test("a key's spelling and its addresses lead back to that key", async () => {
+  await fc.assert(
     fc.property(keys, (key) => {
       expect(keyOf(spell(key))).toBe(key);
       expect(spell(key)).toBe(spell(key).normalize().trim());
@@ -44,11 +44,11 @@ test("a search ignores case and the composition of accents, and a lease has its 
   expect(leaseName("255")).toBe("00000000000000ff");
 });
 
-test("overlapping ranges cover each of their keys once", () => {
+test("overlapping ranges cover each of their keys once", async () => {
   const letters = [..."abcdefg"];
   const range = fc.record({ start: fc.constantFrom(...letters), end: fc.constantFrom(...letters) });
   const covering = (ranges, key) => ranges.filter(({ start, end }) => start <= key && key < end).length;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(range), (ranges) => {
       for (const key of letters)
         expect(covering(disjoint(ranges), key)).toBe(Math.min(1, covering(ranges, key)));

@@ -78,7 +78,7 @@ function valueIn(type: string, raw: Raw | undefined): unknown {
 }
 
 function* fieldsIn(bytes: Uint8Array): Generator<[number, Raw]> {
-  for (const reader = new BinaryReader(bytes); reader.pos < reader.len; ) {
+  for (const reader = new BinaryReader(bytes); reader.pos < reader.len;) {
     const [number, type] = reader.tag();
     if (type === WireType.Varint) yield [number, BigInt(reader.int64())];
     else yield [number, type === WireType.LengthDelimited ? reader.bytes() : reader.skip(type, number)];

@@ -115,7 +115,7 @@ export function stream<Response, Result>(
     await turn(signal);
     const { body } = await open(`../v3/${method}`, init, who, AbortSignal.any([signal, ended.signal]));
     const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
-    for (let rest = ""; ; ) {
+    for (let rest = ""; ;) {
       const { done, value } = await reader.read().catch(failConnection);
       if (done) throw noConnection();
       const lines = value.split("\n");
@@ -161,7 +161,7 @@ function within(seconds: number, signal: AbortSignal | undefined): AbortSignal {
 async function jsonOf<T>(response: Response, bytesMax?: number): Promise<T> {
   if (bytesMax === undefined) return JSON.parse(await response.text().catch(failConnection));
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
-  for (let text = ""; text.length <= bytesMax; ) {
+  for (let text = ""; text.length <= bytesMax;) {
     const { done, value } = await reader.read().catch(failConnection);
     if (done) return JSON.parse(text);
     text += value;

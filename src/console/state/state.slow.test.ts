@@ -1,7 +1,7 @@
 // Tests the console's state layer without a browser, against a member in this process. The test's `fetch` can
 // lose responses, and can send the requests to another member, as after a restore.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { Client } from "#client";
 import { noResponse, Patience } from "#diagnosis";
@@ -240,26 +240,23 @@ test("a listing has every entry once, or counts it as left, however the keys cha
     maxLength: 5,
   });
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(fc.tuple(groups, fc.boolean()), { minLength: 2, maxLength: 3 }),
-      async (rounds) => {
-        const listing = new Listing(prefixed("/"), "/");
-        for (const [chosen, wantsMore] of rounds) {
-          const keys = [
-            ...new Set(
-              chosen.flatMap(([name, count]) => Array.from({ length: count }, (_, i) => `/${name}${i}`)),
-            ),
-          ].sort();
-          await call("kv/deleterange", { key: btoa("/"), range_end: btoa("0") });
-          await putAll(keys);
-          if (wantsMore) listing.showMore();
-          const { entries, left } = await listing.load(LOADING);
-          const names = [...new Set(keys.map((key) => folderOf(key, "/") ?? key))];
-          expect(entries.map(({ name }) => name)).toEqual(names.slice(0, Math.max(60, entries.length)));
-          expect(entries.reduce((sum, { count = 1 }) => sum + count, left)).toBe(keys.length);
-        }
-      },
-    ),
+    fc.property(fc.array(fc.tuple(groups, fc.boolean()), { minLength: 2, maxLength: 3 }), async (rounds) => {
+      const listing = new Listing(prefixed("/"), "/");
+      for (const [chosen, wantsMore] of rounds) {
+        const keys = [
+          ...new Set(
+            chosen.flatMap(([name, count]) => Array.from({ length: count }, (_, i) => `/${name}${i}`)),
+          ),
+        ].sort();
+        await call("kv/deleterange", { key: btoa("/"), range_end: btoa("0") });
+        await putAll(keys);
+        if (wantsMore) listing.showMore();
+        const { entries, left } = await listing.load(LOADING);
+        const names = [...new Set(keys.map((key) => folderOf(key, "/") ?? key))];
+        expect(entries.map(({ name }) => name)).toEqual(names.slice(0, Math.max(60, entries.length)));
+        expect(entries.reduce((sum, { count = 1 }) => sum + count, left)).toBe(keys.length);
+      }
+    }),
     { numRuns: 10 },
   );
 });

@@ -27,7 +27,7 @@ export class KeyCompaction {
     if (this.done || order.leafCount === 0) return true;
     order.locate(this.nextKey);
     let position = order.leafAt;
-    for (let visited = 0; visited < keysMax && position < order.leafCount; ) {
+    for (let visited = 0; visited < keysMax && position < order.leafCount;) {
       visited += order.keyCount(position);
       this.compactLeaf(position);
       // A leaf that was merged with its right neighbour has gained keys, so process it again.

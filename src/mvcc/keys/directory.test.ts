@@ -33,7 +33,7 @@ test.each([1, 2, 3])("a key belongs to the last leaf that does not start after i
   const entries = new KeyEntries();
   const directory = new LeafDirectory(entries);
   const firsts: string[] = [];
-  for (const unused = [...FIRST_KEYS]; unused.length > 0; ) {
+  for (const unused = [...FIRST_KEYS]; unused.length > 0;) {
     const [key] = unused.splice(random.below(unused.length), 1);
     const position = firsts.filter((other) => other < key).length;
     firsts.splice(position, 0, key);

@@ -64,7 +64,7 @@ export class KeyHistory {
 
   /** Finds the newest revision with main <= `atRevision`. Returns false if there is none. */
   find(list: number, atRevision: number, into: KeyRevision): boolean {
-    for (let block = list; block !== 0; ) {
+    for (let block = list; block !== 0;) {
       const slab = this.memory.slabOf(block);
       const at = offsetOf(block);
       const first = slab.u32[at * 2 + 2];
@@ -84,7 +84,7 @@ export class KeyHistory {
    */
   dropBefore(list: number, revision: number): number {
     let newer = 0;
-    for (let block = list; block !== 0; ) {
+    for (let block = list; block !== 0;) {
       const slab = this.memory.slabOf(block);
       const at = offsetOf(block);
       const older = slab.u32[at * 2];
@@ -101,7 +101,7 @@ export class KeyHistory {
 
   /** Frees a whole list. */
   drop(list: number): void {
-    for (let block = list; block !== 0; ) {
+    for (let block = list; block !== 0;) {
       const slab = this.memory.slabOf(block);
       const at = offsetOf(block);
       const older = slab.u32[at * 2];
@@ -155,7 +155,7 @@ export class KeyHistory {
   /** Returns the size of a list's next block: at most a quarter of its cells, in few sizes, so that blocks are reused. */
   private chainedUnits(list: number): number {
     let cells = 0;
-    for (let block = list; block !== 0; ) {
+    for (let block = list; block !== 0;) {
       const { u32 } = this.memory.slabOf(block);
       const at = offsetOf(block);
       cells += u32[at * 2 + 3] - u32[at * 2 + 2];

@@ -94,7 +94,7 @@ function walk(
 ): string[] {
   const cursor = new KeyCursor(index);
   const keys: string[] = [];
-  for (cursor.seek(start, end, revision, down); cursor.next(); ) {
+  for (cursor.seek(start, end, revision, down); cursor.next();) {
     keys.push(printable(index.entries.keyView(cursor.ref)));
   }
   return keys;
@@ -367,7 +367,7 @@ describe("paused scans", () => {
       counter.seek(EMPTY_BYTES, undefined, revision, false);
       const seen: string[] = [];
       let counted = 0;
-      for (let more = true, counting = true; more || counting; ) {
+      for (let more = true, counting = true; more || counting;) {
         for (let n = random.below(9); more && n > 0; n--) {
           more = cursor.next();
           if (more) seen.push(printable(pair.real.entries.keyView(cursor.ref)));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { compareBytes, printable, runSteps, SeededRandom, utf8 } from "#base";
 import { KeyEntries } from "./entry.js";
@@ -27,10 +27,10 @@ describe("sorting keys", () => {
     check([utf8("b"), utf8("a")]);
   });
 
-  test("sorts arbitrary keys", () => {
+  test("sorts arbitrary keys", async () => {
     const letter = fc.constantFrom("a", "b", "\0", "\xff", "abcdefg", "\0\0\0\0\0\0\0");
     const key = fc.array(letter, { minLength: 1, maxLength: 8 }).map((parts) => parts.join(""));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(key, { maxLength: 120 }), (texts) => check(distinct(texts))),
       { numRuns: 200 },
     );

@@ -8,7 +8,7 @@ import { offsetOf } from "../slabs.js";
 export function describeKey({ entries }: KeyIndex, ref: number): string {
   const revisions = [new KeyRevision()];
   entries.read(ref, revisions[0]);
-  for (let block = entries.older(ref); block !== 0; ) {
+  for (let block = entries.older(ref); block !== 0;) {
     const slab = entries.memory.slabOf(block);
     const at = offsetOf(block);
     const [older, , first, end] = slab.u32.subarray(at * 2);

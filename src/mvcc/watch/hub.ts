@@ -152,7 +152,7 @@ export class WatchHub implements EventSink {
    */
   onEvents(batch: EventBatch): void {
     this.begin(batch);
-    for (let next = 0; this.isGathering; ) next = this.gather(batch, next);
+    for (let next = 0; this.isGathering;) next = this.gather(batch, next);
   }
 
   /**

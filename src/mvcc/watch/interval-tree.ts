@@ -46,7 +46,7 @@ export class IntervalTree {
 
   /** Returns the range [begin, end), creating an empty one with copies of the keys if necessary. */
   ensure(begin: Uint8Array, end: Uint8Array | undefined): WatchedRange {
-    for (let node = this.root; node !== undefined; ) {
+    for (let node = this.root; node !== undefined;) {
       const order = compareRanges(begin, end, node);
       if (order === 0) return node;
       node = order < 0 ? node.left : node.right;

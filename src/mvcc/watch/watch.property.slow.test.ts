@@ -3,7 +3,7 @@
 // have a prefix of them. Each response must also be atomic, bookmarkable and filtered, and have the right
 // previous values. A watch is either complete or canceled by a compaction, but never silent.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { SeededRandom, utf8 } from "#base";
 import { Lane } from "#fairness";
@@ -411,13 +411,13 @@ const promises = fc.property(
 const RUNS = { numRuns: cases(500), seed: 20240 };
 
 describe("watch", () => {
-  test("keeps its guarantees", () => {
-    fc.assert(promises, RUNS);
+  test("keeps its guarantees", async () => {
+    await fc.assert(promises, RUNS);
   });
 });
 
 // Other histories rarely keep a backlog over several writes and progress requests.
-test("the guarantees hold while progress requests overtake a backlog", () => {
+test("the guarantees hold while progress requests overtake a backlog", async () => {
   const busy = fc.oneof(
     { weight: 2, arbitrary: fc.record({ kind: fc.constant("write" as const), changes }) },
     { weight: 2, arbitrary: fc.record({ kind: fc.constant("progress" as const), stream }) },
@@ -444,5 +444,5 @@ test("the guarantees hold while progress requests overtake a backlog", () => {
     for (const each of operations) run.perform(each);
     run.finish();
   });
-  fc.assert(holds, { ...RUNS, numRuns: cases(200) });
+  await fc.assert(holds, { ...RUNS, numRuns: cases(200) });
 });

@@ -1,6 +1,6 @@
 // Compares the watcher index with a linear search through a list of watchers.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { compareBytes, SeededRandom } from "#base";
 import { cases } from "#testing";
@@ -36,8 +36,8 @@ const key = fc
   .map((bytes) => new Uint8Array(bytes));
 const end = fc.oneof(key, fc.constant(new Uint8Array(0)), fc.constant(new Uint8Array([0])));
 
-test("finds exactly the watchers of a key", () => {
-  fc.assert(
+test("finds exactly the watchers of a key", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ key, end, drop: fc.boolean() }), { maxLength: 120 }),
       fc.array(key, { maxLength: 10 }),

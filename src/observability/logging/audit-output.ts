@@ -73,7 +73,7 @@ function streamOutput(fd: 1 | 2): ReopenableOutput {
     write: (lines) => writeToStream(fd, lines),
     writeSync: (lines) => {
       try {
-        for (let at = 0; at < lines.length; ) at += writeSync(fd, lines, at);
+        for (let at = 0; at < lines.length;) at += writeSync(fd, lines, at);
       } catch {
         // The process is exiting. Readers can tell from the missing AuditStop line that lines may be lost.
       }

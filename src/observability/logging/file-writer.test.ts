@@ -207,7 +207,7 @@ test("waits for the reader of a full pipe, and loses nothing", async () => {
   runSync(file.open());
   const lines = utf8("a\n".repeat(100_000));
   const written = runAsync(file.append(lines));
-  for (let bytes = 0; bytes < lines.length; ) bytes += (await reader.read()).bytesRead;
+  for (let bytes = 0; bytes < lines.length;) bytes += (await reader.read()).bytesRead;
   expect(await written).toEqual({ bytes: lines.length });
   runSync(file.close());
   await reader.close();

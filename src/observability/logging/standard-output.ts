@@ -43,7 +43,7 @@ export function writeToStream(fd: 1 | 2, lines: Uint8Array): Promise<Written> {
   return destination.writes.run(async () => {
     const bytes = destination.isTorn ? Buffer.concat([Uint8Array.of(NEWLINE), lines]) : lines;
     const start = bytes.length - lines.length;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       try {
         at += await runAsync(call("write", fd, bytes, at));
         destination.isTorn = bytes[at - 1] !== NEWLINE;
@@ -66,7 +66,7 @@ export class StandardOutput implements AsyncLogSink {
 
   write(lines: string): void {
     const bytes = Buffer.from(lines);
-    for (let at = 0; at < bytes.length && !this.isGone; ) {
+    for (let at = 0; at < bytes.length && !this.isGone;) {
       try {
         at += writeSync(this.fd, bytes, at);
       } catch (error) {

@@ -53,7 +53,7 @@ export async function* jsonObjects(
       ? [body.read(declaredBytes)]
       : body.iterator({ destroyOnReturn: false })) {
       served.group.onRead((chunk as Buffer).length);
-      for (let rest = chunk as Buffer; rest.length > 0; ) {
+      for (let rest = chunk as Buffer; rest.length > 0;) {
         const at = end.find(rest);
         const part = rest.subarray(0, at);
         rest = rest.subarray(part.length);

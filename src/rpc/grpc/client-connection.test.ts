@@ -218,7 +218,7 @@ test("a slow reader applies backpressure to the server", async () => {
   floodedBytes = 0;
   const flood = floodOf(200);
   // Nothing reads yet. The server has stopped if it sends nothing during the round trips of other calls.
-  for (let before = -1; floodedBytes === 0 || floodedBytes > before; ) {
+  for (let before = -1; floodedBytes === 0 || floodedBytes > before;) {
     before = floodedBytes;
     for (let i = 0; i < 3; i++) await connection.unary("/t.S/Echo", Buffer.from("x"));
   }

@@ -252,7 +252,7 @@ test("the calls in flight of all connections are bounded, and a light client may
   );
   expect(await answered(bystander, 43)).toBe(true);
   expect(held.length * BUDGETS.callOverheadBytes).toBeLessThan(1.25 * serving.limit);
-  for (let replies = 0; replies < 10 * 1_000 + 20; ) {
+  for (let replies = 0; replies < 10 * 1_000 + 20;) {
     await expect.poll(() => held.length).toBeGreaterThan(0);
     for (const rpc of held.splice(0)) {
       rpc.fail(2, "done");

@@ -1,6 +1,6 @@
 // Tests the encoding of gRPC timeouts and status messages, and the lookup of metadata.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { BUDGETS } from "../budgets.js";
 import { HeaderField, isFieldName, isFieldValue } from "../http2/header-field.js";
@@ -36,8 +36,8 @@ const nearPowers = fc
   .tuple(fc.integer({ min: 0, max: 12 }), fc.double({ min: -1, max: 1, noNaN: true }))
   .map(([power, offset]) => Math.max(0.001, 10 ** power + offset));
 
-test("a timeout survives its header, rounded up by at most a millisecond, or by an hour when it is longer than a day", () => {
-  fc.assert(
+test("a timeout survives its header, rounded up by at most a millisecond, or by an hour when it is longer than a day", async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.double({ min: 0.001, max: 1e12, noNaN: true }), nearPowers), (ms) => {
       const text = formatTimeout(ms);
       expect(text).toMatch(/^[0-9]{1,8}[mH]$/);
@@ -48,8 +48,8 @@ test("a timeout survives its header, rounded up by at most a millisecond, or by 
   );
 });
 
-test("a status message survives its header, whatever is in it", () => {
-  fc.assert(
+test("a status message survives its header, whatever is in it", async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: "grapheme", maxLength: 500 }), (text) => {
       const coded = encodeStatusMessage(text);
       expect(coded).toMatch(/^[\x20-\x7e]*$/);

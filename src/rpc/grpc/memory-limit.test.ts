@@ -66,7 +66,7 @@ async function open(): Promise<ClientConnection> {
 /** Starts calls that stay in flight, one after another. Returns their outcomes. */
 async function hold(client: ClientConnection, count: number, method = "Hold"): Promise<Promise<string>[]> {
   const outcomes: Promise<string>[] = [];
-  for (const total = held.length + count; held.length < total; ) {
+  for (const total = held.length + count; held.length < total;) {
     const before = held.length;
     outcomes.push(
       client.unary(`/t.S/${method}`, LARGE).then(

@@ -272,7 +272,7 @@ export class ServerConnection extends Http2Connection {
     const { inbox, queue } = this;
     const endMs = beginMs + BUDGETS.dispatchQuantumMs;
     this.awaitsTurn = true;
-    for (let nowMs = beginMs; this.awaitsTurn; ) {
+    for (let nowMs = beginMs; this.awaitsTurn;) {
       // Calls wait while the connection has too much unread output or too many calls in flight, and while
       // reading is paused, because their resets may not have been read yet.
       const mayCall = !this.stalls.hasMuchUnread && !this.restsFromReading;

@@ -1,6 +1,6 @@
 // Compares the timer wheel with a plain list of deadlines, on a manual clock.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { ManualClock } from "#testing";
 import { type Deadline, DeadlineWheel } from "./deadlines.js";
@@ -18,8 +18,8 @@ class Probe implements Deadline {
   }
 }
 
-test("a deadline fires never early and at most one slot late, over many turns of the wheel", () => {
-  fc.assert(
+test("a deadline fires never early and at most one slot late, over many turns of the wheel", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ delay: fc.nat(30_000), disarmAfter: fc.nat(60_000) }), {
         minLength: 1,

@@ -1,7 +1,7 @@
 // Tests that the same frames are read however the bytes are split into chunks. A payload must also stay
 // unchanged until its chunk has been processed, because unary handlers hold views of it.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { turns } from "#testing";
 import {
@@ -49,8 +49,8 @@ const anyFrame = fc
   })
   .map((f) => frame(f.type, f.flags, f.streamId, Buffer.from(f.payload)));
 
-test("any chunking yields the same frames", () => {
-  fc.assert(
+test("any chunking yields the same frames", async () => {
+  await fc.assert(
     fc.property(
       fc.array(anyFrame, { maxLength: 12 }),
       fc.array(fc.integer({ min: 1, max: 700 })),

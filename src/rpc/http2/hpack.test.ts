@@ -3,7 +3,7 @@
 
 import * as http2 from "node:http2";
 import type { AddressInfo } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { cases } from "#testing";
 import { BUDGETS } from "../budgets.js";
@@ -116,8 +116,8 @@ function huffmanEncode(input: Uint8Array): Buffer {
   return Buffer.from((whole.match(/.{8}/g) ?? []).map((byte) => Number.parseInt(byte, 2)));
 }
 
-test("Huffman: every byte value survives a round trip", () => {
-  fc.assert(
+test("Huffman: every byte value survives a round trip", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (input) => {
       const text = Buffer.from(input).toString("latin1");
       const coded = huffmanEncode(input);
@@ -127,8 +127,8 @@ test("Huffman: every byte value survives a round trip", () => {
   );
 });
 
-test("Huffman: any input is either rejected, or decodes to something that encodes to the same bytes", () => {
-  fc.assert(
+test("Huffman: any input is either rejected, or decodes to something that encodes to the same bytes", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (input) => {
       const out = Buffer.alloc(huffmanDecodedMax(input.length) + 8);
       const length = huffmanDecode(input, 0, input.length, out);
@@ -142,8 +142,8 @@ test("Huffman: any input is either rejected, or decodes to something that encode
 const name = fc.stringMatching(/^[a-z][a-z0-9-]{0,30}$/);
 const value = fc.string({ maxLength: 200 }).map((text) => text.replaceAll(/[^\x20-\x7e]/g, "x"));
 
-test("the decoder reads what the encoder writes", () => {
-  fc.assert(
+test("the decoder reads what the encoder writes", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(name, value), { maxLength: 20 }), (fields) => {
       expect(decode(new HpackDecoder(), literalBlock(fields))).toEqual(fields.map(([n, v]) => `${n}: ${v}`));
     }),
@@ -191,8 +191,8 @@ test("literal blocks leave the table alone", () => {
   expect(decoder.table.fields.length).toBe(0);
 });
 
-test("any input is either decoded or rejected", () => {
-  fc.assert(
+test("any input is either decoded or rejected", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 10 }), (blocks) => {
       const decoder = new HpackDecoder();
       for (const input of blocks) {
@@ -276,7 +276,7 @@ test("server and client respond to a lower table limit with a size update", asyn
   const peer = http2.createServer();
   const sessions: http2.ServerHttp2Session[] = [];
   peer.on("session", (one) => sessions.push(one));
-  peer.on("stream", (stream) => {
+  peer.on("stream", (stream: http2.ServerHttp2Stream) => {
     stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
     stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
     stream.end(Buffer.alloc(5));
@@ -297,7 +297,7 @@ test("our client's blocks are read by nghttp2", async () => {
   const { dial } = await import("../net/dial.js");
   const peer = http2.createServer();
   const seen: (string | undefined)[] = [];
-  peer.on("stream", (stream, headers) => {
+  peer.on("stream", (stream: http2.ServerHttp2Stream, headers) => {
     seen.push(headers["x-token"] as string);
     stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
     stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));

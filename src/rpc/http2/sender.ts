@@ -108,7 +108,7 @@ export class Sender {
 
   /** Queues a copy of the bytes from `start` on. Copies of at least `scatterBytes` use pooled buffers. */
   private copyToQueue(stream: Http2Stream, bytes: Uint8Array, start: number, isLead: boolean): void {
-    for (let at = start; at < bytes.length; ) {
+    for (let at = start; at < bytes.length;) {
       const count = Math.min(bytes.length - at, BUDGETS.outputLargeBytes);
       const pooled = count >= BUDGETS.scatterBytes ? takeLargeBuffer() : undefined;
       const copy = pooled ?? new Uint8Array(count);

@@ -1,13 +1,13 @@
 // Compares the stream table with a Map, using random IDs of any spacing.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Http2Stream } from "./stream.js";
 import { StreamTable } from "./stream-table.js";
 
-test("is a map from ids to streams", () => {
+test("is a map from ids to streams", async () => {
   const ids = fc.oneof(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 0x7fffffff }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(ids, fc.boolean()), { maxLength: 300 }), (steps) => {
       const table = new StreamTable();
       const model = new Map<number, Http2Stream>();

@@ -2,7 +2,7 @@ import { EventEmitter, once } from "node:events";
 import { Agent, type ClientRequest, get, type RequestOptions } from "node:http";
 import { get as getSecure } from "node:https";
 import { createServer, type Socket } from "node:net";
-import { Duplex, PassThrough } from "node:stream";
+import { duplexPair } from "node:stream";
 import { type SecureVersion, TLSSocket } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import { freePort } from "#testing";
@@ -28,12 +28,11 @@ const ALERT_EXPIRED = Uint8Array.of(21, 3, 3, 0, 2, 2, 45);
 /** Begins the server's handshake, and closes the connection once the client has responded to the certificate. */
 function closeAfterCertificate(maxVersion: SecureVersion): (socket: Socket) => void {
   return (socket) => {
-    const [toServer, toClient] = [new PassThrough(), new PassThrough()];
-    const inner = Duplex.from({ readable: toServer, writable: toClient });
+    const [inner, outer] = duplexPair();
     new TLSSocket(inner, { ...IDENTITY, isServer: true, maxVersion }).on("error", () => {});
-    toClient.pipe(socket);
+    outer.pipe(socket);
     socket.once("data", (hello) => {
-      toServer.write(hello);
+      outer.write(hello);
       socket.once("data", () => socket.destroy());
     });
   };

@@ -36,7 +36,7 @@ async function interval(clock: ManualClock, isDone: () => boolean): Promise<void
 
 /** Lets intervals pass, and checks that each has a probe, until at least `count` are unanswered. */
 async function loseProbes(near: Socket, clock: ManualClock, count: number): Promise<void> {
-  for (let lost = 0; lost < count; ) {
+  for (let lost = 0; lost < count;) {
     await interval(clock, () => keepaliveOf(near).unansweredProbes > lost);
     const { isOn, unansweredProbes } = keepaliveOf(near);
     expect(isOn).toBe(false);

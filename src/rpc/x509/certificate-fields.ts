@@ -164,7 +164,7 @@ export function firstOf(der: Buffer, tag: number): Buffer {
 
 /** Yields consecutive elements. @throws Error if one is truncated */
 export function* elementsOf(der: Buffer): Generator<Element, void> {
-  for (let at = 0; at < der.length; ) {
+  for (let at = 0; at < der.length;) {
     let start = at + 2;
     let length = der[at + 1];
     if (length >= 0x80) {

@@ -15,7 +15,7 @@ const pem = (text: string): string => `-----BEGIN CERTIFICATE-----\n${text}\n---
 function useSystemFiles(files: Readonly<Record<string, string>>): void {
   const { readFileSync, readdirSync } = fs;
   const read = vi.spyOn(fs, "readFileSync").mockImplementation(((path: string, encoding?: BufferEncoding) => {
-    if (!String(path).startsWith("/etc/")) return readFileSync(path, encoding);
+    if (!String(path).startsWith("/etc/")) return readFileSync(path, { encoding });
     if (files[path] === undefined) throw Object.assign(new Error(`no file ${path}`), { code: "ENOENT" });
     return encoding ? files[path] : Buffer.from(files[path]);
   }) as typeof readFileSync);

@@ -28,9 +28,7 @@ interface Row<Kind extends MethodRule["kind"], Method> extends MethodRule {
 }
 
 export type MethodRow =
-  | Row<"unary", UnaryMethod>
-  | Row<"serverStream", ServerStreamMethod>
-  | Row<"bidi", BidiMethod>;
+  Row<"unary", UnaryMethod> | Row<"serverStream", ServerStreamMethod> | Row<"bidi", BidiMethod>;
 
 type Traits = Pick<MethodRule, "onLearners" | "grows" | "isLogin">;
 

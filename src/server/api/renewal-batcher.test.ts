@@ -16,7 +16,7 @@ import { RenewalBatcher } from "./renewal-batcher.js";
 
 const TIMEOUT_MS = 7000;
 const unused = undefined as never;
-const nextIteration = (): Promise<void> => new Promise(setImmediate);
+const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 function callOf(client = "client", requiresLeader = false) {
   const table = new UsageTable(0);

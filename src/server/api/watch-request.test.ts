@@ -1,6 +1,6 @@
 // Tests the hand-written decoder of watch requests with the output of the generated codec.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { WireError } from "#base";
 import { messageBytes, rpcpb } from "#proto";
@@ -24,8 +24,8 @@ function encode(kind: "createRequest" | "cancelRequest" | "progressRequest", val
   return messageBytes(rpcpb.WatchRequestSchema, { requestUnion });
 }
 
-test("create requests are decoded with all their fields", () => {
-  fc.assert(
+test("create requests are decoded with all their fields", async () => {
+  await fc.assert(
     fc.property(request, ({ filters, startRevision, ...fields }) => {
       const spec = decodeWatchRequest(encode("createRequest", { filters, startRevision, ...fields }));
       const [noPut, noDelete] = [filters.includes(NOPUT), filters.includes(NODELETE)];

@@ -45,7 +45,7 @@ function readCreate(r: WireReader): CreateRequest {
     else if (tag === 0x20) request.progressNotify = r.bool();
     else if (tag === 0x28) addFilter(request, r.int32());
     else if (tag === 0x2a)
-      for (const packed = new WireReader(r.bytes()); !packed.done; ) addFilter(request, packed.int32());
+      for (const packed = new WireReader(r.bytes()); !packed.done;) addFilter(request, packed.int32());
     else if (tag === 0x30) request.prevKv = r.bool();
     else if (tag === 0x38) request.watchId = r.bigInt64();
     else if (tag === 0x40) request.fragment = r.bool();

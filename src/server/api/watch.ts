@@ -148,7 +148,7 @@ export class WatchService {
 
   private serveReady(): void {
     const { clock, ready } = this;
-    for (let beganMs = clock.now(); this.budget > 0 && ready.length > 0; ) {
+    for (let beganMs = clock.now(); this.budget > 0 && ready.length > 0;) {
       const session = ready.shift();
       session.isReady = false;
       const cost = session.pump(WATCH_QUANTUM, beganMs);

@@ -141,7 +141,7 @@ export class LineWriter {
     const { buf } = this;
     let at = this.length;
     buf[at++] = QUOTE;
-    for (let i = start; i < end; ) {
+    for (let i = start; i < end;) {
       const byte = bytes[i];
       if (byte >= 0x20 && byte < 0x7f && byte !== BACKSLASH) {
         if (byte === QUOTE) buf[at++] = BACKSLASH;
@@ -149,7 +149,7 @@ export class LineWriter {
         continue;
       }
       const size = visibleLength(bytes, i, end);
-      for (const next = i + size; i < next; ) buf[at++] = bytes[i++];
+      for (const next = i + size; i < next;) buf[at++] = bytes[i++];
       if (size > 0) continue;
       buf[at++] = BACKSLASH;
       buf[at++] = BACKSLASH;

@@ -62,13 +62,7 @@ export interface OtherOp {
 
 /** The operations in log entries. */
 export type LoggedOp =
-  | KvOp
-  | CompactOp
-  | LeaseGrantOp
-  | LeaseRevokeOp
-  | CheckpointOp
-  | AlarmChangeOp
-  | OtherOp;
+  KvOp | CompactOp | LeaseGrantOp | LeaseRevokeOp | CheckpointOp | AlarmChangeOp | OtherOp;
 
 /** The outcome of an operation. Client operations have either `result` or `error`. */
 export interface Applied {

@@ -95,7 +95,7 @@ class WatcherCheck {
 
   /** The next expected event, or undefined at the end of the log. */
   peek(): WatchEventRecord | undefined {
-    for (let step = this.replay.madeBy(this.atRevision); step !== undefined; ) {
+    for (let step = this.replay.madeBy(this.atRevision); step !== undefined;) {
       for (; this.atEvent < step.events.length; this.atEvent++)
         if (this.wants(step.events[this.atEvent])) return step.events[this.atEvent];
       this.atRevision++;

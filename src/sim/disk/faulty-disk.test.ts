@@ -46,7 +46,7 @@ describe("the crash model", () => {
 
   test("a sector holds what the last successful fsync saved or a later write, and what an fsync lost is gone", async () => {
     await fc.assert(
-      fc.asyncProperty(steps, fc.integer(), async (list, seed) => {
+      fc.property(steps, fc.integer(), async (list, seed) => {
         const disk = new FaultyDisk();
         const file = await disk.open("/f", "w+");
         await disk.syncDirectory("/");

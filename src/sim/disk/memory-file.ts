@@ -47,7 +47,7 @@ export class MemoryFile {
   /** Reads into `target`, from `start` on, and returns how many bytes there were. */
   readInto(position: number, target: Uint8Array, start: number, length: number): number {
     const end = Math.min(position + length, this.size);
-    for (let at = position; at < end; ) {
+    for (let at = position; at < end;) {
       const page = this.pages.get(Math.floor(at / PAGE_BYTES)) ?? ZERO_PAGE;
       const from = at % PAGE_BYTES;
       const count = Math.min(PAGE_BYTES - from, end - at);
@@ -59,7 +59,7 @@ export class MemoryFile {
 
   write(position: number, bytes: Uint8Array): void {
     const end = position + bytes.length;
-    for (let at = position; at < end; ) {
+    for (let at = position; at < end;) {
       const number = Math.floor(at / PAGE_BYTES);
       const from = at % PAGE_BYTES;
       const count = Math.min(PAGE_BYTES - from, end - at);

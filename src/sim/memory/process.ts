@@ -82,7 +82,7 @@ export class LimitedProcess implements Clock {
   }
 
   runFor(ms: number): void {
-    for (const endMs = this.timeMs + ms; this.events.peek()!.time <= endMs; ) {
+    for (const endMs = this.timeMs + ms; this.events.peek()!.time <= endMs;) {
       const event = this.events.pop()!;
       this.timeMs = Math.max(this.timeMs, event.time);
       event.run?.();

@@ -400,7 +400,7 @@ export class BboltBackend implements StorageBackend {
     this.checkOpen();
     await this.commit();
     let idle = 0;
-    for (let before = Number.POSITIVE_INFINITY; idle < 3; ) {
+    for (let before = Number.POSITIVE_INFINITY; idle < 3;) {
       // The file cannot shrink while a view is open.
       while (this.tree.views.size > 0) {
         await Promise.all(this.tree.views);
@@ -424,7 +424,7 @@ export class BboltBackend implements StorageBackend {
    * could show deleted records, and the pages that a later view pins contain none.
    */
   private async eraseAll(): Promise<void> {
-    for (let eraseFrom: number | undefined = 0; eraseFrom !== undefined; ) {
+    for (let eraseFrom: number | undefined = 0; eraseFrom !== undefined;) {
       const { tree } = this;
       const committed: Committed = await this.transactEmpty({ eraseFrom });
       // A snapshot from a Go leader arrives with the content of its free pages.

@@ -1,6 +1,6 @@
 // Tests that the record cache returns either exactly what was stored or nothing.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { equalBytes } from "#base";
 import { RecordCache } from "./record-cache.js";
@@ -9,7 +9,7 @@ function record(main: number, sub: number, length: number): Uint8Array {
   return Uint8Array.from({ length }, (_, i) => main * 31 + sub * 7 + i);
 }
 
-test("returns the stored record or nothing", () => {
+test("returns the stored record or nothing", async () => {
   const steps = fc.array(
     fc.record({
       main: fc.oneof(fc.integer({ min: 1, max: 50 }), fc.integer({ min: 2 ** 40, max: 2 ** 40 + 50 })),
@@ -18,7 +18,7 @@ test("returns the stored record or nothing", () => {
     }),
     { maxLength: 300 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (script) => {
       const cache = new RecordCache();
       const lengths = new Map<string, number>();
@@ -100,10 +100,10 @@ test.each([
   expect(count).toBeLessThanOrEqual(kept);
 });
 
-test("keeps nearly all records of a list that fits, however often it is repeated", () => {
+test("keeps nearly all records of a list that fits, however often it is repeated", async () => {
   const cache = new RecordCache();
   const bytes = new Uint8Array(1000);
-  const mains = [...new Set(fc.sample(fc.noBias(fc.nat()), { numRuns: 20_000, seed: 1 }))];
+  const mains = [...new Set(await fc.sample(fc.noBias(fc.nat()), { numRuns: 20_000, seed: 1 }))];
   let misses = 0;
   for (let list = 0; list < 10; list++) {
     for (const main of mains) {

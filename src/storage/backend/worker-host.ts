@@ -117,7 +117,7 @@ export class WorkerHost {
     });
     this.worker.unref();
     this.worker.on("message", (response: WorkerResponse) => this.onResponse(response));
-    this.worker.on("error", (error) => this.onDeath(error));
+    this.worker.on("error", (error: Error) => this.onDeath(error));
     this.worker.on("exit", () => this.onDeath(new Error("the storage thread ended")));
   }
 

@@ -95,7 +95,7 @@ export class Merge {
     const count = view.getUint16(10, true);
     let at = from;
     let hasKept = false;
-    for (let i = 0; i < count; ) {
+    for (let i = 0; i < count;) {
       const element = PAGE_HEADER + i * ELEMENT;
       const key = element + view.getUint32(element + 4, true);
       const keyLength = view.getUint32(element + 8, true);

@@ -216,7 +216,7 @@ export class TreeWriter implements MergeFile {
 
   /** Returns true if the path from `root` to the key includes `page`. */
   private leadsTo(root: number, key: Uint8Array, page: number): boolean {
-    for (let at = root; at !== page; ) {
+    for (let at = root; at !== page;) {
       const branch = this.read(at);
       if (isLeaf(branch)) return false;
       at = childAt(branch, childOf(branch, key, Number.MAX_SAFE_INTEGER));

@@ -17,7 +17,7 @@ class MemoryFile {
   /** Reads into `target` at `start`, and returns the number of bytes read. */
   read(position: number, target: Uint8Array, start: number, length: number): number {
     const end = Math.min(position + length, this.size);
-    for (let at = position; at < end; ) {
+    for (let at = position; at < end;) {
       const from = at % CHUNK_BYTES;
       const count = Math.min(CHUNK_BYTES - from, end - at);
       const chunk = this.chunks.get(Math.floor(at / CHUNK_BYTES)) ?? ZEROS;
@@ -28,7 +28,7 @@ class MemoryFile {
   }
 
   write(position: number, bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const from = (position + at) % CHUNK_BYTES;
       const part = bytes.subarray(at, at + CHUNK_BYTES - from);
       this.writeChunk(Math.floor((position + at) / CHUNK_BYTES), from, part);

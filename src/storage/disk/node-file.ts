@@ -40,7 +40,7 @@ export class NodeFile implements DiskFile {
 
   async read(position: number, length: number, memory?: Uint8Array): Promise<Uint8Array> {
     const buffer = memory?.subarray(0, length) ?? Buffer.allocUnsafeSlow(length);
-    for (let filled = 0; filled < buffer.length; ) {
+    for (let filled = 0; filled < buffer.length;) {
       const reading = read(this.fd, buffer, filled, buffer.length - filled, position + filled);
       const { bytesRead } = await settle("read", this.path, reading);
       if (bytesRead === 0) return buffer.subarray(0, filled);
@@ -64,7 +64,7 @@ export class NodeFile implements DiskFile {
 
   writeSync(position: number, bytes: Uint8Array): void {
     try {
-      for (let written = 0; written < bytes.length; ) {
+      for (let written = 0; written < bytes.length;) {
         const count = fs.writeSync(this.fd, bytes, written, bytes.length - written, position + written);
         if (count === 0) throw new DiskError("ENOSPC", "write", this.path);
         written += count;

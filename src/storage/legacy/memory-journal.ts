@@ -57,7 +57,7 @@ export function readMemoryJournal(path: string): Iterable<StoredRecord> {
 }
 
 function replay(body: Buffer, records: Map<string, LmdbEntry>): void {
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     const valueStart = at + OPERATION_HEADER + body.readUInt16LE(at + 2);
     const end = valueStart + body.readUInt32LE(at + 4);
     const key = body.subarray(at + OPERATION_HEADER, valueStart);

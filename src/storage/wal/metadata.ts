@@ -15,7 +15,7 @@ export async function metadataOfWal(disk: Disk, directory: string): Promise<Uint
   if (newest === undefined) return undefined;
   return withFile(disk, `${directory}/${newest.name}`, "r", async (file) => {
     const reader = new SegmentReader(file, await file.size(), 0, { isLast: true, checkAll: true });
-    for (const { head } = reader; ; ) {
+    for (const { head } = reader; ;) {
       const step = reader.next();
       if (step === Step.NeedMore) await reader.fill();
       else if (step === Step.Record && head.type === RecordType.Crc) reader.crc = head.crc;

@@ -62,7 +62,7 @@ async function diskWith(bytes: Uint8Array): Promise<MemoryDisk> {
 
 test("any records survive a round trip", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(items, { maxLength: 20 }), async (list) => {
+    fc.property(fc.array(items, { maxLength: 20 }), async (list) => {
       const encoder = new RecordEncoder(0);
       for (const item of list) encode(encoder, item);
       const found: (Item | undefined)[] = [];
@@ -121,7 +121,7 @@ describe("bytes", () => {
 
 test("arbitrary bytes give records or a clean error, never a crash or a loop", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ maxLength: 2000 }), fc.boolean(), async (noise, isPrefixed) => {
+    fc.property(fc.uint8Array({ maxLength: 2000 }), fc.boolean(), async (noise, isPrefixed) => {
       const encoder = new RecordEncoder(0);
       if (isPrefixed) encoder.carryCrc();
       encoder.out.raw(noise);

@@ -169,7 +169,7 @@ export class SegmentReader {
    */
   private tornOr(start: number, end: number, cause: string, what?: string): Step {
     if (this.mode.isLast) {
-      for (let from = start; from < end; ) {
+      for (let from = start; from < end;) {
         const fileOffset = this.windowOffset + from;
         const to = Math.min(end, from + SECTOR_BYTES - (fileOffset % SECTOR_BYTES));
         if (isZero(this.window, from, to)) return Step.Torn;

@@ -3,12 +3,7 @@
 // wording where etcd has one.
 
 export type WalErrorKind =
-  | "not-found"
-  | "exists"
-  | "corrupt"
-  | "metadata-conflict"
-  | "snapshot-not-found"
-  | "snapshot-mismatch";
+  "not-found" | "exists" | "corrupt" | "metadata-conflict" | "snapshot-not-found" | "snapshot-mismatch";
 
 export interface WalErrorPlace {
   readonly file: string;

@@ -134,7 +134,7 @@ export function tcpExchange(endpoint: string, bytes: string): Promise<string> {
       resolve(`${firstLine(received)}, ${how}`);
     };
     const timer = setTimeout(() => finish("left open"), 3000);
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       received = Buffer.concat([received, chunk]);
     });
     socket.on("error", () => {});

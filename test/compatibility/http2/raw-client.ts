@@ -165,7 +165,7 @@ export class RawClient {
   private waiters: (() => void)[] = [];
 
   private constructor(private readonly socket: Socket) {
-    socket.on("data", (chunk) => this.onData(chunk));
+    socket.on("data", (chunk: Buffer) => this.onData(chunk));
     socket.on("error", () => {});
     socket.on("close", () => {
       this.closed = true;
@@ -226,7 +226,7 @@ export class RawClient {
    */
   async until(wanted: (frame: Frame) => boolean, timeoutMs = PATIENCE_MS): Promise<Frame | undefined> {
     const deadline = Date.now() + timeoutMs;
-    for (let seen = 0; ; ) {
+    for (let seen = 0; ;) {
       while (seen < this.frames.length) {
         const candidate = this.frames[seen++];
         if (wanted(candidate)) return candidate;

@@ -111,7 +111,7 @@ test.runIf(have("reference"))(
   async () => {
     const counts = new Map<string, number>();
     for (let i = 0; i < 40; i++) await change();
-    for (let made = 0; made < DECISIONS; ) {
+    for (let made = 0; made < DECISIONS;) {
       if (random.below(8) === 0) await change();
       const decision = await decide();
       if (decision === undefined) continue;

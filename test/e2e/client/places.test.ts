@@ -26,7 +26,7 @@ async function contest(name: string, holders: number, connect: () => Client): Pr
   };
   const run = async (): Promise<void> => {
     const client = connect();
-    for (let left = ROUNDS; left > 0; ) {
+    for (let left = ROUNDS; left > 0;) {
       try {
         await client.lock(name, { ttl: 3, holders }, enter);
         left--;

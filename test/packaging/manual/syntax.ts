@@ -14,8 +14,7 @@ export interface Node {
 
 /** What a name stands for: the values that are assigned to it, or a parameter of a function. */
 export type Binding =
-  | { readonly values: readonly Node[] }
-  | { readonly owner: Node; readonly position: number };
+  { readonly values: readonly Node[] } | { readonly owner: Node; readonly position: number };
 
 const isFunction = (node: Node): boolean => /^(Arrow)?Function(Declaration|Expression)$/.test(node.type);
 const isMethod = (fn: Node): boolean =>

@@ -143,7 +143,7 @@ export class FaultCluster {
     ask: (client: TestClient) => Promise<{ response: unknown } | { code: number; message: string }>,
   ): Promise<void> {
     let last = "";
-    for (const until = performance.now() + READY_MS; performance.now() < until; ) {
+    for (const until = performance.now() + READY_MS; performance.now() < until;) {
       for (const { client } of this.running) {
         const outcome = await ask(client);
         if ("response" in outcome) return;

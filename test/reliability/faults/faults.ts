@@ -128,7 +128,7 @@ export const FAULTS: readonly Fault[] = [
       const before = await appliedIndex(cluster);
       await cluster.kill(member);
       let missed = 0;
-      for (const until = performance.now() + CATCH_UP_MS_MAX; performance.now() < until; ) {
+      for (const until = performance.now() + CATCH_UP_MS_MAX; performance.now() < until;) {
         await lasting(random, 500);
         missed = (await appliedIndex(cluster)) - before;
         if (missed > CATCH_UP_ENTRIES) break;

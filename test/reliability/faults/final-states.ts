@@ -11,7 +11,7 @@ const REST_MS_MAX = 30_000;
 /** Throws if the members do not come to rest. */
 export async function collectFinals(cluster: FaultCluster, history: History): Promise<void> {
   let states: FinalState[] = [];
-  for (const until = performance.now() + REST_MS_MAX; performance.now() < until; ) {
+  for (const until = performance.now() + REST_MS_MAX; performance.now() < until;) {
     await revokeLeases(cluster);
     states = [];
     for (const member of cluster.present) states.push(await stateOf(member, history));

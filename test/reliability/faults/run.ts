@@ -156,7 +156,7 @@ async function runPlan(
 /** Gives the clients time for a number of calls, so that there is something that a fault could spoil. */
 async function untilBusy({ operations }: History): Promise<void> {
   const enough = operations.length + CALLS_BEFORE_FAULT;
-  for (const until = performance.now() + CALLS_MS_MAX; performance.now() < until; ) {
+  for (const until = performance.now() + CALLS_MS_MAX; performance.now() < until;) {
     if (operations.length >= enough) return;
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
@@ -202,7 +202,7 @@ class Traffic {
 
   private async untilCalm(): Promise<void> {
     const until = performance.now() + CALM_MS_MAX;
-    for (let count = -1; count !== this.responses && performance.now() < until; ) {
+    for (let count = -1; count !== this.responses && performance.now() < until;) {
       count = this.responses;
       await new Promise((resolve) => setTimeout(resolve, CALM_MS));
     }

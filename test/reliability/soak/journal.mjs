@@ -61,7 +61,7 @@ export class Journal {
    * @param {string} load @param {number} intervalMs @param {() => Promise<unknown>} round
    */
   async repeat(load, intervalMs, round) {
-    for (let next = 0; !this.isOver; ) {
+    for (let next = 0; !this.isOver;) {
       await this.attempt(load, round);
       next = Math.max(next + 1, Math.ceil(performance.now() / intervalMs));
       await sleep(Math.max(0, next * intervalMs - performance.now()));

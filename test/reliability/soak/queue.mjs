@@ -79,7 +79,7 @@ const uncertain = new Set();
 
 /** Adds the jobs evenly over the time that the faults take. */
 async function addJobs(isOver) {
-  for (let i = 0; i < jobs; ) {
+  for (let i = 0; i < jobs;) {
     try {
       await client.enqueue("jobs/", i, { key: String(i), priority: i % 10, repeatable: false });
       i++;

@@ -30,7 +30,7 @@ export function countAnswer(socket: Socket, path: string, message: Buffer): Prom
       socket.destroy();
       resolve(bytes - 5);
     });
-    socket.on("data", (chunk) => counter.add(chunk));
+    socket.on("data", (chunk: Buffer) => counter.add(chunk));
     socket.on("error", reject);
     socket.on("close", () => reject(new Error(`cut after ${counter.dataBytes} bytes`)));
   });
@@ -46,7 +46,7 @@ class FrameCounter {
   constructor(private readonly onEnd: (dataBytes: number) => void) {}
 
   add(chunk: Buffer): void {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.payloadLeft > 0) {
         const skipped = Math.min(this.payloadLeft, chunk.length - at);
         this.payloadLeft -= skipped;

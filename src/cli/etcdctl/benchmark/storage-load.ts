@@ -22,7 +22,7 @@ export async function putIntoStorage(flags: FlagValues): Promise<readonly Sample
   const directory = await mkdtemp(join(tmpdir(), "etcd-benchmark-"));
   try {
     const database = await openMemberDatabase(directory);
-    for (let revision = 1; revision <= total; ) {
+    for (let revision = 1; revision <= total;) {
       const begins: number[] = [];
       const end = performance.now() + flags.number("batch-interval");
       for (; revision <= total && begins.length < batch && performance.now() < end; revision++) {

@@ -16,8 +16,7 @@ import { ISOLATION_MS, type Isolation, type Turn } from "./isolation.js";
 import { isPermanent, type JobHandler, type Rules } from "./rules.js";
 
 type Outcome =
-  | { readonly type: "done" | "interrupted" }
-  | { readonly type: "failed"; readonly error: unknown };
+  { readonly type: "done" | "interrupted" } | { readonly type: "failed"; readonly error: unknown };
 
 export class JobRun<T> {
   private readonly controller = new AbortController();

@@ -85,7 +85,7 @@ export class Producer {
     const remaining = (): CallOptions =>
       deadline === undefined ? options : { ...options, timeoutMs: deadline - performance.now() };
     const isUnique = idKey === undefined ? [] : [compare.createRevision(idKey, "=", 0)];
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       const since = await this.recentRevision(remaining());
       if (since === undefined) return this.addUnfenced(addition, remaining());
       const txn = {

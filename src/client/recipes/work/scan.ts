@@ -23,7 +23,7 @@ export async function* scan(
   { start, end }: { readonly start: BytesLike; readonly end: BytesLike },
   { signal, revision }: { readonly signal: AbortSignal | undefined; readonly revision?: number },
 ): AsyncGenerator<GetResponse, void> {
-  for (let [key, limit] = [start, PAGE_KEYS_MIN]; ; ) {
+  for (let [key, limit] = [start, PAGE_KEYS_MIN]; ;) {
     const page = await client.kv.get(key, { rangeEnd: end, keysOnly: true, limit, revision, signal });
     yield page;
     if (!page.more) return;

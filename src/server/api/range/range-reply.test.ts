@@ -78,7 +78,7 @@ class SlowCall implements UnaryCall {
 
   /** Takes everything that comes until the call is over. */
   async drain(): Promise<void> {
-    for (let seen = 0; !this.isOver; ) {
+    for (let seen = 0; !this.isOver;) {
       await until(() => this.isOver || this.pieces.length > Math.max(seen, 1), "the next piece");
       seen = this.pieces.length;
       if (!this.isOver) this.observer?.onDrain?.();

@@ -88,7 +88,7 @@ describe.runIf(have("go"))("kubernetes", { timeout: 280_000 }, () => {
         const first = await server.list("pods", "limit=7");
         await server.call("DELETE", "pods/page-49");
         const found = namesOf(first.body.items);
-        for (let next = first.body.metadata.continue; next; ) {
+        for (let next = first.body.metadata.continue; next;) {
           const { body } = await server.list("pods", `limit=7&continue=${encodeURIComponent(next)}`);
           expect(body.metadata.resourceVersion).toBe(first.body.metadata.resourceVersion);
           found.push(...namesOf(body.items));
