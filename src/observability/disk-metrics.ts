@@ -11,6 +11,7 @@ import { resolve } from "node:path";
 import { errorText, type Logger } from "#base";
 import { dataDirOf, type EtcdConfig } from "#config";
 import type { MetricRows } from "#server";
+import { diskSpace } from "#storage";
 
 const INTERVAL_MS = 2000;
 
@@ -45,8 +46,8 @@ export class DiskMetrics {
     const where = "of the file system that holds this directory.";
     return {
       gauges: [
-        ["etcd_disk_bytes", `Size ${where}`, samples("blocks", (one) => one.blocks * one.bsize)],
-        ["etcd_disk_bytes_free", `Free space ${where}`, samples("blocks", (one) => one.bavail * one.bsize)],
+        ["etcd_disk_bytes", `Size ${where}`, samples("blocks", (one) => diskSpace(one).totalBytes)],
+        ["etcd_disk_bytes_free", `Free space ${where}`, samples("blocks", (one) => diskSpace(one).freeBytes)],
         ["etcd_disk_inodes", `Inodes ${where}`, samples("files", (one) => one.files)],
         ["etcd_disk_inodes_free", `Free inodes ${where}`, samples("files", (one) => one.ffree)],
         [

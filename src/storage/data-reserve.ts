@@ -95,7 +95,7 @@ export class DataReserve {
 
   private async spaceOf(path: string): Promise<Space> {
     const stats = await (this.options.spaceOf ?? statfs)(path);
-    return { ...stats, ...diskSpace(path, stats) };
+    return { ...stats, ...diskSpace(stats) };
   }
 
   private async dataDirectoryOn(device: number): Promise<string | undefined> {

@@ -54,7 +54,7 @@ export function freeDiskBytes(directory: string): number {
   try {
     accessSync(directory, constants.W_OK);
     const stats = statfsSync(directory);
-    return IN_MEMORY.includes(stats.type) ? 0 : diskSpace(directory, stats).freeBytes;
+    return IN_MEMORY.includes(stats.type) ? 0 : diskSpace(stats).freeBytes;
   } catch {
     return -1;
   }

@@ -91,7 +91,7 @@ export class NodeDisk implements Disk {
   }
 
   async freeBytes(path: string): Promise<number> {
-    return diskSpace(path, await settle("statfs", path, statfs(path))).freeBytes;
+    return diskSpace(await settle("statfs", path, statfs(path))).freeBytes;
   }
 
   async checkWritable(directory: string): Promise<void> {
