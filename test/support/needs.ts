@@ -239,7 +239,7 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
   },
   java: {
     what: "Java and Maven",
-    get: "apt install maven",
+    get: "install Java 25 and Maven",
     projects: ["languages"],
     isThere: () => runs("mvn", ["--version"]),
   },

@@ -2,7 +2,7 @@
 // versions of ../reference-3.7/go.mod, so that Go compiles them once for both.
 module reference
 
-go 1.26.0
+go 1.27.0
 
 tool go.etcd.io/etcd/server/v3
 

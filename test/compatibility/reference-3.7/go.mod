@@ -2,7 +2,7 @@
 // Also etcd's own test suites, which test/compatibility/etcd-suites runs against our programs.
 module reference
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	go.etcd.io/etcd/etcdctl/v3
@@ -10,7 +10,7 @@ tool (
 	go.etcd.io/etcd/server/v3
 )
 
-require go.etcd.io/etcd/tests/v3 v3.7.4
+require go.etcd.io/etcd/tests/v3 v3.7.5
 
 require (
 	github.com/VividCortex/ewma v1.2.0 // indirect

@@ -34,9 +34,9 @@ const APPLICATIONS = {
   nest: {
     ours: ["etcd-ts-client", "etcd-ts"],
     packages: {
-      ...{ "@nestjs/common": "11", "@nestjs/core": "11", "@nestjs/platform-express": "11" },
-      ...{ "@nestjs/testing": "11", "reflect-metadata": "0.2", rxjs: "7" },
-      ...{ "@types/jest": "30", "@types/node": "20", jest: "30", "ts-jest": "29", typescript: "5.9" },
+      ...{ "@nestjs/common": "12", "@nestjs/core": "12", "@nestjs/platform-express": "12" },
+      ...{ "@nestjs/testing": "12", "reflect-metadata": "0.2", rxjs: "7" },
+      ...{ "@types/jest": "30", "@types/node": "26", jest: "30", "ts-jest": "29", typescript: "5.9" },
     },
     build: [
       ["node_modules/typescript/bin/tsc"],
