@@ -5,10 +5,9 @@
 // and linking hundreds of small files than on running them. All entry points are bundled together, so they
 // share their classes, and an application loads only the chunks that its entry point needs.
 //
-// dist/cjs is the same in CommonJS, with its types, for consumers that cannot `require` ES modules. Node can
-// do that since 20.19 and 22.12, where the condition `module-sync` in package.json makes `require` and
-// `import` load the same modules. That leaves jest, which has its own `require`, older releases of Node 22,
-// and TypeScript with the module resolution `node16` or `node10`.
+// dist/cjs is the same in CommonJS, with its types, for consumers that cannot `require` ES modules: jest, which has
+// its own `require`, and TypeScript with the module resolution `node16` or `node10`. In Node itself, the condition
+// `module-sync` in package.json makes `require` and `import` load the same modules.
 
 import { readFileSync, rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";

@@ -2,12 +2,12 @@
 # or ETCD_* variables.
 # Build it from the root of the repository: docker build -f contrib/docker/Dockerfile -t etcd-ts .
 
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /src
 COPY . .
 RUN npm pack --pack-destination /tmp
 
-FROM node:24-slim
+FROM node:26-slim
 COPY --from=build /tmp/etcd-ts-*.tgz /tmp/
 RUN npm install --global /tmp/etcd-ts-*.tgz && rm -rf /tmp/etcd-ts-*.tgz /root/.npm \
   && install -d -m 0777 /var/lib/etcd

@@ -32,7 +32,7 @@ function entryPoints() {
 function writeTsconfig(files) {
   const compilerOptions = {
     module: "nodenext",
-    lib: ["es2023", "esnext.disposable"],
+    lib: ["esnext"],
     strict: true,
     types: ["node"],
     typeRoots: [join(checkout, "node_modules/@types")],

@@ -27,8 +27,7 @@ const MAIN = `${VITEST} --project main --project main-replacing`;
 const MIXED = "test/compatibility/mixed";
 const UPGRADES = `${MIXED}/upgrade.test.ts`;
 const APPLICATIONS = `TARGETS=process ${VITEST} --no-file-parallelism --project applications`;
-const ON_RELEASE_NODE = 'PATH="$(scripts/current-node printenv PATH)"';
-const ON_SYSTEM_NODE = { onSystemNode: true };
+const ON_OLDEST_NODE = { onOldestNode: true };
 /** The modules that depend on Node's I/O. */
 const USING_NODE = ["auth", "certificates", "client", "embed", "observability", "peer", "rpc", "storage"];
 const PACKAGE_TESTS = "test/packaging/package/";
@@ -53,11 +52,11 @@ function provide(name, cores, command, needs = []) {
 }
 
 /**
- * A step that tests the build, on the Node that releases contain.
+ * A step that tests the build, on the Node that releases contain unless it asks for the oldest supported one.
  * @returns {Step}
  */
-function check(name, cores, command, { needs = [], onSystemNode = false, ...options } = {}) {
-  const prefix = onSystemNode ? "" : `${ON_RELEASE_NODE}; `;
+function check(name, cores, command, { needs = [], onOldestNode = false, ...options } = {}) {
+  const prefix = `PATH="$(scripts/current-node ${onOldestNode ? "--oldest " : ""}printenv PATH)"; `;
   const defaults = { when: "always", lock: cores === SPARE ? "spare" : undefined };
   return { name, cores, command: prefix + command, needs: [...BUILT, ...needs], ...defaults, ...options };
 }
@@ -78,7 +77,11 @@ const against = (version) =>
 
 /** @type {readonly Step[]} */
 export const STEPS = [
-  provide("dependencies", 0.5, "node scripts/setup.mjs; scripts/current-node node --version"),
+  provide(
+    "dependencies",
+    0.5,
+    "node scripts/setup.mjs; scripts/current-node node --version; scripts/current-node --oldest node --version",
+  ),
   provide("debian-packages", 0.5, "scripts/test-packages"),
   // In Docker's images, its `apt-get update` would delete the packages that another apt is downloading.
   provide("etcd-3.5", 0.2, "scripts/reference-etcd", ["debian-packages"]),
@@ -166,14 +169,14 @@ export const STEPS = [
   ),
   short("helm", 1.5, ifChanged(2.5, [...ON_NODES, "contrib/helm/", "docs/helm", "test/ecosystem/helm/"])),
   short("kubernetes", 1, ifChanged(1.5, [...ON_NODES, "docs/kubernetes.md"])),
-  whole("package", 1.2, ifChanged(1, [...PACKAGING, ...CLIENT, "src/embed/", PACKAGE_TESTS], ON_SYSTEM_NODE)),
+  whole("package", 1.2, ifChanged(1, [...PACKAGING, ...CLIENT, "src/embed/", PACKAGE_TESTS], ON_OLDEST_NODE)),
   whole(
     "frameworks",
     1.5,
-    ifChanged(2, [...PACKAGING, ...CLIENT, "test/packaging/frameworks/", PACKAGE_TESTS], ON_SYSTEM_NODE),
+    ifChanged(2, [...PACKAGING, ...CLIENT, "test/packaging/frameworks/", PACKAGE_TESTS], ON_OLDEST_NODE),
   ),
   whole("takeover", 1, ifChanged(1, [...PACKAGING, "src/cli/etcd/", PACKAGE_TESTS])),
-  short("reproducible", 1, ifChanged(1, [...PACKAGING, PACKAGE_TESTS], ON_SYSTEM_NODE)),
+  short("reproducible", 1, ifChanged(1, [...PACKAGING, PACKAGE_TESTS], ON_OLDEST_NODE)),
   check(
     "patroni",
     0.5,
@@ -199,7 +202,7 @@ export const STEPS = [
     ifChanged(
       2,
       USING_NODE.map((module) => `src/${module}/`),
-      ON_SYSTEM_NODE,
+      ON_OLDEST_NODE,
     ),
   ),
 
@@ -226,16 +229,6 @@ export const STEPS = [
     needs: ["etcd-3.7"],
     includes: ["s3", "patroni", "kubernetes-storage"],
   }),
-  check(
-    "all-on-oldest-node",
-    ALONE,
-    [
-      "npm test",
-      `${APPLICATIONS} applications/s3`,
-      ...["memory", "crash", "faults"].map((name) => commandOf(name, ["--short"])),
-    ].join("; "),
-    { when: "release", onSystemNode: true, includes: ["oldest-node"] },
-  ),
   check("all-adoption", ALONE, commandOf("adoption", []), {
     when: "release",
     needs: ["etcd-3.7"],

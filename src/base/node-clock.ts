@@ -45,7 +45,6 @@ export const NODE_CLOCK = clockOf((callback, ms) => setTimeout(callback, ms));
 export const BACKGROUND_CLOCK = clockOf((callback, ms) => setTimeout(callback, ms).unref());
 
 function cpuMs(): number {
-  const own = process as { threadCpuUsage?: typeof process.cpuUsage };
-  const { system, user } = own.threadCpuUsage?.() ?? process.cpuUsage();
+  const { system, user } = process.threadCpuUsage();
   return (system + user) / 1000;
 }

@@ -10,7 +10,7 @@ export type Timer = unknown;
 export interface Clock {
   /** The clock to which this one passes its calls, if any. */
   readonly wrapped?: Clock;
-  /** The CPU time of this thread so far, or on an older Node of the process. It takes a system call. */
+  /** The CPU time of this thread so far. It takes a system call. */
   cpuMs?(): number;
   /** Monotonic time in milliseconds, with fractions. The origin is arbitrary. */
   now(): number;

@@ -91,8 +91,8 @@ const MEMBER = {
   grpcKeepaliveIntervalMs: ["grpc-keepalive-interval", "duration", 2 * HOUR, "Interval between the server's keepalive pings to clients. 0 disables them."],
   /** How long the server waits for the response to a ping. 0 disables pings. */
   grpcKeepaliveTimeoutMs: ["grpc-keepalive-timeout", "duration", 20 * SECOND, "Closes a connection that does not respond to a ping within this time. 0 disables pings."],
-  /** Lets another process listen on the same ports. It needs Node 22.12, 23.1 or later. */
-  socketReusePort: ["socket-reuse-port", "bool", false, "Sets SO_REUSEPORT on listeners. Has no effect on macOS, or before Node 22.12 and 23.1.", { inFile: "socket-options.reuse-port" }],
+  /** Lets another process listen on the same ports. */
+  socketReusePort: ["socket-reuse-port", "bool", false, "Sets SO_REUSEPORT on listeners. Has no effect on macOS.", { inFile: "socket-options.reuse-port" }],
   /** Sets SO_REUSEADDR on listeners, which Node always does anyway. */
   socketReuseAddress: ["socket-reuse-address", "bool", false, "Sets SO_REUSEADDR on listeners, which Node always does anyway.", { inFile: "socket-options.reuse-address" }],
   /** The read timeout of peer connections. */

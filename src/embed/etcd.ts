@@ -34,6 +34,7 @@ import { createMember, type MemberParts } from "./create-member.js";
 import { checkNames, EMBED_OPTIONS, type EmbedOptions, type StartOptions } from "./embed-options.js";
 import { createHttp, type Poller } from "./http.js";
 import { connectionsMax, Listeners } from "./listeners.js";
+import { checkNodeVersion } from "./node-version.js";
 import { OpenClients } from "./open-clients.js";
 import { bindWithOptionalPeerPort } from "./peer-port.js";
 import { Recipes } from "./recipes.js";
@@ -95,6 +96,7 @@ export class Etcd {
   }
 
   private static async launch(settings: EtcdSettings, options: StartOptions): Promise<Etcd> {
+    checkNodeVersion(process.versions.node);
     const config = completeConfig(settings);
     checkConfig(config);
     // Only the owner of the process can measure and free its memory.

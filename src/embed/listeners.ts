@@ -213,12 +213,8 @@ export function connectionsMax(): number {
  * is only a warning.
  */
 function canReusePort(logger: Logger): boolean {
-  const [major, minor] = process.versions.node.split(".").map(Number);
-  const hasOption = major > 23 || (major === 23 && minor >= 1) || (major === 22 && minor >= 12);
-  if (hasOption && !WITHOUT_REUSE.has(process.platform)) return true;
-  logger.warn("--socket-reuse-port has no effect; it needs Linux and Node 22.12, 23.1 or later", {
-    "node-version": process.version,
-  });
+  if (!WITHOUT_REUSE.has(process.platform)) return true;
+  logger.warn("--socket-reuse-port has no effect on this operating system", { platform: process.platform });
   return false;
 }
 

@@ -3,11 +3,9 @@
 
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
-import { Socket } from "node:net";
-import { expect, onTestFinished, test, vi } from "vitest";
-import { BACKGROUND_CLOCK } from "#base";
+import type { Socket } from "node:net";
+import { expect, onTestFinished, test } from "vitest";
 import { BoundPort } from "#rpc";
-import { ManualClock } from "#testing";
 import { openSocket } from "../rpc/net/dial.js";
 import { keepaliveOf } from "../rpc/testing/kernel-socket.js";
 import { startGateway } from "./tcp-gateway.js";
@@ -16,9 +14,6 @@ test.runIf(process.platform === "linux").each([
   ["plain", undefined],
   ["TLS", {}],
 ])("a %s client, the gateway and a member's port probe as etcd does", async (_kind, tls) => {
-  const clock = new ManualClock();
-  const timers = vi.spyOn(BACKGROUND_CLOCK, "setTimer").mockImplementation(clock.setTimer.bind(clock));
-  onTestFinished(() => timers.mockRestore());
   const port = await BoundPort.bind({ host: "127.0.0.1", port: 0 });
   const gateway = await startGateway({ listenAddress: "127.0.0.1:0", endpoints: [`127.0.0.1:${port.port}`] });
   const sockets = new Set<Socket>();
@@ -38,14 +33,6 @@ test.runIf(process.platform === "linux").each([
     [port.port, gateway.port].some((one) => one === localPort || one === remotePort),
   );
   expect(ours.length).toBeGreaterThanOrEqual(4);
-  const settings = () => ours.slice(0, 4).map(keepaliveOf);
-  if (Socket.prototype.setKeepAlive.length >= 4) {
-    expect(settings()).toMatchObject(Array(4).fill({ isOn: true, idleSeconds: 30, probingSeconds: 9 * 30 }));
-    return;
-  }
-  // This Node would send its probes a second apart, so keepalive is enabled only for the first of them.
-  clock.advance(30_000);
-  expect(settings()).toMatchObject(Array(4).fill({ isOn: true, idleSeconds: 1 }));
-  clock.advance(900);
-  expect(settings()).toMatchObject(Array(4).fill({ isOn: false }));
+  const expected = { isOn: true, idleSeconds: 30, probingSeconds: 9 * 30 };
+  expect(ours.slice(0, 4).map(keepaliveOf)).toMatchObject(Array(4).fill(expected));
 });

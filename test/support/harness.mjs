@@ -1,5 +1,5 @@
-// Gives the harness of member.ts to scripts. They run on plain Node, which cannot import TypeScript, so this
-// module compiles the harness when it is loaded.
+// Gives the harness of member.ts to scripts. They run on plain Node, which cannot run all of TypeScript's
+// syntax, so this module compiles the harness when it is loaded.
 
 import { randomUUID } from "node:crypto";
 import { rmSync } from "node:fs";

@@ -31,9 +31,6 @@ const BYTE_ORDER_MARK = /^\xef\xbb\xbf/;
 /** The SDK's parser of `~/.aws/config`, which was a package of its own in older releases. */
 const PROFILE_READERS = ["@smithy/core/config", "@smithy/shared-ini-file-loader"];
 
-/** The SDK's releases since January 2027 do not work with Node 20. */
-const FOR_NODE_20 = "@aws-sdk/client-s3@3.1194";
-
 /** The fields of a request or a response. */
 export type S3Fields = Readonly<Record<string, unknown>>;
 type Command = new (input: S3Fields) => object;
@@ -196,8 +193,7 @@ export function loadLibrary(from: string = import.meta.url): S3Library {
         cause: error,
       });
     throw new Error(
-      "backups in a bucket need the package @aws-sdk/client-s3 beside etcd-ts: npm install --global @aws-sdk/client-s3 " +
-        `(Node 20: ${FOR_NODE_20})`,
+      "backups in a bucket need the package @aws-sdk/client-s3 beside etcd-ts: npm install --global @aws-sdk/client-s3",
       { cause: error },
     );
   }

@@ -1,5 +1,5 @@
 // Opens the connections of the S3 client: with our CAs, and through the proxy that HTTPS_PROXY or HTTP_PROXY
-// names. The SDK supports neither variable, and Node does so only from version 24 on.
+// names. The SDK supports neither variable.
 
 import { once } from "node:events";
 import {

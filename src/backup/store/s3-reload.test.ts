@@ -209,7 +209,7 @@ test("an SDK that cannot be loaded is reported with the command that installs it
     expect.objectContaining({
       message:
         "backups in a bucket need the package @aws-sdk/client-s3 beside etcd-ts: " +
-        "npm install --global @aws-sdk/client-s3 (Node 20: @aws-sdk/client-s3@3.1194)",
+        "npm install --global @aws-sdk/client-s3",
       cause: "broken",
     }),
   );

@@ -13,8 +13,7 @@ const CHECK_MS = 1000;
 
 /**
  * Returns the memory limit of the process's cgroup or its ancestors, which may be set or changed at any time.
- * A lower `memory.high` counts too, and so does a soft limit of cgroup v1 if Node reports it, which Node 20
- * does only beside a hard one.
+ * A lower `memory.high` counts too, and so does a soft limit of cgroup v1.
  * @param statedBytes the value of --memory-limit-bytes, or 0. A container cannot see the limit of its parent.
  */
 export function findMemoryLimit(statedBytes: number, logger: Logger): EmbedOptions["memoryLimit"] {

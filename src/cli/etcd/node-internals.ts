@@ -6,7 +6,7 @@
 import { runInNewContext } from "node:vm";
 import { errorText, type Logger } from "#base";
 
-/** V8's `gc`. A full collection takes about 20 ms. Node 20 takes any argument to mean a minor one. */
+/** V8's `gc`. A full collection takes about 20 ms. */
 export type Collect = (options?: { type: "minor" }) => void;
 
 /**

@@ -15,7 +15,7 @@ export type ListenAddress =
       readonly port: number;
       /**
        * Sets SO_REUSEPORT, so that several sockets can listen on the same port and the kernel distributes the
-       * connections. It needs Node 22.12 or 23.1; older versions ignore it.
+       * connections.
        */
       readonly reusePort?: boolean;
     }

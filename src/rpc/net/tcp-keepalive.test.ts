@@ -1,4 +1,4 @@
-// Runs the timer that spaces the probes on an older Node, against the real kernel. Only the timer's clock is
+// Runs the timer that spaces the probes in Bun and Deno, against the real kernel. Only the timer's clock is
 // simulated. proxy/tcp-keepalive.test.ts checks that every kind of socket gets keepalive.
 
 import { once } from "node:events";
@@ -114,12 +114,10 @@ test("a socket that is closed already gets no timer", () => {
   expect(clock.pending).toBe(0);
 });
 
-test("a dialed socket gets etcd's times once it is connected, or on an older Node those of its system", () => {
+test("a dialed socket gets etcd's times once it is connected", () => {
   const { socket, calls } = idleSocket();
-  const platform = vi.spyOn(process, "platform", "get").mockReturnValue("darwin");
-  onTestFinished(() => platform.mockRestore());
   withTcpKeepalive(Object.assign(socket, { connecting: true }));
   expect(calls).toEqual([]);
   Object.assign(socket, { connecting: false }).emit("connect");
-  expect(calls).toEqual([Socket.prototype.setKeepAlive.length >= 4 ? [true, 30_000, 30_000, 9] : [true]]);
+  expect(calls).toEqual([[true, 30_000, 30_000, 9]]);
 });

@@ -4,7 +4,7 @@
 // - The side that gives up during a network outage cannot tell the other, which then waits on its watch forever.
 //   So the probes must go on for at least as long as etcd's.
 //
-// An older Node, such as 20 or 22, can set only the idle time, and with it always sets ten probes a second apart.
+// Bun and Deno can set only the idle time, which may leave the probes a second apart.
 // There, a timer spaces the probes instead: it enables keepalive just long enough for one. Linux sends that probe at
 // once, and keeps its count of unanswered probes while keepalive is disabled, so it still detects a dead peer.
 
@@ -21,16 +21,14 @@ const PULSE_IDLE_MS = 1000;
 /** How long keepalive stays enabled: longer than a tick of the kernel, and shorter than its second probe takes. */
 const PULSE_MS = 250;
 
-type SetKeepAlive = (enable: boolean, idleMs: number, intervalMs: number, probes: number) => Socket;
-
-/** Whether this Node lets us set the interval and the number of probes. */
+/** Whether the runtime lets us set the interval and the number of probes. */
 const IS_TUNABLE = Socket.prototype.setKeepAlive.length >= 4;
 
 /** Enables TCP keepalive on an accepted or dialed socket, and returns it. */
 export function withTcpKeepalive<S extends Socket>(socket: S): S {
   // Until it has a descriptor, libuv only remembers that keepalive is wanted, and later sets its own times.
   if (socket.connecting) return socket.once("connect", () => withTcpKeepalive(socket));
-  if (IS_TUNABLE) (socket.setKeepAlive as SetKeepAlive)(true, IDLE_MS, INTERVAL_MS, PROBES);
+  if (IS_TUNABLE) socket.setKeepAlive(true, IDLE_MS, INTERVAL_MS, PROBES);
   else if (process.platform === "linux") pulseKeepalive(socket, BACKGROUND_CLOCK);
   // Other kernels may give up by idle time instead of by count, so their own settings are the only safe ones.
   else socket.setKeepAlive(true);

@@ -45,7 +45,7 @@ export function readAuthorities(env: NodeJS.ProcessEnv): string[] {
     }
   }
   if (NODE_EXTRA_CA_CERTS) {
-    // Node 20 does not add them to its bundled list in the contexts that `trustOptions` configures.
+    // They add to the CAs that would be trusted without them.
     if (found.size === 0) for (const certificate of rootCertificates) found.add(certificate);
     add(NODE_EXTRA_CA_CERTS);
   }

@@ -75,7 +75,6 @@ function rowsOf<Call, Result>(kind: MethodRow["kind"]) {
   ): MethodRow => {
     const handler = (services: Services) => {
       const { admission } = services;
-      // On Node 20, a literal that begins with a spread would give each method a shape of its own.
       const method = { handle: methodOf(services), ...row } as unknown as BoundMethod;
       // A unary call returns no observer. A response that is sent in chunks sets its own.
       return kind === "unary"

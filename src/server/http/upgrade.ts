@@ -38,19 +38,13 @@ const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
  */
 let sockets: WebSocketServer | undefined;
 
-/**
- * Whether an upgrade request is accepted. Newer versions of Node call this, and serve the rejected ones as
- * ordinary requests.
- */
+/** Whether an upgrade request is accepted. Node serves the others as ordinary requests. */
 export function isWebSocket({ headers, url }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === "websocket" && PATHS.test(url ?? "");
 }
 
-/**
- * Serves a request with an Upgrade header. `head` contains the bytes that were received after its headers.
- */
+/** Serves an accepted upgrade request. `head` contains the bytes that were received after its headers. */
 export function onUpgrade(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
-  if (!isWebSocket(request)) return serveAsUsual(server, request, socket, head);
   try {
     sockets ??= createSockets();
   } catch (error) {
@@ -67,19 +61,6 @@ function createSockets(): WebSocketServer {
   // An import would make bundlers include ws, which fails to load in a bundle that is an ES module.
   const ws = requireOf(import.meta.url)("ws") as typeof import("ws");
   return new ws.WebSocketServer({ noServer: true, clientTracking: false, maxPayload: MESSAGE_BYTES_MAX });
-}
-
-/** For Node 20: makes the server read the request again, without its Upgrade header. */
-function serveAsUsual(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
-  const { method, url, httpVersion, rawHeaders } = request;
-  let text = `${method} ${url} HTTP/${httpVersion}\r\n`;
-  for (let i = 0; i + 1 < rawHeaders.length; i += 2) {
-    if (!/^(connection|upgrade|http2-settings)$/i.test(rawHeaders[i]))
-      text += `${rawHeaders[i]}: ${rawHeaders[i + 1]}\r\n`;
-  }
-  socket.unshift(Buffer.concat([Buffer.from(`${text}\r\n`, "latin1"), head]));
-  server.emit("connection", socket);
-  socket.resume();
 }
 
 function bridge(server: Server, request: IncomingMessage, client: WebSocket): void {

@@ -23,7 +23,7 @@ export function cgroupMemoryLimit(read: (path: string) => string = textOf): numb
         )?.[1],
       ]
     : directories.flatMap((path) => [read(`${path}/memory.max`), read(`${path}/memory.high`)]);
-  return Math.min(...[process.constrainedMemory?.(), ...found].map(Number).filter((bytes) => bytes > 0));
+  return Math.min(...[process.constrainedMemory(), ...found].map(Number).filter((bytes) => bytes > 0));
 }
 
 /** Returns the bytes of this process that count against the limit and cannot be reclaimed, or 0 if unknown. */

@@ -79,7 +79,7 @@ test("the example of tests with a cluster passes", async () => {
     "--test",
     join(project.folder, "cluster.test.js"),
   ]);
-  expect(stdout).toMatch(/^[#ℹ] pass 1$/m); // as Node 20 or later ones say it
+  expect(stdout).toMatch(/^ℹ pass 1$/m);
 });
 
 test("the example of raft without etcd runs", async () => {

@@ -1,10 +1,8 @@
 // Tests that flags of the `etcd` command take effect. It covers a sample of them, with one behavior each.
 
-import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { request } from "node:http";
 import { connect } from "node:http2";
-import { createServer, type ListenOptions } from "node:net";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client, op } from "#client";
@@ -231,7 +229,7 @@ test("--max-request-bytes and --max-txn-ops limit requests", async () => {
 test("--socket-reuse-port lets a port be shared", async () => {
   const { endpoint, etcd: first } = await member("--socket-reuse-port");
   const warning = first.messages.find((message) => message.includes("--socket-reuse-port"));
-  if (!(await canSharePort())) return expect(warning).toContain("needs Linux and Node 22.12");
+  if (process.platform !== "linux") return expect(warning).toContain("has no effect");
   expect(warning).toBe(undefined);
   await member(
     `--data-dir=${scratch.root}/d2`,
@@ -255,25 +253,6 @@ test.runIf(have("memlock"))("--memory-mlock locks the database file in memory", 
   expect(lockedBytes).toBeGreaterThan(500_000);
   expect(lockedBytes).toBeGreaterThanOrEqual(statSync(file).size);
 });
-
-/**
- * Whether this Node has the option: an older one passes it over, and the second server finds the port taken.
- */
-async function canSharePort(): Promise<boolean> {
-  const port = await freePort();
-  const servers = [createServer(), createServer()];
-  try {
-    for (const server of servers) {
-      server.listen({ host: "127.0.0.1", port, reusePort: true } as ListenOptions);
-      await once(server, "listening");
-    }
-    return true;
-  } catch {
-    return false;
-  } finally {
-    for (const server of servers) server.close();
-  }
-}
 
 test("a member listens on a unix socket, even if a killed member left one behind", async () => {
   const socket = join(scratch.root, "etcd.sock");

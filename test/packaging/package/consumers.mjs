@@ -16,7 +16,7 @@ const TIMEOUT_MS = 600_000;
 const PLATFORM = `${process.platform}-${process.arch}`;
 const TOOLS = {
   "@types/jest": "30",
-  "@types/node": "20",
+  "@types/node": "26",
   esbuild: "0.28",
   jest: "30",
   pino: "10",
@@ -27,7 +27,7 @@ const TOOLS = {
   // The oldest that work, as docs/client.md says: the second without checking declarations.
   "typescript-5.7": "npm:typescript@5.7",
   "typescript-4.9": "npm:typescript@4.9",
-  vitest: "4",
+  vitest: "5",
   webpack: "5",
   winston: "3",
 };
@@ -35,8 +35,6 @@ const TOOLS = {
 const RUNTIMES = {
   Bun: [`@oven/bun-${PLATFORM}`, "1", "bin/bun"],
   Deno: [`@deno/${PLATFORM}${process.platform === "linux" ? "-glibc" : ""}`, "2", "deno"],
-  // The last Node whose `require` does not take ES modules.
-  "Node 22.11": [`node-${PLATFORM}`, "22.11.0", "bin/node"],
 };
 
 const IMPORTS = `
@@ -218,12 +216,6 @@ const ROWS = {
     },
     run: ["main.cjs"],
     prints: "true",
-  },
-  "CommonJS in Node 22.11": {
-    files: { "main.cjs": REQUIRES + GREETING + PRINT },
-    with: "Node 22.11",
-    run: ["main.cjs"],
-    prints: "hello",
   },
   "TypeScript nodenext, ES module": typescript("nodenext", "nodenext", "module"),
   "TypeScript nodenext, CommonJS": typescript("nodenext", "nodenext", "commonjs"),

@@ -34,8 +34,8 @@ const otherLibrary = {
   resolveId: (id) => (id === "#client" ? { id: entryOf(values.library), external: true } : null),
 };
 
-// The tests replace the global timers, so they need a process of their own, and Node 20 cannot run
-// TypeScript.
+// The tests replace the global timers, so they need a process of their own. They are bundled, because Node
+// cannot run all of TypeScript's syntax.
 const directory = mkdtempSync(join(tmpdir(), "recipes-"));
 const file = join(directory, "main.mjs");
 let main;

@@ -279,7 +279,6 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     expect(await open().list("", "proxied")).toMatchObject([{ bytes: 3 * MIB }]);
   });
 
-  // Node 20 does not check for unread bytes, so only the Node of the release packages can fail this test.
   test("a request succeeds even if the server is faster than the process", async () => {
     vi.stubEnv("AWS_MAX_ATTEMPTS", "1");
     const { onSocket } = ClientRequest.prototype;
