@@ -35,5 +35,5 @@ export const SHELL_SCRIPTS = {
   load: (id) => (id.endsWith(".sh") ? moduleOf(id) : undefined),
   // The cache would miss a change of a sourced file.
   configureVitest: (vitest) =>
-    vitest.experimental_defineCacheKeyGenerator(({ id }) => (id.endsWith(".sh") ? false : undefined)),
+    vitest.defineCacheKeyGenerator(({ id }) => (id.endsWith(".sh") ? false : undefined)),
 };

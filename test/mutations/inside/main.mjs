@@ -54,7 +54,8 @@ const test = {
   sequence: { sequencer: GivenOrder },
   reporters: [reporter],
   onUnhandledError: (error) => reportFailure([error]),
-  experimental: { fsModuleCache: true, fsModuleCachePath: "/run/cache/vitest" },
+  fsModuleCache: true,
+  fsModuleCachePath: "/run/cache/vitest",
 };
 const vitest = await createVitest(
   "test",
