@@ -47,7 +47,9 @@ if (!lockIsInSync() || !isInstalled()) {
     shell: true,
   });
   if (done.status !== 0) {
-    console.error(`setup: npm ${command} failed; see its output above. It needs a package registry.`);
+    console.error(
+      `setup: npm ${command} failed; see its output above. It needs a package registry, and Node ${manifest.engines.node}.`,
+    );
     process.exit(done.status ?? 1);
   }
 }

@@ -21,6 +21,7 @@ export * from "./maps.js";
 export { type Merged, MergingQueue } from "./merging-queue.js";
 export { yieldToConnections } from "./next-iteration.js";
 export * from "./node-clock.js";
+export * from "./node-version.js";
 export * from "./panic.js";
 export * from "./pieces.js";
 export * from "./pool.js";

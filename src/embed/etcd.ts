@@ -7,7 +7,7 @@
 //   4. Once the server is ready, serve clients (`startServing`).
 
 import { Backups } from "#backup";
-import { BACKGROUND_CLOCK, NODE_CLOCK, unlessAborted } from "#base";
+import { BACKGROUND_CLOCK, NODE_CLOCK, nodeVersionProblem, unlessAborted } from "#base";
 import { closeCertificates, loadCertificates, type ServerCertificates } from "#certificates";
 import type { Client, ClientConfig } from "#client";
 import {
@@ -34,7 +34,6 @@ import { createMember, type MemberParts } from "./create-member.js";
 import { checkNames, EMBED_OPTIONS, type EmbedOptions, type StartOptions } from "./embed-options.js";
 import { createHttp, type Poller } from "./http.js";
 import { connectionsMax, Listeners } from "./listeners.js";
-import { checkNodeVersion } from "./node-version.js";
 import { OpenClients } from "./open-clients.js";
 import { bindWithOptionalPeerPort } from "./peer-port.js";
 import { Recipes } from "./recipes.js";
@@ -96,7 +95,8 @@ export class Etcd {
   }
 
   private static async launch(settings: EtcdSettings, options: StartOptions): Promise<Etcd> {
-    checkNodeVersion(process.versions.node);
+    const problem = nodeVersionProblem();
+    if (problem !== undefined) throw new ConfigError(problem);
     const config = completeConfig(settings);
     checkConfig(config);
     // Only the owner of the process can measure and free its memory.

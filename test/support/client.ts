@@ -57,7 +57,7 @@ export class TestClient {
               checkServerIdentity(endpoint.replace(/:\d+$/, ""), certificate),
           });
     this.#client = new Client(endpoint, channel, {
-      // grpc-js sends the IP address as the TLS server name, which newer versions of Node reject. The
+      // grpc-js sends the IP address as the TLS server name, which Node rejects. The
       // certificate is still checked against the address.
       ...(tls && { "grpc.ssl_target_name_override": "localhost" }),
       "grpc.max_receive_message_length": -1,

@@ -7,7 +7,7 @@
 
 import { fstatSync, readFileSync, write, writeSync } from "node:fs";
 import { isatty } from "node:tty";
-import { ExitCode, errorCode, errorStack, errorText, rawText, utf8 } from "#base";
+import { ExitCode, errorCode, errorStack, errorText, nodeVersionProblem, rawText, utf8 } from "#base";
 import type { Streams } from "../print/output.js";
 
 export const SIGPIPE_CODE = 141;
@@ -129,8 +129,17 @@ export function outliveTerminal(): void {
   if (![0, 1, 2].some((fd) => isatty(fd))) process.on("SIGHUP", () => {});
 }
 
+/** Exits if this Node is too old. */
+export function requireSupportedNode(): void {
+  const problem = nodeVersionProblem();
+  if (problem === undefined) return;
+  writeSync(2, `Error: ${problem}\n`);
+  process.exit(ExitCode.Error);
+}
+
 /** Runs a tool, and exits with the code that `run` returns. */
 export async function runToExit(run: (streams: Streams) => Promise<number>): Promise<never> {
+  requireSupportedNode();
   outliveTerminal();
   // Node's warnings are meant for developers, and some concern variables that these tools do not use.
   process.removeAllListeners("warning");

@@ -5,7 +5,13 @@ import { withoutPasswords } from "#config";
 import { defaultConfig, type EtcdConfig } from "#embed";
 import type { ZapShapedLogger } from "#observability";
 import { BUILD } from "#proto";
-import { exit, outliveTerminal, PROCESS_STREAMS, rawArguments } from "../command/process.js";
+import {
+  exit,
+  outliveTerminal,
+  PROCESS_STREAMS,
+  rawArguments,
+  requireSupportedNode,
+} from "../command/process.js";
 import { type ParsedArguments, parseArguments } from "./arguments.js";
 import { checkBitnami } from "./bitnami.js";
 import { enlargeThreadPool } from "./node-internals.js";
@@ -18,6 +24,7 @@ const args = rawArguments();
 void main();
 
 async function main(): Promise<void> {
+  requireSupportedNode();
   outliveTerminal();
   if (args[0] === "gateway" || args[0] === "grpc-proxy") {
     const { runProxy } = await import("./proxies/run.js");

@@ -4,6 +4,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { BACKGROUND_CLOCK } from "#base";
 import { ManualClock } from "#testing";
 import { have } from "../../../test/support/needs.js";
 import { dropPackets, keepaliveOf } from "../testing/kernel-socket.js";
@@ -83,10 +84,15 @@ describe.runIf(process.platform === "linux")("keepalive by a timer", () => {
 });
 
 /** Returns a socket without a connection, and the calls that set its keepalive. */
-function idleSocket(): { socket: Socket; calls: unknown[][] } {
+function idleSocket(parameters = Socket.prototype.setKeepAlive.length): {
+  socket: Socket;
+  calls: unknown[][];
+} {
   const socket = new Socket();
   onTestFinished(() => void socket.destroy());
-  return { socket, calls: vi.spyOn(socket, "setKeepAlive").mockReturnThis().mock.calls };
+  const spy = vi.spyOn(socket, "setKeepAlive").mockReturnThis();
+  Object.defineProperty(spy, "length", { value: parameters });
+  return { socket, calls: spy.mock.calls };
 }
 
 test("the timer enables keepalive for 250 ms of every 30 s, until the socket closes", async () => {
@@ -121,3 +127,22 @@ test("a dialed socket gets etcd's times once it is connected", () => {
   Object.assign(socket, { connecting: false }).emit("connect");
   expect(calls).toEqual([[true, 30_000, 30_000, 9]]);
 });
+
+test.each([
+  ["linux", [], 1],
+  ["darwin", [[true]], 0],
+] as const)(
+  "a runtime that cannot set the interval is never given the idle time alone, on %s",
+  (system, expected, timers) => {
+    const { socket, calls } = idleSocket(2);
+    const platform = vi.spyOn(process, "platform", "get").mockReturnValue(system);
+    const setTimer = vi.spyOn(BACKGROUND_CLOCK, "setTimer");
+    onTestFinished(() => {
+      platform.mockRestore();
+      setTimer.mockRestore();
+    });
+    withTcpKeepalive(socket);
+    expect(calls).toEqual(expected);
+    expect(setTimer).toHaveBeenCalledTimes(timers);
+  },
+);

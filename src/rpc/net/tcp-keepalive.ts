@@ -8,7 +8,7 @@
 // There, a timer spaces the probes instead: it enables keepalive just long enough for one. Linux sends that probe at
 // once, and keeps its count of unanswered probes while keepalive is disabled, so it still detects a dead peer.
 
-import { Socket } from "node:net";
+import type { Socket } from "node:net";
 import { BACKGROUND_CLOCK, type Clock, type Timer } from "#base";
 
 /** etcd's values. Built with Go 1.23 or later, it probes every 15 s, and so gives up sooner. */
@@ -21,14 +21,12 @@ const PULSE_IDLE_MS = 1000;
 /** How long keepalive stays enabled: longer than a tick of the kernel, and shorter than its second probe takes. */
 const PULSE_MS = 250;
 
-/** Whether the runtime lets us set the interval and the number of probes. */
-const IS_TUNABLE = Socket.prototype.setKeepAlive.length >= 4;
-
 /** Enables TCP keepalive on an accepted or dialed socket, and returns it. */
 export function withTcpKeepalive<S extends Socket>(socket: S): S {
   // Until it has a descriptor, libuv only remembers that keepalive is wanted, and later sets its own times.
   if (socket.connecting) return socket.once("connect", () => withTcpKeepalive(socket));
-  if (IS_TUNABLE) socket.setKeepAlive(true, IDLE_MS, INTERVAL_MS, PROBES);
+  const isTunable = socket.setKeepAlive.length >= 4;
+  if (isTunable) socket.setKeepAlive(true, IDLE_MS, INTERVAL_MS, PROBES);
   else if (process.platform === "linux") pulseKeepalive(socket, BACKGROUND_CLOCK);
   // Other kernels may give up by idle time instead of by count, so their own settings are the only safe ones.
   else socket.setKeepAlive(true);

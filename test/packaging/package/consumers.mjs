@@ -24,9 +24,8 @@ const TOOLS = {
   typescript: "5.9",
   // Ten times as fast, but it no longer has `node10`.
   "typescript-7": "npm:typescript@7",
-  // The oldest that work, as docs/client.md says: the second without checking declarations.
+  // The oldest that works, as docs/client.md says.
   "typescript-5.7": "npm:typescript@5.7",
-  "typescript-4.9": "npm:typescript@4.9",
   vitest: "5",
   webpack: "5",
   winston: "3",
@@ -154,12 +153,12 @@ for (const name of files.filter((name) => /\\.[jt]s$/.test(name)))
 
 const json = (value) => `${JSON.stringify(value, null, 2)}\n`;
 const jest = (config) => ["node_modules/jest/bin/jest.js", "--rootDir", ".", ...config];
-const typescript = (module, moduleResolution, type, compiler = "typescript-7", skipLibCheck = false) => ({
+const typescript = (module, moduleResolution, type, compiler = "typescript-7") => ({
   files: {
     "package.json": json({ type }),
     "main.ts": TYPED,
     "tsconfig.json": json({
-      compilerOptions: { strict: true, skipLibCheck, noEmit: true, target: "es2022", types: ["node"] },
+      compilerOptions: { strict: true, noEmit: true, target: "es2022", types: ["node"] },
       files: ["main.ts"],
     }),
   },
@@ -224,7 +223,6 @@ const ROWS = {
   "TypeScript node10": typescript("commonjs", "node10", "commonjs", "typescript"),
   "TypeScript bundler": typescript("esnext", "bundler", "module"),
   "TypeScript 5.7": typescript("nodenext", "nodenext", "module", "typescript-5.7"),
-  "TypeScript 4.9, skipLibCheck": typescript("nodenext", "nodenext", "module", "typescript-4.9", true),
   "client package, TypeScript nodenext": ofClient(typescript("nodenext", "nodenext", "module")),
   "client package, TypeScript node16": ofClient(typescript("node16", "node16", "commonjs")),
   "client package, TypeScript node10": ofClient(typescript("commonjs", "node10", "commonjs", "typescript")),

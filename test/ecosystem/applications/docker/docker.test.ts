@@ -10,7 +10,7 @@ import { Program } from "../support.js";
 import { build, type Stage } from "./dockerfile.js";
 
 const ROOT = resolve(import.meta.dirname, "../../../..");
-const BASE = join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "etcd-ts-world", "node-24-slim");
+const BASE = join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "etcd-ts-world", "node-26-slim");
 const BUILD_MS = 1_200_000;
 
 describe.runIf(have("debootstrap"))("the image", () => {
