@@ -40,7 +40,8 @@ const APPLICATIONS = {
     },
     build: [
       ["node_modules/typescript/bin/tsc"],
-      ["node_modules/jest/bin/jest.js", "--preset=ts-jest", "--roots=src"],
+      // Without the flag, jest cannot load Nest, which has only ES modules.
+      ["--experimental-vm-modules", "node_modules/jest/bin/jest.js", "--preset=ts-jest", "--roots=src"],
     ],
     start: ["dist/main.js"],
   },
