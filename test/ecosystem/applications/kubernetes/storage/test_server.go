@@ -20,6 +20,9 @@ import (
 
 const ready = "ready to serve client requests"
 
+// T is the name by which other packages know the type of a test.
+type T = testing.TB
+
 func freeURL(t testing.TB) url.URL {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -29,8 +32,8 @@ func freeURL(t testing.TB) url.URL {
 	return url.URL{Scheme: "http", Host: listener.Addr().String()}
 }
 
-// NewTestConfig chooses the addresses. Tests add TLS and the interval of progress notices.
-func NewTestConfig(t testing.TB) *embed.Config {
+// newConfig chooses the addresses. Tests add TLS and the interval of progress notices.
+func newConfig(t testing.TB) *embed.Config {
 	config := embed.NewConfig()
 	config.Dir = t.TempDir()
 	config.ListenPeerUrls, config.ListenClientUrls = []url.URL{freeURL(t)}, []url.URL{freeURL(t)}
@@ -55,10 +58,11 @@ func flagsOf(config *embed.Config) []string {
 }
 
 // RunEtcd starts a member, and ends it with the test.
-func RunEtcd(t testing.TB, config *embed.Config) *kubernetes.Client {
+func RunEtcd(t testing.TB, changes ...func(*embed.Config)) *kubernetes.Client {
 	t.Helper()
-	if config == nil {
-		config = NewTestConfig(t)
+	config := newConfig(t)
+	for _, change := range changes {
+		change(config)
 	}
 	command := strings.Fields(os.Getenv("ETCD_COMMAND"))
 	process := exec.Command(command[0], append(command[1:], flagsOf(config)...)...)
