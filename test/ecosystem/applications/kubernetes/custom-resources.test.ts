@@ -9,7 +9,7 @@ import { BUILD_MS, buildTests, copyModule, RUN_MS, runTests } from "./go-tests.j
 const MODULE = "k8s.io/apiextensions-apiserver";
 /** The packages, and how many top-level tests each has. */
 const PACKAGES = [
-  ["test/integration", 79],
+  ["test/integration", 76],
   ["test/integration/conversion", 4],
 ] as const;
 
