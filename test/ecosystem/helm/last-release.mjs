@@ -1,4 +1,4 @@
-// Builds the image of the last release from the git history, with that release's own scripts. It is kept in .cache.
+// Builds the image of the last release from the git history, with its own scripts and libraries. It is kept in .cache.
 
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
@@ -19,7 +19,7 @@ export function buildLastRelease() {
       execFileSync(program, args, { cwd: clone, stdio: ["ignore", "ignore", 2] });
     run("git", "clone", "--quiet", "--no-checkout", root, ".");
     run("git", "checkout", "--quiet", commit);
-    fs.symlinkSync(join(root, "node_modules"), join(clone, "node_modules"));
+    run("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund");
     run(process.execPath, "scripts/release.mjs", `linux-${process.arch}`);
     fs.renameSync(join(clone, `release/etcd-${version}-linux.oci.tar`), archive);
     fs.rmSync(clone, { recursive: true });
