@@ -26,9 +26,19 @@ const ABSENT = "absent";
 const presence = (exists: boolean): string => (exists ? "present" : ABSENT);
 const listOf = (items: readonly string[]): string => `[${items.toSorted().join(", ")}]`;
 
-/** Returns the facts that a state does not have. */
-export function unmatched(facts: readonly Fact[], state: State): Fact[] {
-  return facts.filter((fact) => fact.ours(state) !== fact.theirs);
+/**
+ * The facts that no state of their window has had so far, each with the values that it had instead. The
+ * response may belong to any of those states, so the last value alone may not be the one that differs.
+ */
+export type OpenFacts = Map<Fact, Set<string>>;
+
+/** Removes the facts that a state has, and records its values of the others. */
+export function matchFacts(open: OpenFacts, state: State): void {
+  for (const [fact, values] of open) {
+    const ours = fact.ours(state);
+    if (ours === fact.theirs) open.delete(fact);
+    else values.add(ours);
+  }
 }
 
 /** Returns the items that are in only one of two lists, each with whether that is the member's. */

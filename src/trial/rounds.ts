@@ -12,9 +12,10 @@ import {
   type Fact,
   leaseListFacts,
   leaseTtlFact,
+  matchFacts,
   memberFacts,
+  type OpenFacts,
   roleFact,
-  unmatched,
   userFact,
 } from "./facts.js";
 import { findingsInState, isReplaced } from "./findings.js";
@@ -155,20 +156,18 @@ export class Rounds {
    */
   private async settle(subject: Subject, facts: readonly Fact[], term?: number): Promise<void> {
     const { state } = this.follower.copy;
-    let open = unmatched(facts, state);
-    if (open.length === 0) return;
+    const open: OpenFacts = new Map(facts.map((fact) => [fact, new Set()]));
+    matchFacts(open, state);
+    if (open.size === 0) return;
     const after = await this.follower.catchUpWithCommitted(() => {
-      open = unmatched(open, state);
+      matchFacts(open, state);
       return undefined;
     });
-    if (open.length === 0) return;
+    if (open.size === 0) return;
     if (term !== undefined && after.term !== term) throw new MemberError("the leader changed meanwhile");
-    const [{ name, theirs, ours, concerns }] = open;
-    throw await this.different(
-      subject,
-      `${name} is ${theirs} in etcd, and ${ours(state)} in etcd-ts`,
-      concerns,
-    );
+    const [[{ name, theirs, concerns }, values]] = open;
+    const ours = [...values].join(", then ");
+    throw await this.different(subject, `${name} is ${theirs} in etcd, and ${ours} in etcd-ts`, concerns);
   }
 
   /** The member hashes its current state. The copy is hashed when it passes through the same one. */

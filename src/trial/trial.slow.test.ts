@@ -252,6 +252,23 @@ describe("beside a member that applies one entry differently", () => {
     expect((await run(member)).difference).toMatchObject({ subject });
   });
 
+  test.each([
+    ["stays", [], "granted for 100 s"],
+    ["is revoked", [payload(Operation.LeaseRevoke, { ID: 99n })], "granted for 100 s, then absent"],
+  ])("the report has our value of a lease that %s after the member's response", async (_, later, ours) => {
+    const member = await start();
+    member.isWriting = false;
+    deviate(member, 2000, grant(100n), grant(101n));
+    const api = member.environment.member;
+    const leaseTtl = async (id: bigint) => {
+      const ttl = await api.leaseTtl(id);
+      if (id === 99n) await member.commit(later);
+      return ttl;
+    };
+    const { difference } = await run(member, { member: { ...api, leaseTtl } });
+    expect(difference?.description).toContain(`granted for 101 s in etcd, and ${ours} in etcd-ts`);
+  });
+
   test("a sampled range finds a key that the watch has missed", async () => {
     const member = await start();
     member.isWatchStalled = true;

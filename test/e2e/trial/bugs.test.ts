@@ -32,5 +32,6 @@ test.each(BUGS)("it finds that $name", async (bug) => {
   expect(code).toBe(10);
   expect(bug.subjects).toContain(report.difference?.subject);
   expect(bug.kinds).toContain(report.difference?.entry?.kind);
+  if (bug.shows !== undefined) expect(report.difference?.description).toMatch(bug.shows);
   if (report.difference?.subject === "writes") expect(report.difference.key).toMatch(/^"\/load\//);
 });

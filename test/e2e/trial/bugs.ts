@@ -8,6 +8,8 @@ export interface StateBug extends Patch {
   readonly subjects: readonly string[];
   /** The kinds of entry that the report may blame. */
   readonly kinds: readonly string[];
+  /** What the description must show. It is given where the blamed entry may be a later one than the cause. */
+  readonly shows?: RegExp;
 }
 
 const WRITES = { subjects: ["writes"], kinds: ["Put", "Txn", "DeleteRange", "LeaseRevoke"] };
@@ -67,7 +69,8 @@ export const BUGS: readonly StateBug[] = [
     find: "Math.max(ttl, this.options.ttlMin)",
     replace: "ttl + 1",
     subjects: ["leases"],
-    kinds: ["LeaseGrant"],
+    kinds: ["LeaseGrant", "LeaseRevoke"],
+    shows: /in etcd, and .*granted for \d+ s/,
   },
   {
     name: "a compaction stops one revision early",
@@ -83,7 +86,8 @@ export const BUGS: readonly StateBug[] = [
     find: "withPermission(role.permissions, permission)",
     replace: "withPermission(role.permissions, { ...permission, type: 2 })",
     subjects: ["users"],
-    kinds: ["AuthRoleGrantPermission", "AuthRoleRevokePermission", "AuthRoleAdd"],
+    kinds: ["AuthRoleGrantPermission", "AuthRoleRevokePermission", "AuthRoleAdd", "AuthRoleDelete"],
+    shows: /in etcd, and .*readwrite/,
   },
   {
     name: "a removed member stays listed",
