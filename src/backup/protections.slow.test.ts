@@ -105,6 +105,7 @@ test.each<[string, (service: Etcd, i: number) => EtcdSettings]>([
     "lists of their own order",
     (_, i) => ({ initialCluster: [0, 1, 2].map((at) => ` m${(i + at) % 3}=${urls[(i + at) % 3]}`).join() }),
   ],
+  ["a line for each member", () => ({ initialCluster: urls.map((url, i) => `m${i}=${url}\n`).join("") })],
   [
     "discovery",
     (service) => ({
@@ -121,7 +122,8 @@ test.each<[string, (service: Etcd, i: number) => EtcdSettings]>([
     [0, 1, 2].map((i) => start("empty", i, 3, settings(service, i)).catch(String)),
   );
   const [, list] = /--initial-cluster (.*) --initial-cluster-token/.exec(String(first)) ?? [];
-  for (const url of urls) expect(list).toContain(url);
+  // A JSON log would double the backslashes of a quoted line break, so the list must need no quotes.
+  expect(list.split(",").sort()).toEqual(urls.map((url, i) => `m${i}=${url}`));
   for (const error of others) expect(error).toContain("follow the log of m0.");
 });
 

@@ -1,7 +1,7 @@
 // Searches the backup location of a member without data, and words how to restore what it finds there.
 
 import { setTimeout as delay } from "node:timers/promises";
-import { type Inventory, inventoryOf, isTransient, newestArguments } from "#backup";
+import { type Inventory, inventoryOf, isTransient, listText, newestArguments, peersOf } from "#backup";
 import { errorText } from "#base";
 import { dataDirOf, type EtcdConfig, listedMembers, withDefaults } from "#config";
 import { shellWord } from "#text";
@@ -54,7 +54,7 @@ export async function restoreInstructions(given: EtcdConfig): Promise<string | u
     `--name ${shellWord(config.name)}`,
     `--data-dir ${shellWord(dataDirOf(config))}`,
     ...(config.walDir === "" ? [] : [`--wal-dir ${shellWord(config.walDir)}`]),
-    `--initial-cluster ${shellWord(config.initialCluster)}`,
+    `--initial-cluster ${shellWord(listText(peersOf(config.initialCluster, config.name)))}`,
     // Clients such as Patroni need a new cluster ID.
     `--initial-cluster-token restored-${inventory.backups[0].madeAt}`,
     `--initial-advertise-peer-urls ${shellWord(config.initialAdvertisePeerUrls.join(","))}`,
