@@ -239,7 +239,7 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
       "env.ETCD_AUTO_COMPACTION_RETENTION=1000",
       "env.ETCD_QUOTA_BACKEND_BYTES=4294967296",
       "storage.size=10Gi",
-      "storage.className=fast",
+      "storage.className",
       "auth.rootPassword.secretName",
       "backup.claimName",
     ];
@@ -249,9 +249,16 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     expect((await renderParent(own, values))["StatefulSet/db-etcd"].spec.replicas).toBe(5);
     const both = { auth: { rbac: { create: false, enabled: true } } };
     await expect(renderParent(both, "replicas=3")).rejects.toThrow("auth.rootPassword.secretName");
-    const overridden = { global: { storageClass: "fast" }, persistence: { storageClass: "slow" } };
-    await expect(renderParent(overridden, "replicas=3")).rejects.toThrow("storage.className=fast");
     await expect(renderParent({ configuration: "a: b" }, "replicas=3")).rejects.toThrow("into env");
+  });
+
+  test.each([
+    { persistence: { storageClass: "-" } },
+    { global: { storageClass: "fast" }, persistence: { storageClass: "slow" } },
+  ])("with %j, the chart asks for a StorageClass without guessing it, and takes the answer", async (own) => {
+    await expect(renderParent(own, "replicas=3")).rejects.toThrow(/: set storage\.className$/m);
+    const objects = await renderParent(own, "storage.className=slow");
+    expect(objects["StatefulSet/db-etcd"].spec.volumeClaimTemplates[0].spec.storageClassName).toBe("slow");
   });
 
   test("a parent's global StorageClass leaves the class that an installed StatefulSet cannot change", async () => {

@@ -49,10 +49,9 @@ of the letters, or one letter. Short keys keep all their letters, or `path` woul
 {{- $policy := $values.networkPolicy | default dict }}
 {{- $problems := list }}
 
-{{- /* Each row has Bitnami's name and value, and then ours. A global alone may be meant for another dependency. */}}
+{{- /* Each row has Bitnami's name and value, and then ours. */}}
 {{- $pairs := list
   (list "replicaCount" $values.replicaCount "replicas" $values.replicas)
-  (list "persistence.storageClass" (and ($values.persistence).storageClass (or ($values.global).storageClass $values.persistence.storageClass)) "storage.className" $values.storage.className)
   (list "service.ports.client" ($service.ports).client "service.port" $service.port)
   (list "service.nodePorts.client" ($service.nodePorts).client "service.nodePort" $service.nodePort)
 }}
@@ -86,6 +85,7 @@ of the letters, or one letter. Short keys keep all their letters, or `path` woul
 {{- $hasTls := ne $values.tls.client.source "none" }}
 {{- $rbac := $auth.rbac | default dict }}
 {{- $features := list
+  (list "persistence.storageClass" ($values.persistence).storageClass $values.storage.className "set storage.className")
   (list "auth.rbac" (or $rbac.enabled (dig "create" (or $rbac.rootPassword $rbac.existingSecret) $rbac)) $auth.rootPassword.secretName "set auth.rootPassword.secretName")
   (list "auth.client.secureTransport" ($auth.client).secureTransport $hasTls "set tls.client.source")
   (list "auth.client.enableAuthentication" ($auth.client).enableAuthentication (and $hasTls $values.tls.client.requireCertificate) "set tls.client.source and tls.client.requireCertificate")
