@@ -12,8 +12,8 @@ test.each([
     detail,
     fields: { path: "/db", detail: "checksum mismatch", ...place },
     message:
-      `database file /db is damaged: ${detail}. Remedy: stop this member, remove it from the cluster, move its data ` +
-      "directory away and add it again as a new member; on a single-member cluster restore the latest snapshot " +
-      "(etcdutl snapshot restore)",
+      `database file /db is damaged: ${detail}. Remedy: if it is a backup or a copy, use another one. ` +
+      "Otherwise stop this member, remove it from the cluster, move its data directory away and add it again " +
+      "as a new member; on a single-member cluster restore the latest snapshot (etcdutl snapshot restore)",
   });
 });

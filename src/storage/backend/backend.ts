@@ -132,9 +132,9 @@ export class CorruptBackendError extends Panic {
     const where = Object.entries(fields).map(([name, value]) => `${name} ${String(value)}`);
     const what = where.length === 0 ? detail : `${detail} (${where.join(", ")})`;
     super(
-      `database file ${path} is damaged: ${what}. Remedy: stop this member, remove it from the cluster, move its ` +
-        "data directory away and add it again as a new member; on a single-member cluster restore the latest snapshot " +
-        "(etcdutl snapshot restore)",
+      `database file ${path} is damaged: ${what}. Remedy: if it is a backup or a copy, use another one. ` +
+        "Otherwise stop this member, remove it from the cluster, move its data directory away and add it again " +
+        "as a new member; on a single-member cluster restore the latest snapshot (etcdutl snapshot restore)",
       { path, detail, ...fields },
     );
     this.name = "CorruptBackendError";
