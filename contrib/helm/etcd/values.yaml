@@ -33,7 +33,7 @@ fixedJobNames: false
 # The guide explains how to grow the volumes of an existing release. The class cannot change.
 storage:
   size: 8Gi
-  # Empty means the default StorageClass.
+  # Empty means the default StorageClass, and "-" means none, for volumes that you provision yourself.
   className: ""
 
 # The Service for clients.

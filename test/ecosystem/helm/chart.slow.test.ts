@@ -253,12 +253,12 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
   });
 
   test.each([
-    { persistence: { storageClass: "-" } },
-    { global: { storageClass: "fast" }, persistence: { storageClass: "slow" } },
-  ])("with %j, the chart asks for a StorageClass without guessing it, and takes the answer", async (own) => {
+    [{ persistence: { storageClass: "-" } }, "-", ""],
+    [{ global: { storageClass: "fast" }, persistence: { storageClass: "slow" } }, "slow-1", "slow-1"],
+  ])("with %j, the chart asks for a StorageClass, and takes %s", async (own, answer, rendered) => {
     await expect(renderParent(own, "replicas=3")).rejects.toThrow(/: set storage\.className$/m);
-    const objects = await renderParent(own, "storage.className=slow");
-    expect(objects["StatefulSet/db-etcd"].spec.volumeClaimTemplates[0].spec.storageClassName).toBe("slow");
+    const objects = await renderParent(own, `storage.className=${answer}`);
+    expect(objects["StatefulSet/db-etcd"].spec.volumeClaimTemplates[0].spec.storageClassName).toBe(rendered);
   });
 
   test("a parent's global StorageClass leaves the class that an installed StatefulSet cannot change", async () => {

@@ -23,7 +23,7 @@ container, that container's variables, and the number of listed members.
   {{- fail "this StatefulSet cannot be upgraded in place, because it needs one claim template named data, its own headless Service and podManagementPolicy=Parallel. Restore a snapshot into a new release" }}
 {{- end }}
 {{- $claim := (first $claims).spec }}
-{{- if ne ($claim.storageClassName | default "") ($values.storage.className | default "") }}
+{{- if ne ($claim.storageClassName | default "") ($values.storage.className | default "" | trimPrefix "-") }}
   {{- fail (printf "a StatefulSet cannot change its StorageClass. Set storage.className=%q" ($claim.storageClassName | default "")) }}
 {{- end }}
 {{- if ne (include "etcd-ts.bytes" $claim.resources.requests.storage) (include "etcd-ts.bytes" $values.storage.size) }}

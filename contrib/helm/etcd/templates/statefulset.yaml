@@ -53,7 +53,7 @@ spec:
         selector: {{ toJson . }}
         {{- end }}
         {{- if or .Values.storage.className (hasKey ($claim.spec | default dict) "storageClassName") }}
-        storageClassName: {{ quote .Values.storage.className }}
+        storageClassName: {{ .Values.storage.className | default "" | trimPrefix "-" | quote }}
         {{- end }}
         resources:
           requests:
