@@ -47,8 +47,8 @@ const FIXED = /^ETCD_(NAME|.*_DIR|.*_URLS)$/;
 
 /** @throws Error with the cause and its remedy, if this etcd cannot be adopted */
 export async function discover(query: Query, settingsOf: SettingsReader): Promise<Discovered> {
-  const [pid, unit] = serviceAmong(`${await query("list_members")}`);
-  const description = `${await query("describe_member", pid, unit)}`;
+  const unit = serviceAmong(`${await query("list_members")}`);
+  const description = `${await query("describe_member", unit)}`;
   const all = (word: string): string[] => valuesIn(description, word);
   const [[program], [uid]] = ["program", "uid"].map(all);
   const version = /\d+\.\d+/.exec(all("version")[0])?.[0] ?? "";
@@ -157,16 +157,16 @@ function withAbsolutePaths(variables: Variables, directory: string): Variables {
   );
 }
 
-/** Returns the process ID and the unit of the machine's member. */
-function serviceAmong(list: string): string[] {
+/** Returns the unit of the machine's member. */
+function serviceAmong(list: string): string {
   const running = list.match(/.+/g)?.map((line) => line.split(" ")) ?? [];
-  const services = running.filter(([, unit]) => unit !== undefined);
-  const service = services.length === 1 ? services[0] : services.find(([, unit]) => unit === UNIT);
-  if (service !== undefined) return service;
+  const services = running.flatMap(([, unit]) => unit ?? []);
+  if (services.length === 1) return services[0];
+  if (services.includes(UNIT)) return UNIT;
   if (running.length === 0) throw new Error("no etcd runs there. Start it, or correct the command");
   throw new Error(
     services.length > 1
-      ? `${services.map(([, unit]) => unit).join(" and ")} each run an etcd. Stop those of other clusters for now. Otherwise: ${BY_HAND}`
+      ? `${services.join(" and ")} each run an etcd. Stop those of other clusters for now. Otherwise: ${BY_HAND}`
       : `its etcd runs in a container, or is not the main process of a systemd service. For a static pod, see kubernetes.md. Otherwise: ${BY_HAND}`,
   );
 }

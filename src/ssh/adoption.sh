@@ -120,26 +120,26 @@ start_former() {
 
 # Prints "PID UNIT" for each etcd that is the main process of a service. Any user can start other processes of that name.
 list_members() {
-  find /proc -maxdepth 2 -name comm -exec grep -slx etcd {} + 2>/dev/null | cut -d/ -f3 | while read -r pid; do
-    UNIT=$(sed -n 's|.*/||; /\.service$/p' "/proc/$pid/cgroup" | tail -n 1)
-    if [ -n "$UNIT" ] && [ "$(main_pid)" = "$pid" ]; then echo "$pid $UNIT"; else echo "$pid"; fi
+  find /proc -maxdepth 2 -name comm -exec grep -slx etcd {} + 2>/dev/null | cut -d/ -f3 | while read -r process; do
+    UNIT=$(sed -n 's|.*/||; /\.service$/p' "/proc/$process/cgroup" | tail -n 1)
+    if [ -n "$UNIT" ] && [ "$(main_pid)" = "$process" ]; then echo "$process $UNIT"; else echo "$process"; fi
   done
 }
 
-# describe_member PID UNIT prints what "etcdutl adopt" needs to know besides the files that it reads.
+# describe_member UNIT prints what "etcdutl adopt" needs to know besides the files that it reads.
 describe_member() {
-  UNIT=$2
-  if is_adopted; then echo "version $(as_service timeout 60 "$PROGRAM" --version | go_line)"; else echo "version $(go_version "$1")"; fi
-  echo "uid $(awk '/^Uid:/ { print $3 }' "/proc/$1/status")"
-  # The name by which the unit starts the program may be a link, which a later installation points elsewhere.
-  executable=$(readlink "/proc/$1/exe")
-  case $executable in *" (deleted)") echo replaced ;; esac
-  named=$(PATH=$(tr '\0' '\n' <"/proc/$1/environ" | sed -n 's/^PATH=//p'):$PATH; command -v "$(tr '\0 ' '[\n*]' <"/proc/$1/cmdline" | head -n 1)" | grep ^/ || true)
-  if [ "${executable##*/}" = node ] || [ "$(realpath -qe "$named")" = "$executable" ]; then echo "program $named"; else echo "program $executable"; fi
+  UNIT=$1
   describe_service
+  if is_adopted; then echo "version $(as_service timeout 60 "$PROGRAM" --version | go_line)"; else echo "version $(go_version "$pid")"; fi
+  echo "uid $(awk '/^Uid:/ { print $3 }' "/proc/$pid/status")"
+  # The name by which the unit starts the program may be a link, which a later installation points elsewhere.
+  executable=$(readlink "/proc/$pid/exe")
+  case $executable in *" (deleted)") echo replaced ;; esac
+  named=$(PATH=$(tr '\0' '\n' <"/proc/$pid/environ" | sed -n 's/^PATH=//p'):$PATH; command -v "$(tr '\0 ' '[\n*]' <"/proc/$pid/cmdline" | head -n 1)" | grep ^/ || true)
+  if [ "${executable##*/}" = node ] || [ "$(realpath -qe "$named")" = "$executable" ]; then echo "program $named"; else echo "program $executable"; fi
 }
 
-# Prints the part of that which leads to the member's settings. "etcdutl apply" reads it again after the adoption.
+# Prints the part of that which leads to the member's settings, and sets $pid. "etcdutl apply" reads it again after the adoption.
 describe_service() {
   pid=$(main_pid)
   printf '%s\n' "pid $pid" "name $UNIT" "host $(uname -n)" "directory $(readlink "/proc/$pid/cwd")"
