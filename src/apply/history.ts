@@ -14,8 +14,6 @@ const DIGITS = 16;
 /** The checksum of an item that has been removed. */
 const ABSENT = "0";
 
-export const NO_HISTORY: History = { revisions: [], items: new Map() };
-
 /** Returns the history, with a further revision unless the last one has these members' settings and files. */
 export function withRevision(history: History, members: readonly Wanted[]): History {
   const checksums = new Map([...history.items.keys()].map((item) => [item, ABSENT]));

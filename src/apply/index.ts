@@ -7,7 +7,7 @@ export { peerUrlsIn } from "./facts.js";
 export { CA_FILES, type Goal, type Origin, ownCertificates, SETTINGS_FILE, type Wanted } from "./goal.js";
 export { differences, formatHistory, parseHistory, withRevision } from "./history.js";
 export * from "./kept-files.js";
-export { differing, fileChecksums } from "./later-changes.js";
+export { differing } from "./later-changes.js";
 export * from "./ports.js";
 export { Run, RunFailed } from "./run.js";
 export { withoutStaging } from "./staging.js";

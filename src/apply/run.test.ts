@@ -1,9 +1,9 @@
 // What an operator sees of a run, on the model: its plan, its errors, and the way back after a failure.
 
 import { beforeEach, expect, test } from "vitest";
-import { NO_HISTORY, parseHistory } from "./history.js";
+import { parseHistory } from "./history.js";
 import { singleStep } from "./steps.js";
-import { type Change, Directory } from "./testing/administrator.js";
+import { type Change, Directory, NO_HISTORY } from "./testing/administrator.js";
 import { type Outcome, RELEASE, type RunOptions, Simulation } from "./testing/simulation.js";
 import { ALARM_SETTING, BAD_PACKAGE, BAD_SETTING, Box, MISSING_FILE_SETTING } from "./testing/site.js";
 

@@ -1,7 +1,7 @@
 // An administrator with a copy of the setup directory, which is a model of what `etcdutl setup` writes.
 
 import { CA_FILES, type Goal, type Origin, ownCertificates, SETTINGS_FILE, type Wanted } from "../goal.js";
-import { NO_HISTORY, withRevision } from "../history.js";
+import { withRevision } from "../history.js";
 import type { History, Variables } from "../ports.js";
 import {
   adoptionSteps,
@@ -17,6 +17,7 @@ import {
 import { variablesOf } from "./site.js";
 
 export const TOKEN = "ours";
+export const NO_HISTORY: History = { revisions: [], items: new Map() };
 
 export interface Change {
   /** Such as "a b c=c2 (s)": a name, its address if that differs, and parentheses for a standby. */
