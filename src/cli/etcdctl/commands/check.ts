@@ -63,7 +63,6 @@ export const CHECK: CtlCommand = {
     {
       name: "rollout",
       short: "Checks that a change of the Helm chart's StatefulSet keeps quorum",
-      hidden: true,
       load: async () => (await import("./check-rollout.js")).CHECK_ROLLOUT,
     },
     {
