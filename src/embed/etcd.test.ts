@@ -269,6 +269,18 @@ describe("metrics", () => {
       (line) => process.platform === "linux" || !/^(os_fd|process_(\w+_fds|virtual|network))/.test(line),
     );
 
+  test("have the index and the term of the last entry", async () => {
+    const etcd = await start(configFor("a"));
+    const client = clientOf(etcd);
+    await client.kv.put("k", "v");
+    const { raftIndex, raftTerm } = await client.maintenance.status();
+    const { body } = await get(etcd.clientPort(), "/metrics");
+    expect(body.match(/^etcd_server_last_entry_.*/gm)).toEqual([
+      `etcd_server_last_entry_index ${raftIndex}`,
+      `etcd_server_last_entry_term ${raftTerm}`,
+    ]);
+  });
+
   test("have etcd's names, types and labels", async () => {
     const etcd = await start(configFor("a", { metrics: "extensive" }), {
       logger: new ZapShapedLogger("error", "json", { write: () => {} }),

@@ -100,9 +100,13 @@ test("import does not garble text that is not UTF-8", async () => {
   }
 });
 
-test("import names the line that it cannot read", async () => {
-  const outcome = await run(1, ["import"], '{"key":"z","value":"1"}\n{"key":"y"}\n');
-  const reason = 'it needs "value" with a string, or "value_base64"';
+test.each([
+  ['{"key":"y"}', 'it needs "value" with a string, or "value_base64"'],
+  ['{"key":"y","value_base64":"QUJDR"}', 'the value of "y" is not valid base64'],
+  ['{"key":"y","value":"","lease":"0x7"}', 'its "lease" must be a string of hexadecimal digits'],
+  ['{"key":"","value":""}', "its key is empty"],
+])("import names the line that it cannot read: %s", async (line, reason) => {
+  const outcome = await run(1, ["import"], `{"key":"z","value":"1"}\n${line}\n`);
   expect(outcome).toMatchObject({
     code: 3,
     stderr: `Error: line 2: ${reason}; the lines before it are imported\n`,

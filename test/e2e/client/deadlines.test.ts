@@ -17,7 +17,9 @@ function block(): void {
 
 function collectWarnings(): string[] {
   const warnings: string[] = [];
-  const spy = vi.spyOn(process, "emitWarning").mockImplementation((text) => void warnings.push(String(text)));
+  const spy = vi
+    .spyOn(process, "emitWarning")
+    .mockImplementation((text, options) => void warnings.push(`${options?.code}: ${text}`));
   onTestFinished(() => spy.mockRestore());
   return warnings;
 }
@@ -171,7 +173,7 @@ describe.each(selectedTargets())("with %s", (target) => {
     await client.kv.put(`${name}/1`, "data");
     const locked = client.lock(name, () => "held");
     await until(() => warnings.length > 0);
-    expect(warnings).toEqual([expect.stringContaining(`${name}/1`)]);
+    expect(warnings).toEqual([expect.stringMatching(`^ETCD_FOREIGN_KEY: .*${name}/1`)]);
     await client.kv.delete(`${name}/1`);
     expect(await locked).toBe("held");
   });
