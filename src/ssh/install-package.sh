@@ -73,7 +73,7 @@ keep_unpacked() {
 # link TARGET PATH
 link() { ln -sfn "$1" "$2.part" && mv -T "$2.part" "$2"; }
 
-# The packages before 0.10.0 need libatomic1, which a minimal system lacks, as it lacks the package lists.
+# A minimal system may lack a dependency of the package, and the package lists too.
 install_dependencies() {
   for name in $(dpkg-deb --field "$package" Depends | sed 's/([^)]*)//g; s/|[^,]*//g; s/,/ /g'); do
     ! has_debian_package "$name" || continue

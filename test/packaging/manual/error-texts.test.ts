@@ -14,7 +14,7 @@ const MODULES = "auth cluster embed fairness lease mvcc observability proto prox
 
 const read = (file: string): string => readFileSync(join(ROOT, file), "utf8");
 
-const PAGES = read("docs/troubleshooting.md") + read("docs/errors.md");
+const PAGES = read("docs/troubleshooting.md") + read("docs/errors.md") + read("docs/earlier-releases.md");
 
 const SPANS = [...PAGES.matchAll(/(?<!`)`([^`\n]*\w[^`\n]*)`/g)].map(([, span]) => span);
 
