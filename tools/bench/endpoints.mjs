@@ -34,6 +34,11 @@ export function cpuSeconds(pid) {
   return pid === undefined ? Number.NaN : seconds(pid, 11);
 }
 
+/** The same for the main thread alone, whose ID is that of the process. @param {number} pid @returns {number} */
+export function mainThreadSeconds(pid) {
+  return seconds(`${pid}/task/${pid}`, 11);
+}
+
 /** Returns the CPU time of all child processes that have exited, in seconds. */
 export function childrenSeconds() {
   return seconds("self", 13);

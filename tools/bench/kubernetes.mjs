@@ -22,7 +22,8 @@ const WATCHERS = 3;
 /** Gets per second, each with a tenth as many updates. The reference cannot serve the higher rate. */
 const LOW_RATE = 1000;
 const HIGH_RATE = 3000;
-const RATE_STEP = 2000;
+/** The rising rates include 10 000, which is the load of Kubernetes' limit of 5000 nodes. */
+const RISING_RATES = [2500, 5000, 7500, 10_000, 15_000];
 const STEADY_SECONDS = 10;
 /** At this p99 the calls pile up, so the rate is no longer served or no longer offered. */
 const P99_MS_MAX = 500;
@@ -59,7 +60,7 @@ export async function measureKubernetes(pair, report, sizes, directory, ports) {
 }
 
 /**
- * Finds the highest rate that one member serves.
+ * Measures one member at rising rates.
  * @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report
  * @returns {Promise<void>}
  */
@@ -212,14 +213,15 @@ async function twoSizes(bench, servers) {
 
 /** Raises the rate until the p99 reaches its limit, and shows whether the member or the API server is busy. */
 async function raiseRate(bench, server) {
-  for (let gets = HIGH_RATE, p99 = 0; p99 < P99_MS_MAX; gets += RATE_STEP) {
+  for (const gets of RISING_RATES) {
     const results = [];
-    for (let i = 0; i < Math.min(bench.rounds, 3); i++) results.push(await server.run(bench.steady(gets)));
-    p99 = median(results.map(p99Of));
-    const [member, own] = ["cpu", "ownCpu"].map((field) =>
+    for (let i = 0; i < bench.rounds; i++) results.push(await server.run(bench.steady(gets)));
+    const p99 = median(results.map(p99Of));
+    const [member, main, own] = ["cpu", "mainCpu", "ownCpu"].map((field) =>
       Math.round(median(results.map((result) => (100 * result[field]) / result.seconds))),
     );
-    const note = `the member takes ${member} % of a core, and the API server ${own} %`;
+    const note = `the member takes ${member} % of a core, its main thread ${main} %, and the API server ${own} %`;
     bench.report.add({ name: `${rateName(gets)}: p99`, unit: "ms", better: "lower", ours: p99, note });
+    if (p99 >= P99_MS_MAX) return;
   }
 }
