@@ -12,7 +12,7 @@ import { isOfOtherCluster } from "../origin.js";
 import { RELEASE_MS, Shutdown } from "../shutdown.js";
 import { warnOnce } from "../warn-once.js";
 import { onAbort, whenAborted, within, withTimeout } from "../within.js";
-import { guarded } from "./callbacks.js";
+import { describeThrown, guarded } from "./callbacks.js";
 import { type Claim, ClaimGoneError, prefixOf, recipeError } from "./claim.js";
 import { tryToWin, type Won, win } from "./contest.js";
 import { Leadership } from "./election.js";
@@ -359,7 +359,7 @@ async function leadInTerms(
     });
     if (term === undefined) return;
     try {
-      if (await serve(term, work)) return;
+      if (await serve(term, work, report)) return;
       report(term.hold.signal.reason);
     } catch (error) {
       // In an outage, a call of the leader may fail before its lease does.
@@ -395,15 +395,24 @@ function campaign(client: BaseClient, name: BytesLike, value: BytesLike, options
   return inNewSession(client, options, stand, endSession, isTransientOrNoSpace);
 }
 
-/** Runs `work` and then resigns. Returns whether the leadership lasted until then. */
-async function serve({ leadership, hold }: Term, work: (leadership: Leadership) => unknown) {
+/**
+ * Runs `work` and then resigns. Returns whether the leadership lasted until then.
+ * @param report gets an error that `work` throws after its signal was aborted, unless it only repeats the reason
+ */
+async function serve(
+  { leadership, hold }: Term,
+  work: (leadership: Leadership) => unknown,
+  report: (error: Error) => void,
+): Promise<boolean> {
   try {
     await work(leadership);
     hold.checkDeadline();
   } catch (error) {
-    hold.checkDeadline();
-    // An error after the loss or the abort is taken to be a consequence of it.
-    if (!leadership.signal.aborted) throw error;
+    // Only an error after the loss or the abort can be a consequence of it.
+    const { aborted, reason } = leadership.signal;
+    if (!aborted) throw error;
+    const thrown = error instanceof Error ? error : new Error(describeThrown(error));
+    if (thrown !== reason && thrown.cause !== reason) report(thrown);
   } finally {
     await hold.release();
   }

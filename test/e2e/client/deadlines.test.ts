@@ -1,6 +1,7 @@
 // What must not wait, or go on, for longer than it may: work under a lease that has run out, a call with a timeout,
 // a shutdown in an outage, and a lock behind a key that never goes away.
 
+import { once } from "node:events";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { Client, Election, Mutex, Session, StatusCode } from "#client";
 import { turns, until } from "#testing";
@@ -10,9 +11,9 @@ import { Relay } from "./relay.js";
 
 const ttl = 2;
 
-/** Blocks the event loop until the lease has run out. */
-function block(): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ttl * 1000 + 100);
+/** Blocks the event loop, by default until the lease has run out. */
+function block(ms = ttl * 1000 + 100): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
 function collectWarnings(): string[] {
@@ -42,7 +43,7 @@ describe.each(selectedTargets())("with %s", (target) => {
   }
 
   test("a lock whose function has blocked the event loop beyond the TTL is lost", async () => {
-    await expect(client.lock("blocked", { ttl }, block)).rejects.toThrow("the lock was lost");
+    await expect(client.lock("blocked", { ttl }, () => block())).rejects.toThrow("the lock was lost");
   });
 
   test("a leader that has done so campaigns again", async () => {
@@ -56,15 +57,46 @@ describe.each(selectedTargets())("with %s", (target) => {
     });
   });
 
-  test("a leader that has done so campaigns again if its function then throws", async () => {
-    let terms = 0;
+  test("lock and lead reject with the error of a function that has done so and then throws", async () => {
+    const error = new Error("the migration has failed");
     const work = (): void => {
+      block();
+      throw error;
+    };
+    await expect(client.lock("failed", { ttl }, work)).rejects.toBe(error);
+    const firstTerm = vi.fn().mockImplementationOnce(work);
+    await expect(client.lead("failed", "me", firstTerm, { ttl, onRetry() {} })).rejects.toBe(error);
+  });
+
+  test.each<[string, (signal: AbortSignal) => unknown, string[]]>([
+    ["an error of its own", () => Promise.reject(new Error("fenced")), ["fenced"]],
+    ["the signal's reason", (signal) => signal.throwIfAborted(), []],
+    ["an AbortError", (signal) => once(signal, "never", { signal }), []],
+  ])("a leader that throws %s after its signal was aborted campaigns again", async (_, fail, thrown) => {
+    const errors: string[] = [];
+    let terms = 0;
+    const work = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
       if (++terms > 1) return;
       block();
-      throw new Error("the database has rejected the fencing token");
+      await until(() => signal.aborted);
+      await fail(signal);
     };
-    await client.lead("fenced", "me", work, { ttl, onRetry() {} });
-    expect(terms).toBe(2);
+    await client.lead("fenced", "me", work, { ttl, onRetry: ({ message }) => void errors.push(message) });
+    expect({ terms, errors }).toEqual({
+      terms: 2,
+      errors: [...thrown, "the leadership was lost"].map((text) => expect.stringContaining(text)),
+    });
+  });
+
+  test("a TTL of 1.5 times a block plus one second outlasts one that begins just before a renewal", async () => {
+    const blockMs = 4000;
+    const enough = (1.5 * blockMs) / 1000 + 1;
+    const held = client.lock("outlasting", { ttl: enough }, async (lock) => {
+      await until(() => lock.remainingMs < enough * 700);
+      block(blockMs);
+      return lock.whileHeld([]);
+    });
+    expect(await held).toBe(true);
   });
 
   test("the jobs that a blocked worker has not started lose no attempt", async () => {
