@@ -49,7 +49,7 @@ test("a monitored watch reports a new stream, but not the end of a suspension", 
   expect((await reader.next()).value).toMatchObject({ created: true });
 });
 
-test("a probe needs no token unless a proxy responds, and a member that denies it all the same gets a new stream", async () => {
+test("a probe needs no token unless a proxy responds, and its denial ends no watch", async () => {
   const cluster = new FakeCluster();
   const client = cluster.client([1], { username: "ada", password: "secret", silentAfterMs: 400 });
   onTestFinished(() => client.close());
@@ -69,7 +69,18 @@ test("a probe needs no token unless a proxy responds, and a member that denies i
   stream.respond({ ...rejection, cancelReason: ErrCompacted.message });
   await until(() => stream.creations.length === 4);
   expect(stream.creations[3].startRevision).toBe(0n);
+  for (const header of [{}, { memberId: 1n }]) {
+    const sent = stream.creations.length;
+    stream.respond({ ...rejection, header, cancelReason: ErrInvalidAuthToken.message });
+    expect(watcher.isServed).toBe(true);
+    await until(() => stream.creations.length > sent);
+  }
   stream.respond({ ...rejection, cancelReason: ErrInvalidAuthToken.message });
-  await until(() => cluster.streams[1]?.creations.length === 1);
+  expect(cluster.calls.filter((call) => call.endsWith("Authenticate"))).toHaveLength(1);
+
+  // A new watch does need a valid token.
+  client.watch.create("b");
+  stream.respond({ ...rejection, cancelReason: ErrInvalidAuthToken.message });
+  await until(() => cluster.streams[1]?.creations.length === 2);
   expect(cluster.calls.filter((call) => call.endsWith("Authenticate"))).toHaveLength(2);
 });

@@ -15,9 +15,11 @@
 //
 // Probes. Behind an HTTP/2 proxy, only a response on the stream itself shows that its member is alive. So a quiet
 // stream that carries a view or a mirror asks for a watcher at a negative revision, which the member rejects before it
-// looks at the token. Older versions of etcd check the token, and then reject the watcher's empty range. If they
-// deny the probe, the stream is reopened with a new token, so that they deny it only once. A gRPC proxy rejects a
-// negative revision by itself, which proves nothing about the cluster. It then gets probes of only the empty range.
+// looks at the token. Older versions of etcd check the token, and then reject the watcher's empty range. A gRPC proxy
+// rejects a negative revision by itself, which proves nothing about the cluster. It then gets probes of only the empty range.
+//
+// A probe that is denied for an expired token has served its purpose, and the stream stays, because its watches may be
+// impossible to recreate. The login may fail, and etcd's gRPC proxy creates all watches with the token of its first caller.
 //
 // Slow readers. A watch with too many unread responses pauses the stream if it is the only watch on it.
 // Otherwise pausing would block the other watches, and could deadlock a reader that is waiting for one of
@@ -149,7 +151,9 @@ export class WatchStream implements StreamObserver {
   onMessage(message: Uint8Array): void {
     this.reopenings = 0;
     const response = fromBinary(rpcpb.WatchResponseSchema, message);
-    if (response.canceled && this.isRetryableRejection(response.cancelReason)) return this.restart();
+    const isOfProbe = response.created && this.pending.peek() === "probe";
+    if (response.canceled && !isOfProbe && this.isRetryableRejection(response.cancelReason))
+      return this.restart();
     if (response.created) return this.onCreated(response);
     // The response to a progress request applies to every watch on the stream.
     if (response.watchId === NO_ID && !response.canceled) {
