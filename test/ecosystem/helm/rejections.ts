@@ -7,7 +7,10 @@ import { join } from "node:path";
 import { eventually } from "../../support/eventually.js";
 import { GATEWAY } from "../kubernetes/network.js";
 import { type Cluster, RECORD, Release, UPGRADE } from "./release.js";
+import { checkOutChart } from "./upgrades.js";
 
+/** Release 0.11.0, whose chart has the record in its manifest. */
+const CHART_WITH_RECORD = "cf034112";
 const NO_IMAGE = "registry.example/missing/etcd:1";
 const PLAIN = `image=${NO_IMAGE},tls.client.source=none,tls.peer.source=none,auth.allowAnonymous=true`;
 const NO_NODE = "no=node";
@@ -28,6 +31,7 @@ export async function rejections(cluster: Cluster): Promise<void> {
   console.log("ok        a new release takes a global StorageClass, and an installed one keeps its own");
   await keptRecord(cluster);
   await unprunedRecord(cluster);
+  await recordOfEarlierChart(cluster);
   console.log("ok        the record that a cluster exists outlasts every way of applying the chart");
   await renderedJobs(cluster);
   console.log("ok        the Jobs of an upgrade fit the running pods, and a restore has one ID");
@@ -82,26 +86,34 @@ async function keptClass(cluster: Cluster): Promise<void> {
   }
 }
 
-/** No pod is scheduled, so this reports one as ready, and runs the Job's command with the Job's account. */
+/** No pod is scheduled, so this script sets the readiness of one. */
+function reportReady(status: "True" | "False"): string {
+  const patch = JSON.stringify({ status: { phase: "Running", conditions: [{ type: "Ready", status }] } });
+  return `kubectl wait --for=create pod/etcd-0
+    kubectl patch pod etcd-0 --subresource status --type merge -p '${patch}'`;
+}
+
+/** A script that runs the command of the Job etcd-formed, with that Job's account and variables. */
+function formedJob({ controlPlane, root }: Cluster): string {
+  return `mkdir -p api; cp ${controlPlane.home}/ca.crt api; printf %s $(kubectl create token etcd-formed) >api/token
+    variables=$(kubectl get jobs -l app.kubernetes.io/component=formed -o jsonpath='{range ..env[*]}{.name}={.value} {end}')
+    env $variables KUBERNETES_SERVICE_HOST=${GATEWAY} KUBERNETES_SERVICE_PORT=6443 timeout 30 \\
+      ${root}/bin/etcdctl check formed api $NAMESPACE etcd etcd-formed`;
+}
+
 async function keptRecord(cluster: Cluster): Promise<void> {
   const release = new Release(cluster, "record", "etcd");
   await release.createNamespace(NO_NODE);
   const chart = `etcd contrib/helm/etcd -n record --set ${PLAIN},replicas=1`;
-  const report = (status: string): Promise<string> => {
-    const patch = JSON.stringify({ status: { phase: "Running", conditions: [{ type: "Ready", status }] } });
-    return release.run(`kubectl wait --for=create pod/etcd-0
-      kubectl patch pod etcd-0 --subresource status --type merge -p '${patch}'`);
-  };
-  const job = `mkdir -p api; cp ${cluster.controlPlane.home}/ca.crt api; printf %s $(kubectl create token etcd-formed) >api/token
-    KUBERNETES_SERVICE_HOST=${GATEWAY} KUBERNETES_SERVICE_PORT=6443 ${cluster.root}/bin/etcdctl check formed api record etcd etcd-formed`;
+  const job = formedJob(cluster);
   const [rendered, replace] = [`helm template ${chart} | kubectl`, "--force-replace --server-side=false"];
 
   await release.run(`helm install ${chart} --server-side=false; ${UPGRADE} ${replace}`);
   await release.rejects(`command ${UPGRADE} --timeout 1s`, /post-upgrade hooks failed.*etcd-await/s);
   assert.equal(await release.run(RECORD), "", "the cluster could never form");
-  await report("True");
+  await release.run(reportReady("True"));
   await release.run(job);
-  await report("False");
+  await release.run(reportReady("False"));
   for (const command of [
     UPGRADE,
     `${UPGRADE} ${replace}`,
@@ -125,6 +137,31 @@ async function keptRecord(cluster: Cluster): Promise<void> {
   assert.match(await release.run("kubectl get secrets -l app.kubernetes.io/instance=etcd"), /etcd-formed/);
   await release.run("helm uninstall etcd");
   await eventually("the record's deletion", async () => assert.equal(await release.run(RECORD), ""));
+}
+
+/** Users choose the chart and the image separately, and a revert in git is an upgrade to the earlier chart. */
+async function recordOfEarlierChart(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "earlier", "etcd");
+  await release.createNamespace(NO_NODE);
+  const earlier = await checkOutChart(cluster, release, CHART_WITH_RECORD);
+  const values = `--set ${PLAIN},replicas=1 --server-side=false`;
+  const form = `${reportReady("True")}; ${formedJob(cluster)}; ${reportReady("False")}`;
+  const check = async (command: string): Promise<void> =>
+    assert.equal(await release.run(`{ ${command}; } >&2; ${RECORD}`), "existing", command);
+
+  await check(`helm install etcd ${earlier} ${values}; ${form}`);
+  await check(`helm upgrade etcd ${earlier} ${values} --force-replace`);
+  await check(`${UPGRADE} --force-replace`);
+  await release.run("helm uninstall etcd; kubectl wait --for=delete pod/etcd-0");
+  assert.equal(await release.run(RECORD), "");
+
+  await check(`helm install etcd contrib/helm/etcd ${values}; ${form}`);
+  await release.rejects(`helm upgrade etcd ${earlier} ${values}`, /"etcd-formed".*cannot be imported/);
+  await check(`helm upgrade etcd ${earlier} ${values} --take-ownership`);
+  await check(`helm upgrade etcd ${earlier} ${values}`);
+  await check(UPGRADE);
+  await release.run("helm uninstall etcd");
+  assert.equal(await release.run(RECORD), "");
 }
 
 /** Version 0.11.0 of the chart had an empty record among its objects, which its Job filled. No pod is ready to renew it. */

@@ -3,8 +3,8 @@
 //
 // Runs the commands of docs/helm.md on three real nodes, under writes. Needs what ../kubernetes/needs.mjs checks,
 // the Go etcd (REFERENCE_ETCD_BIN), scripts/kubernetes and scripts/helm.
-// The scenarios are listed below, and the default is all of them. `firstChart` and those that begin with the last
-// release need a clone with history.
+// The scenarios are listed below, and the default is all of them. `rejections`, `firstChart` and those that begin
+// with the last release need a clone with history.
 //
 //   --jobs N               runs N scenarios at the same time (default 1)
 //   --dns-seconds N        lets CoreDNS cache its responses for N seconds (default 5)

@@ -13,6 +13,9 @@ spec:
       {{- include "etcd-ts.jobContainer" . | nindent 6 }}
       command: [etcdctl, check, formed]
       args: {{ list "/etc/etcd/api" .Release.Namespace $name (print $name "-formed") | toJson }}
+      env:
+        - name: RECORD_OWNERS
+          value: /apis/apps/v1/namespaces/{{ .Release.Namespace }}/statefulsets/{{ $name }},/api/v1/namespaces/{{ .Release.Namespace }}/serviceaccounts/{{ $name }}
       volumeMounts:
         - {name: api, mountPath: /etc/etcd/api, readOnly: true}
   volumes:

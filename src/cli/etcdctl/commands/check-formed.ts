@@ -2,8 +2,9 @@
 // then creates a Secret that records that the cluster exists. The pods read that Secret as --initial-cluster-state, so
 // they form no second, empty cluster after the loss of all volumes. Like the chart's other commands, it has no flags.
 //
-// The Secret is immutable, so a replace cannot empty it. The StatefulSet and its ServiceAccount own it, so Kubernetes
-// deletes it only once both are gone, as after an uninstall.
+// RECORD_OWNERS has the API paths of the Secret's owners, separated by commas. Kubernetes deletes it once all of them are
+// gone, as after an uninstall. A Secret with owners is immutable, so a replace cannot empty it. One without owners
+// belongs to a manifest, whose tool must be able to replace it.
 
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
@@ -31,23 +32,24 @@ export const CHECK_FORMED: CtlCommand = {
 
 async function checkFormed(context: Context): Promise<undefined> {
   const [credentials, namespace, set, secret] = context.exactly(4, USAGE);
-  const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = context.host.env;
+  const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port, RECORD_OWNERS } = context.host.env;
   if (!host || !port) throw badArgs(USAGE);
   const api = { host, port, credentials };
   const signal = context.host.interrupted();
   const deadlineMs = performance.now() + WAIT_MS;
   const secretPath = `/api/v1/namespaces/${namespace}/secrets/${secret}`;
+  const paths = [
+    `/apis/apps/v1/namespaces/${namespace}/statefulsets/${set}`,
+    ...(RECORD_OWNERS?.split(",") ?? []),
+  ];
   let [isFormed, logged] = [false, ""];
   while (!signal.aborted) {
     try {
-      const [record, ...owners] = await Promise.all([
-        call(api, secretPath).catch((error) => (error.cause === 404 ? undefined : Promise.reject(error))),
-        call(api, `/apis/apps/v1/namespaces/${namespace}/statefulsets/${set}`),
-        call(api, `/api/v1/namespaces/${namespace}/serviceaccounts/${set}`),
-      ]);
-      isFormed ||= (owners[0].status?.readyReplicas ?? 0) > 0 || isRecordOf(record, owners);
+      const [members, ...owners] = await Promise.all(paths.map((path) => call(api, path)));
+      isFormed ||= (members.status?.readyReplicas ?? 0) > 0 || (await isRecorded(api, secretPath, owners));
       if (isFormed) {
-        await call(api, `${secretPath}?fieldManager=etcd-formed&force=true`, recordOf(secret, owners));
+        const record = recordOf(secret, members, owners);
+        await call(api, `${secretPath}?fieldManager=etcd-formed&force=true`, record);
         return void context.streams.out(`The Secret ${secret} now records that the cluster exists.\n`);
       }
     } catch (error) {
@@ -81,25 +83,28 @@ interface ApiObject {
 }
 
 /** A record with other owners is that of an uninstalled release. Those of version 0.11.0, and restored ones, have none. */
-function isRecordOf(secret: ApiObject | undefined, owners: readonly ApiObject[]): boolean {
+async function isRecorded(api: Api, path: string, owners: readonly ApiObject[]): Promise<boolean> {
+  const secret = await call(api, path).catch((error) =>
+    error.cause === 404 ? undefined : Promise.reject(error),
+  );
   if (!secret?.data?.[STATE]) return false;
   const uids = owners.map(({ metadata }) => metadata.uid);
   return secret.metadata.ownerReferences?.some(({ uid }) => uids.includes(uid)) ?? true;
 }
 
-function recordOf(name: string, owners: readonly ApiObject[]): object {
+function recordOf(name: string, members: ApiObject, owners: readonly ApiObject[]): object {
   const ownerReferences = owners.map(({ apiVersion, kind, metadata: { name, uid } }) => ({
     apiVersion,
     kind,
     name,
     uid,
   }));
-  const labels = Object.fromEntries(LABELS.map((key) => [key, owners[0].metadata.labels?.[key]]));
+  const labels = Object.fromEntries(LABELS.map((key) => [key, members.metadata.labels?.[key]]));
   // Argo CD would prune a Secret that has the release's label, and has lost its owners.
   const annotations = { "argocd.argoproj.io/sync-options": "Prune=false" };
   const data = { [STATE]: btoa("existing") };
   const metadata = { name, labels, annotations, ownerReferences };
-  return { apiVersion: "v1", kind: "Secret", metadata, immutable: true, data };
+  return { apiVersion: "v1", kind: "Secret", metadata, immutable: owners.length > 0, data };
 }
 
 /**
