@@ -127,6 +127,7 @@ const threads = {
   "commit-worker": "dist/storage/backend/commit-worker.js",
   "encrypt-worker": "dist/backup/store/encrypt-worker.js",
   "hash-worker": "dist/storage/backend/hash-worker.js",
+  "io-worker": "dist/rpc/threads/io-worker.js",
   "load-worker": "dist/backup/load-worker.js",
 };
 await bundle("worker", { treeshake }, {}, threads);

@@ -21,7 +21,6 @@ import {
   checkTlsInternals,
   type DialOptions,
   OpenConnections,
-  type ServerTls,
   systemAuthorities,
   TlsFileError,
   TlsRules,
@@ -63,7 +62,7 @@ const KINDS: Readonly<Record<keyof Contents, PemKind | undefined>> = {
 
 /** The certificates of one kind of listener, which are reloaded when their files change. */
 export class Certificates {
-  private readonly listeners = new Set<(rules: ServerTls) => void>();
+  private readonly listeners = new Set<(rules: TlsRules) => void>();
   private readonly timer: NodeJS.Timeout;
   /** "" for a file that is not given. */
   private readonly files: Readonly<Record<keyof Contents, string>>;
@@ -147,7 +146,7 @@ export class Certificates {
   }
 
   /** Calls back with the new rules whenever the files have changed. */
-  onChange(listener: (rules: ServerTls) => void): void {
+  onChange(listener: (rules: TlsRules) => void): void {
     this.listeners.add(listener);
   }
 

@@ -18,11 +18,12 @@ export const FEATURE_GATES: Readonly<Record<string, boolean>> = Object.freeze({
 
 /**
  * Those, and the gates that etcd lacks. raft/DESIGN.md explains EarlyCommit and ReadWitnesses, and
- * fairness/DESIGN.md explains MemoryRejections.
+ * fairness/DESIGN.md explains MemoryRejections. The default of IOThreads depends on the machine (io-threads.ts).
  */
 export const ALL_GATES: Readonly<Record<string, boolean>> = Object.freeze({
   ...FEATURE_GATES,
   EarlyCommit: true,
+  IOThreads: false,
   MemoryRejections: true,
   ReadWitnesses: true,
 });

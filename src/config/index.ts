@@ -4,6 +4,7 @@
 export * from "./environment.js";
 export * from "./features.js";
 export * from "./initial-cluster.js";
+export * from "./io-threads.js";
 export * from "./memory-plan.js";
 export * from "./passwords.js";
 export * from "./prefix-quotas.js";

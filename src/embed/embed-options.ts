@@ -50,8 +50,12 @@ export interface EmbedOptions {
   readonly requirePeerPort?: boolean;
 }
 
-/** The options with which a test cluster starts its members. */
+/** The key of the option with which the `etcd` command turns on the I/O threads. Applications cannot name it. */
+export const WITH_IO_THREADS: unique symbol = Symbol("with I/O threads");
+
+/** The options with which the `etcd` command and a test cluster start their members. */
 export interface StartOptions extends EmbedOptions {
+  readonly [WITH_IO_THREADS]?: boolean;
   /** Called when the ports are bound, before the member contacts its peers. */
   readonly onBound?: (peerPort: number, clientPort: number) => void;
 }

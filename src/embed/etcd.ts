@@ -31,7 +31,13 @@ import { AutoJoin, reportCallers } from "./auto-join.js";
 import { completeConfig } from "./config.js";
 import { checkConfig } from "./config-check.js";
 import { createMember, type MemberParts } from "./create-member.js";
-import { checkNames, EMBED_OPTIONS, type EmbedOptions, type StartOptions } from "./embed-options.js";
+import {
+  checkNames,
+  EMBED_OPTIONS,
+  type EmbedOptions,
+  type StartOptions,
+  WITH_IO_THREADS,
+} from "./embed-options.js";
 import { createHttp, type Poller } from "./http.js";
 import { connectionsMax, Listeners } from "./listeners.js";
 import { OpenClients } from "./open-clients.js";
@@ -152,7 +158,7 @@ export class Etcd {
         config,
         options.requirePeerPort === true,
         logger,
-        (wanted) => Listeners.bind(wanted, loaded, logger),
+        (wanted) => Listeners.bind(wanted, loaded, logger, options[WITH_IO_THREADS]),
       );
       listeners = bound.listeners;
       options.onBound?.(listeners.port("peers", 0), listeners.port("clients", 0));
@@ -173,7 +179,7 @@ export class Etcd {
         // The error that made the start fail is the one to throw, so this one is only logged.
         logger.warn("failed to stop after a failed start", { error: again });
       });
-      listeners?.endConnections();
+      await listeners?.endConnections();
       if (certificates !== undefined) closeCertificates(certificates);
       // After a fatal error, `error` only says that the server has stopped. Throw the root cause instead.
       const cause = parts?.failure.error ?? error;
@@ -301,7 +307,7 @@ export class Etcd {
     this.recipes.close();
     this.clients.closeAll();
     await Promise.all([this.rpc.stop(DRAIN_MS), listeners.drainHttp(DRAIN_MS)]);
-    listeners.endConnections();
+    await listeners.endConnections();
     await this.backups?.finish();
     // A snapshot that is being received must be aborted before the files are closed.
     this.peers.close();

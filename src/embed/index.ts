@@ -2,4 +2,5 @@
 
 export * from "./config.js";
 export * from "./config-check.js";
+export { type StartOptions, WITH_IO_THREADS } from "./embed-options.js";
 export * from "./public.js";

@@ -8,10 +8,20 @@ import type { Server as HttpServer, RequestListener, ServerResponse } from "node
 import { connect } from "node:net";
 import { errorCode, errorText, type Logger, NODE_CLOCK, withDeadline } from "#base";
 import type { ServerCertificates } from "#certificates";
-import { type EtcdConfig, isSecure, parseMemberUrl } from "#config";
+import { type EtcdConfig, IO_THREADS, isSecure, parseMemberUrl } from "#config";
 import { DESCRIPTORS_RESERVED } from "#fairness";
 import { openFilesMax } from "#observability";
-import { BoundedHttpServer, BoundPort, type ListenAddress, RpcListener, type RpcServer } from "#rpc";
+import {
+  BoundedHttpServer,
+  BoundPort,
+  IoThreads,
+  type ListenAddress,
+  type ListenerOptions,
+  RpcListener,
+  type RpcServer,
+  type ThreadedListener,
+} from "#rpc";
+import { startThread } from "#storage";
 import { hostUrl } from "./default-host.js";
 
 /** The file descriptors that etcd keeps from client connections. Light clients may use some of them here. */
@@ -24,6 +34,8 @@ interface Row {
   readonly url: string;
   /** Rows whose URLs differ only in the scheme share a port, which serves both schemes, as in etcd. */
   readonly bound: BoundPort;
+  /** Whether the I/O threads serve it. */
+  readonly isThreaded: boolean;
 }
 
 /** URLs with port 0 never share an address, because each listener gets its own port. */
@@ -34,26 +46,33 @@ function isSameAddress(a: string, b: string): boolean {
 }
 
 export class Listeners {
-  private readonly serving: RpcListener[] = [];
+  private readonly serving: ThreadedListener[] = [];
   private readonly http = new Map<HttpServer, Audience>();
   private readonly interim: HttpServer[] = [];
   /** The HTTP responses that have not been sent completely. */
   private readonly responses = new Set<ServerResponse>();
 
+  private readonly threads: IoThreads | undefined;
+
   private constructor(
     private readonly rows: readonly Row[],
     readonly certificates: ServerCertificates,
     private readonly logger: Logger,
-  ) {}
+  ) {
+    // They start now, so that they are ready when the member is.
+    if (rows.some((row) => row.isThreaded)) this.threads = startIoThreads(logger);
+  }
 
   /**
    * Binds every address.
+   * @param withThreads whether I/O threads serve the TCP ports of clients. Node cannot move a Unix socket to a thread.
    * @throws Error in the form `listen tcp 127.0.0.1:2379: bind: address already in use`
    */
   static async bind(
     config: EtcdConfig,
     certificates: ServerCertificates,
     logger: Logger,
+    withThreads = false,
   ): Promise<Listeners> {
     const wanted: readonly (readonly [Audience, readonly string[]])[] = [
       ["peers", config.listenPeerUrls],
@@ -69,8 +88,9 @@ export class Listeners {
         for (const url of urls) {
           const twin = rows.find((row) => row.audience === audience && isSameAddress(row.url, url));
           const most = audience === "peers" ? Number.POSITIVE_INFINITY : clientsMax;
-          const bound = twin?.bound ?? (await bindUrl(url, reusePort, logger, most));
-          rows.push({ audience, url, bound });
+          const isThreaded = withThreads && isForClients(audience) && parseMemberUrl(url).path === "";
+          const bound = twin?.bound ?? (await bindUrl(url, reusePort, logger, most, isThreaded));
+          rows.push({ audience, url, bound, isThreaded });
         }
     } catch (error) {
       for (const { bound } of rows) await bound.close();
@@ -111,22 +131,27 @@ export class Listeners {
     const certificates = audience === "peers" ? this.certificates.peers : this.certificates.clients;
     const rows = this.rows.filter((row) => row.audience === audience);
     for (const bound of new Set(rows.map((row) => row.bound))) {
-      const schemes = rows
-        .filter((row) => row.bound === bound)
-        .map(({ url }) => isSecure(parseMemberUrl(url)));
+      const sharing = rows.filter((row) => row.bound === bound);
+      const schemes = sharing.map(({ url }) => isSecure(parseMemberUrl(url)));
       const tls = schemes.includes(true) ? certificates?.rules : undefined;
-      const listener = new RpcListener({
-        rpc,
-        http,
-        tls,
-        alsoPlain: schemes.includes(false),
-        audience: audience === "peers" ? "peer" : "client",
-        logger: this.logger,
-      });
+      const options = { rpc, http, tls, alsoPlain: schemes.includes(false) };
+      const listener = sharing[0].isThreaded
+        ? this.threads!.serve(bound, options)
+        : this.serveHere(audience, bound, options);
       if (tls !== undefined) certificates?.onChange((rules) => listener.setTls(rules));
       this.serving.push(listener);
-      listener.serve(bound);
     }
+  }
+
+  private serveHere(audience: Audience, bound: BoundPort, options: ListenerOptions): RpcListener {
+    const { logger } = this;
+    const listener = new RpcListener({
+      ...options,
+      audience: audience === "peers" ? "peer" : "client",
+      logger,
+    });
+    listener.serve(bound);
+    return listener;
   }
 
   /** Serves the ports of a member that is still starting, until its own server takes over. */
@@ -148,7 +173,7 @@ export class Listeners {
   /** Closes each client connection instead of queueing it, until `serve` is called. */
   rejectClients(): void {
     for (const { audience, bound } of this.rows)
-      if (audience === "clients" || audience === "http clients") bound.serve((socket) => socket.destroy());
+      if (isForClients(audience)) bound.serve((socket) => socket.destroy());
   }
 
   /**
@@ -176,14 +201,28 @@ export class Listeners {
 
   /**
    * Closes the remaining HTTP connections. It also closes the HTTP servers, whose timeout timers would
-   * otherwise keep them in memory.
+   * otherwise keep them in memory, and ends the I/O threads.
    */
-  endConnections(): void {
+  async endConnections(): Promise<void> {
     for (const server of this.http.keys()) {
       server.closeAllConnections();
       server.close();
     }
+    await this.threads?.close();
   }
+}
+
+function isForClients(audience: Audience): boolean {
+  return audience === "clients" || audience === "http clients";
+}
+
+function startIoThreads(logger: Logger): IoThreads {
+  logger.info("starting I/O threads for the client ports", { threads: IO_THREADS });
+  // Only the `etcd` command has these threads, and it logs an uncaught error and exits.
+  const onDeath = (error: Error): never => {
+    throw error;
+  };
+  return new IoThreads(IO_THREADS, (memory) => startThread("io-worker", memory), logger, onDeath);
 }
 
 /** Go's messages for the common system errors. */
@@ -222,13 +261,19 @@ function canReusePort(logger: Logger): boolean {
  * Binds the address of a URL. The error messages are Go's, because operators and their tools search for them.
  * @throws Error in the form `listen tcp 127.0.0.1:2379: bind: address already in use`
  */
-async function bindUrl(url: string, reusePort: boolean, logger: Logger, connectionsMax: number) {
+async function bindUrl(
+  url: string,
+  reusePort: boolean,
+  logger: Logger,
+  connectionsMax: number,
+  isThreaded: boolean,
+): Promise<BoundPort> {
   const { host, port, path } = parseMemberUrl(url);
   if (port > PORT_MAX) throw new Error(`listen tcp: address ${port}: invalid port`);
   const address: ListenAddress = path === "" ? { host, port, reusePort } : { path };
   if (path !== "") await removeStaleSocket(path);
   try {
-    return await BoundPort.bind(address, logger, connectionsMax);
+    return await BoundPort.bind(address, logger, connectionsMax, isThreaded);
   } catch (error) {
     const where = path === "" ? `tcp ${url.replace(/^\w+:\/\//, "")}` : `unix ${path}`;
     const reason = REASONS[errorCode(error) ?? ""] ?? errorText(error);

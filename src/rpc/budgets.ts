@@ -138,6 +138,7 @@ export const BUDGETS = {
 
   /**
    * The kernel's accept backlog. It is large because thousands of clients reconnect when a member returns.
+   * As many accepted connections may wait for an I/O thread.
    */
   listenBacklog: 4_096,
   /** The connections that may wait at a port that is not served yet. One more closes the oldest. */
@@ -196,6 +197,19 @@ export const BUDGETS = {
   dispatchLongMs: 5,
   /** How many stream messages of one socket read are delivered as they are parsed. */
   promptMessages: 4,
+
+  // -- I/O threads --------------------------------------------------------------------------------------
+
+  /** The shared memory for each direction between the main thread and an I/O thread. It is a power of two. */
+  threadRingBytes: 1 * MIB,
+  /** The largest payload of a record in it. */
+  threadRecordBytes: 64 * KIB,
+  /** How much of a connection's input and output may be on its way, and in which steps it is confirmed. */
+  threadInputWindowBytes: 256 * KIB,
+  threadOutputWindowBytes: 512 * KIB,
+  threadCreditBytes: 64 * KIB,
+  /** The new sockets that may be on their way to a thread. That bounds the handshakes that begin in one iteration. */
+  threadNewSockets: 2,
 
   // -- output buffers -----------------------------------------------------------------------------------
 
@@ -271,4 +285,5 @@ assert(
   "one stream at its mark does not park its neighbours",
 );
 assert(BUDGETS.outputLargeBytes <= BUDGETS.socketBufferBytes, "one full buffer does not block a connection");
+assert(BUDGETS.threadRecordBytes <= BUDGETS.outputLargeBytes, "a record fits into one output buffer");
 assert(BUDGETS.sweepMs <= BUDGETS.lingerMs, "times are no finer than the sweep that checks them");

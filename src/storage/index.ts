@@ -11,7 +11,7 @@ export { databasePaths, openMemberDatabase } from "./backend/member-database.js"
 export { readBundleFile } from "./backend/package-files.js";
 export { type DatabaseChanges, rewriteDatabase } from "./backend/rewrite.js";
 export { lowerThreadPriority } from "./backend/thread-priority.js";
-export { serveRequests, WorkerHost } from "./backend/worker-host.js";
+export { serveRequests, startThread, WorkerHost } from "./backend/worker-host.js";
 export { entriesInHead } from "./bbolt/file-head.js";
 export { CorruptImageError, hasTrailer, TRAILER_BYTES } from "./bbolt/format.js";
 export { REVISION_KEY } from "./bbolt/keys.js";

@@ -2,8 +2,10 @@
 // After a graceful shutdown the process raises the signal again, so that its parent sees that it was
 // terminated by that signal.
 
+import { availableParallelism, totalmem } from "node:os";
 import { errorStack, NODE_CLOCK, withDeadline } from "#base";
-import { Etcd, type EtcdConfig, RemovedError } from "#embed";
+import { usesIoThreads } from "#config";
+import { Etcd, type EtcdConfig, RemovedError, type StartOptions, WITH_IO_THREADS } from "#embed";
 import { logFiles, ZapShapedLogger } from "#observability";
 import { SIGPIPE_CODE } from "../command/process.js";
 import { findMemoryLimit } from "./memory.js";
@@ -75,19 +77,29 @@ function endOnDefects(logger: ZapShapedLogger): void {
   process.on("unhandledRejection", end);
 }
 
+function wantsIoThreads({ featureGates }: EtcdConfig, limitBytes = Number.POSITIVE_INFINITY): boolean {
+  // Bun and Deno cannot move a socket to another thread.
+  if ("bun" in process.versions || "deno" in process.versions) return false;
+  const memoryBytes = Math.min(limitBytes, totalmem());
+  return usesIoThreads(featureGates["IOThreads"], { cores: availableParallelism(), memoryBytes });
+}
+
 /** @returns undefined if `signal` aborted the startup */
 async function startOrExit(config: EtcdConfig, logger: ZapShapedLogger, signal: AbortSignal) {
   try {
-    return await Etcd.start(config, {
+    const memoryLimit = findMemoryLimit(config.memoryLimitBytes, logger);
+    const options: StartOptions = {
       logger,
       signal,
       requirePeerPort: true,
-      memoryLimit: findMemoryLimit(config.memoryLimitBytes, logger),
+      memoryLimit,
+      [WITH_IO_THREADS]: wantsIoThreads(config, memoryLimit?.bytes),
       // The member no longer acknowledges writes, and everything that it has acknowledged is on disk, so
       // there is nothing to clean up. A removed member exits with 0, so that its supervisor does not restart
       // it.
       onFatal: (error) => process.exit(error instanceof RemovedError ? 0 : 1),
-    });
+    };
+    return await Etcd.start(config, options);
   } catch (error) {
     if (signal.aborted) return undefined;
     logger.fatal("failed to start etcd", { error });

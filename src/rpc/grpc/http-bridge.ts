@@ -18,6 +18,7 @@ import { FieldKind } from "../http2/header-field.js";
 import { type HeaderPair, literalBlock } from "../http2/hpack-encoder.js";
 import { ErrorCode } from "../http2/protocol.js";
 import { Http2Stream } from "../http2/stream.js";
+import { commonNameOf, noteCommonName } from "../x509/certificate-names.js";
 import type { BridgeQueue } from "./bridge-queue.js";
 import type { RequestHead } from "./request-head.js";
 
@@ -223,10 +224,10 @@ export class HttpBridgeStream extends Http2Stream {
  */
 export function tiedPair(client: Duplex): [near: Duplex, far: Duplex] {
   const [near, far] = duplexPair();
-  const socket = client as Partial<TLSSocket>;
+  const socket = client as TLSSocket;
   const { remoteAddress, remotePort, encrypted, authorized } = socket;
-  const getPeerX509Certificate = () => socket.getPeerX509Certificate?.();
-  Object.assign(far, { remoteAddress, remotePort, encrypted, authorized, getPeerX509Certificate });
+  Object.assign(far, { remoteAddress, remotePort, encrypted, authorized });
+  noteCommonName(far as TLSSocket, commonNameOf(socket));
   near.on("close", () => far.destroy());
   far.on("close", () => {
     if (!far.writableFinished) near.destroy();

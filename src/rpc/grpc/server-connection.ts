@@ -17,6 +17,7 @@ import { literalBlock } from "../http2/hpack-encoder.js";
 import { IncomingFrames } from "../http2/incoming-frames.js";
 import { Keepalive } from "../http2/keepalive.js";
 import { ErrorCode, Setting } from "../http2/protocol.js";
+import { RelayedSocket } from "../http2/relayed-socket.js";
 import { commonNameOf } from "../x509/certificate-names.js";
 import { BandwidthProbe } from "./bandwidth-probe.js";
 import { BridgeQueue } from "./bridge-queue.js";
@@ -313,7 +314,9 @@ export class ServerConnection extends Http2Connection {
   }
 
   get tracked(): this | undefined {
-    return !this.stopped && this.remoteSocket instanceof Socket ? this : undefined;
+    const { remoteSocket } = this;
+    const isRemote = remoteSocket instanceof Socket || (remoteSocket as unknown) instanceof RelayedSocket;
+    return isRemote && !this.stopped ? this : undefined;
   }
 
   get silentMs(): number {

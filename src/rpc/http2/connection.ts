@@ -17,6 +17,7 @@ import { writeGoaway, writePing, writeRstStream, writeSettings, writeWindowUpdat
 import type { HeaderBlock } from "./hpack-decoder.js";
 import { OutputBuffer } from "./output-buffer.js";
 import { DEFAULT_WINDOW_BYTES, ErrorCode, Setting } from "./protocol.js";
+import { RelayedSocket } from "./relayed-socket.js";
 import { resetSocket } from "./reset-socket.js";
 import { Sender } from "./sender.js";
 import { StallWatch } from "./stall-watch.js";
@@ -166,7 +167,9 @@ export abstract class Http2Connection {
     const tlsBytes =
       "encrypted" in socket ? out.peakBytes + Math.min(socket.bytesRead, DEFAULT_WINDOW_BYTES) : 0;
     const bufferedBytes = socket.readableLength + socket.writableLength + this.sender.queuedBytes;
-    return tlsBytes + bufferedBytes + this.openStreams * BUDGETS.callOverheadBytes;
+    const { remoteSocket } = this;
+    const relayedBytes = remoteSocket instanceof RelayedSocket ? remoteSocket.relayedBytes : 0;
+    return tlsBytes + relayedBytes + bufferedBytes + this.openStreams * BUDGETS.callOverheadBytes;
   }
 
   /** Sends the initial SETTINGS, one of which depends on the role, and enlarges the connection's window. */

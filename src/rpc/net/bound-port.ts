@@ -26,8 +26,16 @@ export class BoundPort {
   private readonly early = new Set<Socket>();
   private onConnection: (socket: Socket) => void = (socket) => this.hold(socket);
 
-  private constructor(private readonly connectionsMax: number) {
-    this.server = createServer({ noDelay: true });
+  /** The current limit, and the open connections that other threads have. Node no longer counts those. */
+  private limit = Number.POSITIVE_INFINITY;
+  private transferred = 0;
+
+  private constructor(
+    private readonly connectionsMax: number,
+    pauseOnConnect: boolean,
+  ) {
+    this.server = createServer({ noDelay: true, pauseOnConnect });
+    this.limitConnections(connectionsMax);
     this.server.on("connection", (socket: Socket) => this.onConnection(withTcpKeepalive(socket)));
     this.server.on("connection", yieldToConnections);
   }
@@ -35,19 +43,20 @@ export class BoundPort {
   /**
    * Binds the address, and rejects if that fails.
    * @param connectionsMax connections beyond this number are closed at once
+   * @param isTransferred whether the sockets will move to other threads, which they can only while nothing is read
    */
   static async bind(
     address: ListenAddress,
     logger: Logger = SILENT,
     connectionsMax = Number.POSITIVE_INFINITY,
+    isTransferred = false,
   ): Promise<BoundPort> {
-    const bound = new BoundPort(connectionsMax);
-    bound.server.maxConnections = connectionsMax;
+    const bound = new BoundPort(connectionsMax, isTransferred);
     const log = new LimitedLog(logger, NODE_CLOCK);
     bound.server.on("drop", (peer) =>
       log.warn("closed a new connection, because the port has reached its limit", () => ({
         "remote-addr": peer?.remoteAddress,
-        "connections-max": bound.server.maxConnections,
+        "connections-max": bound.limit,
         remedy:
           "find the client that leaks connections with `ss -tn`, or raise the memory or open files limit",
       })),
@@ -65,7 +74,14 @@ export class BoundPort {
 
   /** Sets a limit on connections, which applies if it is below that of `bind`. */
   limitConnections(count: number): void {
-    this.server.maxConnections = Math.min(count, this.connectionsMax);
+    this.limit = Math.min(count, this.connectionsMax);
+    this.countTransferred(0);
+  }
+
+  /** Counts connections that have moved to another thread, or with a negative number, that have closed there. */
+  countTransferred(count: number): void {
+    this.transferred += count;
+    this.server.maxConnections = this.limit - this.transferred;
   }
 
   /** Passes every connection to `onConnection`, beginning with those that were held. */

@@ -7,28 +7,24 @@
 // A connection that does not reveal its protocol or finish its handshake within `handshakeMs` is closed
 // (undecided.ts).
 
-import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { type Clock, errorText, LimitedLog, type Logger, NODE_CLOCK, SILENT } from "#base";
-import type { RpcServer } from "../grpc/server.js";
 import { remoteName } from "../http2/connection.js";
 import { PREFACE } from "../http2/protocol.js";
 import { TCP_SOCKETS } from "../http2/reset-socket.js";
-import { keepHttpPaused, startHttpTimeouts } from "../node-internals.js";
 import { beginHandshake } from "../tls/handshake.js";
 import { OpenConnections } from "../tls/open-connections.js";
 import { type ServerTls, takeChain } from "../tls/tls.js";
 import { readableRequest } from "./bare-line-feeds.js";
 import { BoundPort, type ListenAddress } from "./bound-port.js";
+import { type Handover, handoverTo, type Servers } from "./handover.js";
 import { goaway, reject, TLS_EXPECTED } from "./rejection.js";
 import { Undecided } from "./undecided.js";
 
-export interface ListenerOptions {
-  /** Serves HTTP/2 connections. Without it, they are closed. */
-  readonly rpc?: RpcServer;
-  /** Serves HTTP/1.1 connections, and need not listen itself. Without it, they are closed. */
-  readonly http?: HttpServer;
+export interface ListenerOptions extends Servers {
+  /** Gets the connections instead of those servers. */
+  readonly handover?: Handover;
   /** Enables TLS with these rules. */
   readonly tls?: ServerTls;
   /** Also accepts plaintext connections on the same port. This is always the case without `tls`. */
@@ -47,6 +43,7 @@ const HTTP_TO_HTTPS = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP reque
 
 export class RpcListener {
   private readonly logger: Logger;
+  private readonly handover: Handover;
   private bound: BoundPort | undefined;
   private readonly undecided: Undecided;
   private tls: ServerTls | undefined;
@@ -66,7 +63,7 @@ export class RpcListener {
     this.undecided = new Undecided(clock);
     this.log = new LimitedLog(logger, clock);
     this.tls = options.tls;
-    if (options.http !== undefined) startHttpTimeouts(options.http);
+    this.handover = options.handover ?? handoverTo(options);
   }
 
   /**
@@ -87,10 +84,13 @@ export class RpcListener {
   /** Serves an address that is already bound. */
   serve(bound: BoundPort): void {
     this.bound = bound;
-    bound.serve((socket) => {
-      this.undecided.add(socket);
-      this.sniff(socket, this.tls);
-    });
+    bound.serve((socket) => this.accept(socket));
+  }
+
+  /** Serves a connection of which nothing has been read yet. */
+  accept(socket: Socket): void {
+    this.undecided.add(socket);
+    this.sniff(socket, this.tls);
   }
 
   /** The actual port, which is useful if port 0 was requested. It is 0 for a Unix socket. */
@@ -119,7 +119,7 @@ export class RpcListener {
       if (request === undefined) return;
       socket.removeListener("data", onData);
       if (tls !== undefined && !isTls && !alsoPlain) return this.rejectPlaintext(socket, mayBeHttp2);
-      if (mayBeHttp2) return this.toRpc(socket, seen);
+      if (mayBeHttp2) return this.toRpc(socket, seen, false);
       if (!isTls && seen[0] === TLS_HANDSHAKE) {
         socket.end(BAD_REQUEST);
         return;
@@ -140,7 +140,7 @@ export class RpcListener {
 
   private startTls(socket: Socket, rules: ServerTls): void {
     const remote = remoteName(socket);
-    const protocols = this.options.rpc === undefined ? ["http/1.1"] : ["h2", "http/1.1"];
+    const protocols = this.handover.hasRpc ? ["h2", "http/1.1"] : ["http/1.1"];
     beginHandshake(socket, rules, protocols, {
       onFailure: (reason) => this.noteRejected(remote, "", reason),
       onSecure: (secured, fault) => {
@@ -166,29 +166,22 @@ export class RpcListener {
       this.noteRejected(remoteName(socket), socket.servername || "", rejection);
       return reject(socket, rejection);
     }
-    this.options.rpc?.group.dispatcher.onConnected();
+    this.handover.onHandshake();
     socket.authorized = rules.clientAuthorities !== undefined;
     if (shown !== undefined) this.verified.add(socket, shown);
-    if (socket.alpnProtocol === "h2") this.toRpc(socket, undefined, this.options.http);
+    if (socket.alpnProtocol === "h2") this.toRpc(socket, undefined, true);
     else if (socket.alpnProtocol === "http/1.1") this.toHttp(socket);
     else this.sniff(socket, undefined);
   }
 
-  private toRpc(socket: Socket, first: Buffer | undefined, http?: HttpServer): void {
+  private toRpc(socket: Socket, first: Buffer | undefined, hasAlpn: boolean): void {
     this.undecided.settle(socket);
-    if (this.options.rpc === undefined) socket.destroy();
-    else this.options.rpc.accept(socket, first, http);
+    this.handover.toRpc(socket, first, hasAlpn);
   }
 
   private toHttp(socket: Socket): void {
     this.undecided.settle(socket);
-    if (this.options.http === undefined) {
-      socket.destroy();
-      return;
-    }
-    this.options.http.emit("connection", socket);
-    keepHttpPaused(socket);
-    socket.resume();
+    this.handover.toHttp(socket);
   }
 
   private noteRejected(remote: string, serverName: string, error: string): void {

@@ -118,7 +118,8 @@ export class TlsRules implements ServerTls {
   /** @throws Error, with etcd's message where it has one, if the settings are invalid or conflict
    *  @throws TlsFileError if a certificate, key or CRL cannot be used */
   constructor(
-    private readonly settings: TlsSettings,
+    /** What the rules were made from. An I/O thread makes its own from them. */
+    readonly settings: TlsSettings,
     private readonly resolver: Resolver = SYSTEM_RESOLVER,
   ) {
     const { cert, key, ca, allowedCn = [], allowedHostnames = [] } = settings;
@@ -173,7 +174,7 @@ export class TlsRules implements ServerTls {
     if (this.settings.membersOnly === true && hasClientMark(certificate)) return MARKED_AS_CLIENT;
     const revocation = this.revocationOf(shown);
     if (revocation !== undefined) return revocation;
-    noteCommonName(socket, certificate);
+    noteCommonName(socket, commonNameIn(certificate));
     if (this.settings.checkAddress !== true || socket.remoteAddress === undefined) return undefined;
     return addressMismatch(certificate, socket.remoteAddress, this.resolver);
   }

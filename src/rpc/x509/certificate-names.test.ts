@@ -109,7 +109,7 @@ test.each([
 
 test("a noted common name counts only once the certificate is verified", () => {
   const socket = { authorized: false } as Socket & { authorized: boolean };
-  noteCommonName(socket, bob);
+  noteCommonName(socket, commonNameIn(bob));
   expect(commonNameOf(socket)).toBeUndefined();
   socket.authorized = true;
   expect(commonNameOf(socket)).toBe("bob");

@@ -27,11 +27,11 @@ export const SYSTEM_RESOLVER: Resolver = {
 };
 
 /** Node parses the certificate again for each caller, which takes a fortieth of a connection's whole setup. */
-const COMMON_NAMES = new WeakMap<Socket, string>();
+const COMMON_NAMES = new WeakMap<Socket, string | undefined>();
 
-/** Remembers the name for `commonNameOf`, for a caller that has the client's certificate at hand. */
-export function noteCommonName(socket: Socket, certificate: X509Certificate): void {
-  COMMON_NAMES.set(socket, commonNameIn(certificate));
+/** Remembers the name for `commonNameOf`, for a caller that has it at hand, or whose socket stands for a TLS socket. */
+export function noteCommonName(socket: Socket, name: string | undefined): void {
+  COMMON_NAMES.set(socket, name);
 }
 
 /** Returns the common name (CN) of the client's verified certificate: "" if the certificate has no CN, and

@@ -11,7 +11,7 @@ import { CorruptImageError } from "../bbolt/format.js";
 import { keptThreadLauncher } from "./package-files.js";
 
 /** The names of the threads' bundles, which scripts/bundle.mjs creates. */
-export type ThreadName = "commit-worker" | "encrypt-worker" | "hash-worker" | "load-worker";
+export type ThreadName = "commit-worker" | "encrypt-worker" | "hash-worker" | "io-worker" | "load-worker";
 
 /** Returns the script that starts a thread. The relative paths are the same from `src` and from `dist`. */
 function launcherOf(name: ThreadName): URL {
@@ -63,6 +63,20 @@ function errorOf(failure: WireFailure, path: string): Error {
  */
 const YOUNG_HEAP_MB = 4;
 
+/** @param heapMaxMb the limit of its old generation. The default is that of the main thread. */
+export function startThread(name: ThreadName, data: unknown, heapMaxMb?: number): Worker {
+  const kept = keptThreadLauncher();
+  return new Worker(kept ?? launcherOf(name), {
+    eval: kept !== undefined,
+    argv: [name, ...process.execArgv],
+    workerData: data,
+    // The parent's flags (conditions, loaders) do not apply to bundled code. Warnings would only repeat
+    // those of the main thread, as unstructured text between log lines.
+    execArgv: ["--no-warnings"],
+    resourceLimits: { maxOldGenerationSizeMb: heapMaxMb, maxYoungGenerationSizeMb: YOUNG_HEAP_MB },
+  });
+}
+
 /** Serves requests in a worker thread. The result of `handle`, or its exception, is sent back. */
 export function serveRequests(port: MessagePort, handle: (kind: string, body: unknown) => unknown): void {
   port.on("message", (message: { id: number; kind: string; body: unknown }) => {
@@ -95,16 +109,7 @@ export class WorkerHost {
     heapMaxMb: number,
     data?: unknown,
   ) {
-    const kept = keptThreadLauncher();
-    this.worker = new Worker(kept ?? launcherOf(name), {
-      eval: kept !== undefined,
-      argv: [name, ...process.execArgv],
-      workerData: data,
-      // The parent's flags (conditions, loaders) do not apply to bundled code. Warnings would only repeat
-      // those of the main thread, as unstructured text between log lines.
-      execArgv: ["--no-warnings"],
-      resourceLimits: { maxOldGenerationSizeMb: heapMaxMb, maxYoungGenerationSizeMb: YOUNG_HEAP_MB },
-    });
+    this.worker = startThread(name, data, heapMaxMb);
     this.worker.unref();
     this.worker.on("message", (response: WorkerResponse) => this.onResponse(response));
     this.worker.on("error", (error: Error) => this.onDeath(error));

@@ -1,0 +1,99 @@
+// An I/O thread's end of a connection. It passes the plaintext between the client's socket and the main thread, and
+// stops reading the socket while the main thread takes no more.
+
+import type { Socket } from "node:net";
+import { BUDGETS } from "../budgets.js";
+import { OutputBuffer } from "../http2/output-buffer.js";
+import { resetSocket } from "../http2/reset-socket.js";
+import { commonNameOf } from "../x509/certificate-names.js";
+import type { Channel } from "./channel.js";
+import { Kind, Link } from "./link.js";
+import type { Opening } from "./protocol.js";
+
+export class SocketRelay {
+  private readonly link: Link;
+  /** Set by `open`. The main thread sends nothing before. */
+  private out: OutputBuffer | undefined;
+  private isFlushing = false;
+  private bytesConfirmed = 0;
+
+  /** @param socket the TCP socket, which has just arrived */
+  constructor(
+    channel: Channel,
+    id: number,
+    private socket: Socket,
+  ) {
+    this.link = new Link(channel, id, BUDGETS.threadInputWindowBytes, () => this.out && this.socket.resume());
+    this.link.send(Kind.Taken);
+  }
+
+  /**
+   * Hands the connection over to the main thread.
+   * @param socket the TCP socket, or the TLS socket on top of it
+   * @param first bytes that have already been read from it
+   */
+  open(socket: Socket, protocol: Opening["protocol"], first?: Buffer): void {
+    const { remoteAddress, remotePort, localAddress, localPort } = socket;
+    const addresses = { remoteAddress, remotePort, localAddress, localPort };
+    const opening = {
+      protocol,
+      addresses,
+      isEncrypted: "encrypted" in socket,
+      commonName: commonNameOf(socket),
+    };
+    const payload = Buffer.from(JSON.stringify(opening satisfies Opening));
+    // No user has a name of that length.
+    if (payload.length > BUDGETS.threadRecordBytes) return void socket.destroy();
+    this.socket = socket;
+    this.out = new OutputBuffer(socket);
+    // The main thread decides what follows the client's FIN.
+    socket.allowHalfOpen = true;
+    socket.on("data", this.onData);
+    socket.on("end", () => this.link.send(Kind.End));
+    socket.on("drain", this.flush);
+    this.link.send(Kind.Open, payload);
+    if (first !== undefined) this.onData(first);
+  }
+
+  /** Handles a record from the main thread. */
+  receive(kind: Kind, bytes: Buffer, start: number, end: number): void {
+    const { link, socket } = this;
+    if (kind === Kind.Data) return this.write(bytes, start, end);
+    if (kind === Kind.Credit) return link.onCredit();
+    if (kind === Kind.Reset) return resetSocket(socket);
+    this.flush();
+    if (kind === Kind.End) socket.end(() => socket.destroyed || link.send(Kind.Flushed));
+    // A TLS write completes in the next iteration, and only then do the writes behind it reach the kernel.
+    else setImmediate(() => setImmediate(() => socket.destroy()));
+  }
+
+  /** To be called when the TCP socket has closed. */
+  onClosed(): void {
+    this.out?.discard();
+    this.link.close(Kind.Closed);
+  }
+
+  private readonly onData = (chunk: Buffer): void => {
+    this.link.send(Kind.Data, chunk);
+    if (this.link.hasQueued) this.socket.pause();
+  };
+
+  private write(bytes: Buffer, start: number, end: number): void {
+    const out = this.out!;
+    const at = out.reserve(end - start);
+    bytes.copy(out.buf, at, start, end);
+    if (!this.isFlushing) process.nextTick(this.flush);
+    this.isFlushing = true;
+  }
+
+  /** Writes what has arrived, and confirms what the kernel has accepted. */
+  private readonly flush = (): void => {
+    const out = this.out!;
+    this.isFlushing = false;
+    if (this.socket.destroyed) return out.discard();
+    out.flush();
+    const accepted = out.bytesWritten - this.socket.writableLength;
+    this.link.confirm(accepted - this.bytesConfirmed);
+    this.bytesConfirmed = accepted;
+  };
+}
