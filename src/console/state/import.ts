@@ -67,9 +67,11 @@ export function isOversized({ key, value }: Entry): boolean {
   return 3 * key.length + value.length > REQUEST_BYTES;
 }
 
-/** What `etcdctl import --permanent` would do with a key. */
+/** What `etcdctl import --permanent` would do with a key. One that still has its exported lease or value keeps its lease. */
 export function permanent(planned: Planned): Planned {
-  return planned.lease === undefined ? planned : plannedOf(planned, undefined);
+  const { seen, value, lease } = planned;
+  if (lease === undefined || lease === seen?.lease) return planned;
+  return hasValue(seen, value) ? { ...planned, effect: "same" } : plannedOf(planned, undefined);
 }
 
 function plannedOf({ key, value, seen }: Put, lease: string | undefined): Planned {

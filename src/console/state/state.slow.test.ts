@@ -212,6 +212,18 @@ test("a key with the same value is the same if it has the exported lease, or if 
     LOADING,
   );
   expect(renewed.map(({ effect }) => effect)).toEqual(["same", "same", "same"]);
+  expect([...plan, ...renewed].map((one) => permanent(one).effect)).toEqual(Array(6).fill("same"));
+});
+
+test("a permanent import that overwrites keys leaves only the exported lease on them", async () => {
+  for (const ID of ["1", "2"]) await call("lease/grant", { ID, TTL: 600 });
+  const leases = { same: "1", other: "2", none: "0" };
+  for (const [key, lease] of Object.entries(leases)) await call("kv/put", { key: btoa(key), lease });
+  const plan = await previewing(Object.keys(leases).map((key) => ({ key, value: "v", lease: "1" })))(LOADING);
+  await importAll(plan.map(permanent), signal, () => {});
+  const kvs = await Promise.all(Object.keys(leases).map(read));
+  expect(kvs.map((kv) => kv?.lease)).toEqual(["1", undefined, undefined]);
+  expect(await Promise.all(Object.keys(leases).map(stored))).toEqual(["v", "v", "v"]);
 });
 
 test("an import names the key or the lease that is denied", async () => {

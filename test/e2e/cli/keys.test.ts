@@ -240,28 +240,61 @@ test.each([
   expect([outcome.code, kvs.map(({ lease }) => lease)]).toEqual([code, leases]);
 });
 
+const LEASES = { none: 0n, alive: 7n, another: 8n, gone: 9n };
+type Lease = keyof typeof LEASES;
+const IMPORT_FLAGS = [[], ["--permanent"], ["--overwrite"], ["--overwrite", "--permanent"]];
+
+// A row has the exported lease, the key's value and lease in the cluster, and the outcome for each of IMPORT_FLAGS.
+// That is the lease with which the key is written, or else "same" for exit code 0, and "fails" for exit code 1.
 // biome-ignore format: a table, one case a line
-test.each([
-  { line: { value: "new" }, flags: ["--overwrite"], code: 0, after: ["new", 0n] },
-  { line: { value: "old" }, flags: ["--overwrite"], code: 0, after: ["old", 0n] },
-  { line: { value: "old" }, flags: [], code: 1, after: ["old", 7n] },
-  { line: { value: "old", lease: "9" }, flags: [], code: 0, after: ["old", 7n] },
-  { line: { value: "old", lease: "8" }, flags: ["--overwrite"], code: 0, after: ["old", 8n] },
-  { line: { value: "old", lease: "9" }, flags: ["--overwrite"], code: 0, after: ["old", 7n] },
-  { line: { value: "old", lease: "9" }, flags: ["--overwrite"], code: 0, before: 0n, after: ["old", 0n] },
-  { line: { value: "old", lease: "8" }, flags: ["--overwrite"], code: 0, before: 0n, after: ["old", 8n] },
-  { line: { value: "new", lease: "8" }, flags: ["--overwrite"], code: 0, after: ["new", 8n] },
-  { line: { value: "new", lease: "9" }, flags: ["--overwrite"], code: 1, after: ["old", 7n] },
-  { line: { value: "new", lease: "9" }, flags: ["--overwrite", "--permanent"], code: 0, after: ["new", 0n] },
-  { line: { value: "new", lease: "0x8" }, flags: ["--overwrite"], code: 3, after: ["old", 7n] },
-  { line: { value: "new", lease: 8 }, flags: ["--overwrite", "--permanent"], code: 3, after: ["old", 7n] },
-])("$line is imported over a key with $flags", async ({ line, flags, code, before = 7n, after }) => {
-  const { kv, lease } = clients[0];
-  for (const id of [7n, 8n]) await lease.grant(600, { id });
-  await kv.put("leased", "old", { lease: before });
-  const outcome = await run(0, ["import", ...flags], JSON.stringify({ key: "leased", ...line }));
-  const [found] = (await kv.get("leased")).kvs;
-  await kv.delete("leased");
-  for (const id of [7n, 8n]) await lease.revoke(id);
-  expect([outcome.code, Buffer.from(found.value).toString(), found.lease]).toEqual([code, ...after]);
+const IMPORTS: [Lease, "absent" | "same" | "other", Lease, ...(Lease | "same" | "fails")[]][] = [
+  ["none",  "absent", "none",    "none",  "none",  "none",  "none"],
+  ["none",  "same",   "none",    "same",  "same",  "same",  "same"],
+  ["none",  "same",   "another", "fails", "fails", "none",  "none"],
+  ["none",  "other",  "none",    "fails", "fails", "none",  "none"],
+  ["none",  "other",  "another", "fails", "fails", "none",  "none"],
+  ["alive", "absent", "none",    "alive", "none",  "alive", "none"],
+  ["alive", "same",   "none",    "same",  "same",  "alive", "same"],
+  ["alive", "same",   "alive",   "same",  "same",  "same",  "same"],
+  ["alive", "same",   "another", "same",  "same",  "alive", "same"],
+  ["alive", "other",  "none",    "fails", "fails", "alive", "none"],
+  ["alive", "other",  "alive",   "fails", "fails", "alive", "alive"],
+  ["alive", "other",  "another", "fails", "fails", "alive", "none"],
+  ["gone",  "absent", "none",    "fails", "none",  "fails", "none"],
+  ["gone",  "same",   "none",    "same",  "same",  "same",  "same"],
+  ["gone",  "same",   "another", "same",  "same",  "same",  "same"],
+  ["gone",  "other",  "none",    "fails", "fails", "fails", "none"],
+  ["gone",  "other",  "another", "fails", "fails", "fails", "none"],
+];
+
+test.each(IMPORTS)(
+  "import: exported lease %s, value %s, lease %s",
+  async (exported, value, held, ...wanted) => {
+    const { kv, lease } = clients[0];
+    const id = exported === "none" ? undefined : LEASES[exported].toString(16);
+    const line = JSON.stringify({ key: "leased", value: "same", lease: id });
+    const outcomes: unknown[] = [];
+    for (const id of [LEASES.alive, LEASES.another]) await lease.grant(600, { id });
+    for (const flags of IMPORT_FLAGS) {
+      if (value !== "absent") await kv.put("leased", value, { lease: LEASES[held] });
+      const { revision } = (await kv.get("leased")).header;
+      const { code } = await run(0, ["import", ...flags], line);
+      const { header, kvs } = await kv.get("leased");
+      if (header.revision === revision) outcomes.push(["same", "fails"][code]);
+      else if (code !== 0 || Buffer.from(kvs[0].value).toString() !== "same") outcomes.push({ code, kvs });
+      else outcomes.push(Object.entries(LEASES).find(([, id]) => id === kvs[0].lease)?.[0]);
+      await kv.delete("leased");
+    }
+    for (const id of [LEASES.alive, LEASES.another]) await lease.revoke(id);
+    expect(outcomes).toEqual(wanted);
+  },
+);
+
+test.each(["0x8", 8])("import rejects the lease %j, even with --permanent", async (lease) => {
+  const { code } = await run(
+    0,
+    ["import", "--permanent"],
+    JSON.stringify({ key: "leased", value: "v", lease }),
+  );
+  expect([code, (await clients[0].kv.get("leased")).count]).toEqual([3, 0]);
 });

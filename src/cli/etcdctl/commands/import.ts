@@ -16,7 +16,8 @@ export const IMPORT: CtlCommand = {
 value are skipped. A key that has a different value, or a lease instead of none, is left unchanged, and the exit
 code is 1. --overwrite writes every key whose value or lease differs. A key is written with the lease that it was
 exported with, or with none, but only if this cluster has that lease. Otherwise it is left out, unless --permanent
-is given, and the exit code is 1 if the cluster lacks its value.
+is given, and the exit code is 1 if the cluster lacks its value. --permanent does not change the lease of a key that
+was exported with one, and still has that lease or the same value.
 
 $ etcdctl import --dry-run app.ndjson
 $ etcdctl import --overwrite <app.ndjson
@@ -37,10 +38,15 @@ async function importKeys(context: Context): Promise<undefined> {
   const { args, flags, streams, host } = context;
   if (args.length > 1) throw badArgs("import takes one file at most");
   const isDry = flags.bool("dry-run");
-  const importer = new Importer(await context.client(), isDry, flags.bool("overwrite"), streams.err);
+  const importer = new Importer(
+    await context.client(),
+    isDry,
+    flags.bool("overwrite"),
+    flags.bool("permanent"),
+    streams.err,
+  );
   const lines = args.length === 0 ? host.stdin : new LineReader(createReadStream(args[0]));
-  for await (const batch of batchesOf(lines))
-    await importer.write(flags.bool("permanent") ? batch.map((entry) => ({ ...entry, lease: 0n })) : batch);
+  for await (const batch of batchesOf(lines)) await importer.write(batch);
   const { created, changed, same, kept, leaseGone } = importer;
   const would = isDry ? "would be " : "";
   streams.out(
@@ -113,6 +119,7 @@ class Importer {
     private readonly client: Client,
     private readonly isDry: boolean,
     private readonly overwrites: boolean,
+    private readonly isPermanent: boolean,
     private readonly say: (text: string) => void,
   ) {}
 
@@ -141,12 +148,14 @@ class Importer {
     return batch.flatMap((entry, i) => {
       const response = responses[i];
       const found = response.type === "get" ? response.kvs[0] : undefined;
-      if (found === undefined) return [{ ...entry, modRevision: 0, hasValue: false }];
+      const hasLease = found?.lease === entry.lease;
+      const lease = this.isPermanent && !hasLease ? 0n : entry.lease;
+      if (found === undefined) return [{ ...entry, lease, modRevision: 0, hasValue: false }];
       const hasValue = Buffer.from(found.value).equals(entry.value);
-      if (hasValue && found.lease === entry.lease) this.same++;
-      else if (this.overwrites) return [{ ...entry, modRevision: found.modRevision, hasValue }];
-      // The key's owner may have written it again with a new lease.
-      else if (hasValue && entry.lease !== 0n) this.same++;
+      // The key's owner may have written it again with a new lease, which only the exported one may replace.
+      const keepsLease = entry.lease !== 0n && (this.isPermanent || !this.overwrites);
+      if (hasValue && (hasLease || keepsLease)) this.same++;
+      else if (this.overwrites) return [{ ...entry, lease, modRevision: found.modRevision, hasValue }];
       else this.keep(entry, hasValue ? "has a lease, and would expire" : "has another value");
       return [];
     });
