@@ -2,7 +2,7 @@
 
 import { mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { Etcd, type EtcdSettings } from "#embed";
 import { ZapShapedLogger } from "#observability";
 import { freePort, testDirectory, until } from "#testing";
@@ -117,12 +117,52 @@ test.each(
   ),
 )("beside $others, an empty member with the state $state joins: $isJoined", async (row) => {
   await row.prepare();
-  const starting = start(2, { initialClusterState: row.state });
+  // The election timeout determines how long the member waits for the others.
+  const impatient = row.isJoined ? {} : { heartbeatIntervalMs: 10, electionTimeoutMs: 50 };
+  const starting = start(2, { initialClusterState: row.state, ...impatient });
   if (row.isJoined) return void expect((await (await starting).client().kv.get("k")).count).toBe(1);
   // A cluster of empty members has no version yet, which a member that joins checks first.
   await expect(starting).rejects.toThrow(row.state === "new" ? "has backups" : /has backups|incompatible/);
   // A restore needs an empty directory.
   expect(readdirSync(join(root, "d2"))).toEqual([]);
+});
+
+/** Starts the empty m2 beside m0, which is the only one of the two restored members that runs. */
+async function startBeforeQuorum(more: EtcdSettings): Promise<{ starting: Promise<Etcd> }> {
+  await loseCluster();
+  await Promise.all([restore(0), restore(1)]);
+  await startAlone();
+  const warn = vi.spyOn(logger, "warn");
+  onTestFinished(() => warn.mockRestore());
+  const starting = start(2, more);
+  const isWaiting = () => warn.mock.calls.some(([message]) => message.startsWith("waiting for the other"));
+  await Promise.race([starting, until(isWaiting)]);
+  return { starting };
+}
+
+test.each(["new", "existing"] as const)(
+  "with the state %s, an empty member waits for a restored quorum that is starting",
+  async (initialClusterState) => {
+    const { starting } = await startBeforeQuorum({ initialClusterState });
+    // The others compare their hashes with every member before they serve, so a silent port would delay them.
+    expect((await fetch(`${urls[2]}/members/hashkv`, { signal: AbortSignal.timeout(5000) })).status).toBe(
+      503,
+    );
+    await start(1);
+    expect((await (await starting).client().kv.get("k")).count).toBe(1);
+  },
+);
+
+test("a member that waits for a quorum can be stopped, and leaves its directory empty", async () => {
+  const { starting } = await startBeforeQuorum({ initialClusterState: "existing" });
+  stopping.abort(new Error("stopped by the test"));
+  await expect(starting).rejects.toThrow("stopped by the test");
+  expect(readdirSync(join(root, "d2"))).toEqual([]);
+});
+
+test("a member that no other responds to does not wait", async () => {
+  await loseCluster();
+  await expect(start(2, { electionTimeoutMs: 50_000 })).rejects.toThrow("has backups");
 });
 
 test.each(["new", "existing"] as const)(

@@ -22,7 +22,7 @@ import { discoverCluster } from "#discovery";
 import type { ZapShapedLogger } from "#observability";
 import { Ask, PeerHttpClient, Peers } from "#peer";
 import { ETCD_VERSION } from "#proto";
-import { type AuditQueue, boot, openServer, RemovedError, type Server } from "#server";
+import { type AuditQueue, boot, openServer, RemovedError, respondWithError, type Server } from "#server";
 import {
   BboltBackend,
   dataDirPaths,
@@ -83,6 +83,11 @@ export async function createMember(
     ...environment,
     disk,
     ask,
+    signal: options.signal,
+    onWaiting: () =>
+      listeners.serveInterim("peers", (_, response) =>
+        respondWithError(response, 503, "this member is starting"),
+      ),
     onForcing: (members) => serveWhileForcing(listeners, members),
     discover: (described) => discoverCluster(described, logger, options.signal),
     // A server in memory is meant to start empty.

@@ -2,7 +2,7 @@
 // consist of empty members, or of a restored one that they would outvote, and would replace the lost data.
 // --auto-join has its own rule for that, which asks all members (../auto-join).
 
-import { errorText } from "#base";
+import { errorText, sleep } from "#base";
 import { parseMembers } from "#cluster";
 import { ConfigError, type EtcdConfig } from "#config";
 import { JoinFile } from "../auto-join/join-file.js";
@@ -14,6 +14,9 @@ import type { BootContext } from "./open-files.js";
 export type FindBackups = (config: EtcdConfig) => Promise<string | undefined>;
 
 const RESPONSE_MS_MAX = 2000;
+/** How long a member waits for a quorum that may be starting together with it, as after a restore. */
+const PATIENCE_ELECTION_TIMEOUTS = 30;
+const POLL_MS = 1000;
 
 /**
  * Returns the cluster as the member must enter it. A member that does not start leaves its data directory empty,
@@ -39,35 +42,54 @@ async function admit(
   findBackups: FindBackups,
 ): Promise<FirstCluster> {
   // The members of a running cluster respond at once, so a replacement does not depend on the location.
-  if (!cluster.isNew && (await hasServed(parts, cluster))) return cluster;
+  if (!cluster.isNew && (await progressOf(parts, cluster)) === "served") return cluster;
   const objection = await findBackups(parts.config).then(
     (remedy) =>
       remedy &&
-      `its backup location has backups, so it does not start empty. Remedy: if its disk is not mounted, mount it. If the cluster still has a quorum, replace this member. Otherwise ${remedy}`,
+      `its backup location has backups, so it does not start empty. Remedy: if its disk is not mounted, mount it. If a quorum of the other members has data or was restored, start them, and then this member with --initial-cluster-state=existing; if it has served with them before, replace it. Otherwise ${remedy}`,
     (error: unknown) =>
       `it cannot check whether the cluster has backups: ${errorText(error)}. Remedy: make the backup location available, and let this member list all of it`,
   );
   if (objection === undefined) return cluster;
   // A founder's first entries equal those of a restored log, so the leader would not send it the restored keys.
-  if (await hasServed(parts, cluster)) return { ...cluster, isNew: false };
+  if (await awaitServed(parts, cluster)) return { ...cluster, isNew: false };
   throw new ConfigError(`this member has no data, and ${objection}`);
 }
 
+/** Resolves to whether the cluster has served. It waits for a while if members respond, but have not served yet. */
+async function awaitServed(parts: BootContext, cluster: FirstCluster): Promise<boolean> {
+  const { clock, config, logger, onWaiting, signal } = parts;
+  const patienceMs = PATIENCE_ELECTION_TIMEOUTS * config.electionTimeoutMs;
+  const deadline = clock.now() + patienceMs;
+  for (let isFirst = true; ; isFirst = false) {
+    const progress = await progressOf(parts, cluster);
+    if (progress !== "starting" || clock.now() > deadline) return progress === "served";
+    if (isFirst) {
+      onWaiting?.();
+      logger.warn("waiting for the other members to serve, because this member has no data", {
+        timeout: `${patienceMs / 1000}s`,
+      });
+    }
+    await sleep(clock, POLL_MS);
+    signal?.throwIfAborted();
+  }
+}
+
 /**
- * Whether the cluster has served without this member. A member publishes its client URLs through the log, which
- * takes a quorum, and a restore clears them.
+ * Finds out whether the cluster has served without this member, or may be about to. A member publishes its client
+ * URLs through the log, which takes a quorum, and a restore clears them.
  */
-async function hasServed(
+async function progressOf(
   { ask }: BootContext,
   { clusterId, localId, members, isNew }: FirstCluster,
-): Promise<boolean> {
+): Promise<"served" | "starting" | "unavailable"> {
   const others = members.filter(({ id }) => id !== localId);
   const responses = await Promise.all(others.map(({ peerUrls }) => ask.members(peerUrls, RESPONSE_MS_MAX)));
-  return responses.some((response) => {
-    if (!response.ok || response.value.clusterId !== clusterId) return false;
-    const listed = parseMembers(response.value.json) ?? [];
+  const lists = responses
+    .flatMap((response) => (response.ok && response.value.clusterId === clusterId ? response.value : []))
+    .map(({ json }) => parseMembers(json) ?? [])
     // For a member that joins, find-cluster.ts and first-start.ts check its own entry.
-    const isAwaited = !isNew || listed.find(({ id }) => id === localId)?.clientUrls.length === 0;
-    return isAwaited && listed.some(hasPublished);
-  });
+    .filter((listed) => !isNew || listed.find(({ id }) => id === localId)?.clientUrls.length === 0);
+  if (lists.length === 0) return "unavailable";
+  return lists.flat().some(hasPublished) ? "served" : "starting";
 }
