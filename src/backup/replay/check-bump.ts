@@ -81,7 +81,7 @@ type Revisions = Pick<Served, "from" | "to" | "hasStopped">;
  * Evidence that cannot be read only causes a warning, because the restore does not depend on it.
  * @param listed the location of the file, if the caller has listed it
  * @returns the amount to add
- * @throws OfflineError with the amount that is needed
+ * @throws OfflineError if the amount is too small
  */
 export async function checkBump(bump: Bump, listed?: Inventory): Promise<number> {
   const { bumpRevision, revision, autoBump = false } = bump;
@@ -95,10 +95,13 @@ export async function checkBump(bump: Bump, listed?: Inventory): Promise<number>
     const highest = Math.max(revision, inData, ...[...served, ...atLocation].map(({ to }) => to));
     return freshRevision(highest, Date.now()) - revision;
   }
+  // The error names no amount, because each member would derive another one from its own data and clock.
   if (revision + bumpRevision < inData)
     throw new OfflineError(
       `--bump-revision ${bumpRevision} leads to revision ${revision + bumpRevision}, but this member's data has served revision ${inData}: ` +
-        `restore every member with --bump-revision ${freshRevision(inData, Date.now()) - revision}. If no client remembers that data, move it out of the data directory instead`,
+        "repeat the command without --bump-revision and --mark-compacted on only one member, such as this one. " +
+        "Then restore all others, even those that are already restored, with the command that it prints. " +
+        "If no client remembers that data, move it out of the data directory instead",
     );
   checkAmount(bump, served, name);
   return bumpRevision;

@@ -106,3 +106,16 @@ test.each(RUNS)("%s", async (_, run, outcome) => {
   // A rejected restore leaves the data as it was.
   expect((await serve()) > AHEAD + 3).toBe(outcome !== "below");
 });
+
+test("the error for too small an amount leads to one command for all members", async () => {
+  await serve();
+  changeSettings({ "initial-cluster": `m0=${urls[0]},m1=${urls[1]}` });
+  const members = ["--initial-cluster", `m0=${urls[0]},m1=${urls[1]}`];
+  const error = await restore(...members, ...bumpBy(1000));
+  // An amount of its own would depend on this member's data and clock.
+  expect(error).not.toMatch(/with --bump-revision \d/);
+  expect(error).toContain("without --bump-revision and --mark-compacted");
+  const [, amount] = /restore .* --bump-revision (\d+)/.exec(await restore(...members))!;
+  expect(Number(amount)).toBeGreaterThan(AHEAD);
+  expect(await restore(...members, ...bumpBy(Number(amount)))).toContain("exit 0");
+});
