@@ -45,7 +45,8 @@ else
         return isatty(0) ? process.stdin : undefined;
       },
       get program() {
-        return process.getBuiltinModule("node:sea").isSea()
+        // Bun lacks this module.
+        return process.getBuiltinModule("node:sea")?.isSea()
           ? [process.execPath]
           : [process.execPath, process.argv[1]];
       },

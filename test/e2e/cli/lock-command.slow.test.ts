@@ -75,6 +75,13 @@ const STOPS: [string, (job: Job) => unknown][] = [
 ];
 
 describe.runIf(process.platform === "linux")("etcdctl lock", () => {
+  test("without node:ffi, the command runs, and its step is stopped when the lock is lost", async () => {
+    const job = await startJob("sh step; true", { wrapper: ["env", "NODE_OPTIONS=--no-experimental-ffi"] });
+    await client.lease.revoke((await job.holders())[0].lease);
+    expect(await job.exit).toBe(1);
+    await until(() => existsSync(job.path("cleaned")));
+  });
+
   // A shell defers SIGINT until its step has ended. The stops in the third column miss that step, so SIGTERM follows.
   describe.each<[string, string, string[]?, typeof STOPS?]>([
     ["a step of the script", "sh step; true", ["SIGINT"]],

@@ -60,6 +60,11 @@ async function greeting() {
 `;
 /** A data directory needs a lock, which Node takes through node:ffi, and other runtimes through a program. */
 const ON_DISK = GREETING.replace(" }, { memory: true }", ', dataDir: "data" }');
+/** `etcdctl lock` starts a second etcdctl, which supervises the command. */
+const LOCKING = `import { execFile } from "node:child_process"; import { promisify } from "node:util"; import { Etcd } from "etcd-ts/embed";
+const etcd = await Etcd.start({ listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" }, { memory: true });
+const args = ["../node_modules/etcd-ts/bin/etcdctl", "--endpoints=127.0.0.1:" + etcd.clientPort(), "lock", "x", "echo", "hello"];
+console.log((await promisify(execFile)(process.execPath, args).finally(() => etcd.stop())).stdout);\n`;
 const READ_REFERENCE = `(await import("node:fs")).readFileSync("node_modules/etcd-ts/docs/api/README.md");\n`;
 const PRINT = "greeting().then((text) => console.log(text));\n";
 const TEST = `test("greets", async () => { expect(await greeting()).toBe("hello"); }, TIMEOUT_MS);\n`.replace(
@@ -266,10 +271,17 @@ const ROWS = {
     run: ["--test", "a.test.mjs"],
   },
   Bun: { files: { "main.ts": IMPORTS + ON_DISK + PRINT }, with: "Bun", run: ["main.ts"], prints: "hello" },
+  "Bun, etcdctl lock": { files: { "main.mjs": LOCKING }, with: "Bun", run: ["main.mjs"], prints: "hello" },
   Deno: {
     files: { "main.ts": IMPORTS + ON_DISK + PRINT },
     with: "Deno",
     run: ["run", "--allow-all", "--no-check", "--node-modules-dir=manual", "main.ts"],
+    prints: "hello",
+  },
+  "Deno, etcdctl lock": {
+    files: { "main.mjs": LOCKING },
+    with: "Deno",
+    run: ["run", "--allow-all", "--no-check", "--node-modules-dir=manual", "main.mjs"],
     prints: "hello",
   },
   "esbuild, a server as CommonJS": bundled("cjs"),

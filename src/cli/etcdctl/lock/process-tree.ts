@@ -21,7 +21,13 @@ export class ProcessTree {
   /** Makes this process the parent of every descendant whose own parent exits. */
   constructor() {
     if (!IS_LINUX) return;
-    callLibc("prctl", PR_SET_CHILD_SUBREAPER, 1n, 0n, 0n, 0n);
+    try {
+      callLibc("prctl", PR_SET_CHILD_SUBREAPER, 1n, 0n, 0n, 0n);
+    } catch (error) {
+      // Without node:ffi, as in Bun and Deno, such a descendant leaves the tree.
+      if (errorCode(error) === "ENOSYS") return;
+      throw error;
+    }
     // Node waits only for the command. Any other child would stay a zombie, which scripts take for running.
     process.on("SIGCHLD", () => {
       for (const { pid, parent, isZombie } of allProcesses())
