@@ -48,6 +48,11 @@ export interface Extras {
   readonly isFileList?: boolean;
   /** etcd lacks this flag, so it need not share the quirks of etcd's flags. */
   readonly isOwn?: true;
+  /**
+   * The configuration file may have `[]` for this list that etcd lacks. That is only for a list whose loss exposes
+   * and hides nothing, because a template with `[${UNSET}]` gives it too.
+   */
+  readonly allowsEmptyList?: true;
 }
 
 /** One setting. `flag` is "" if the setting has no flag. */

@@ -76,7 +76,7 @@ const MEMBER = {
   /** The number of pending operations that triggers an early database commit. */
   backendBatchLimit: ["backend-batch-limit", "int", 10_000, "Number of pending operations that triggers an early database commit. 0 means 10000.", { zero: "shown" }],
   /** Limits on the space of key prefixes, each like `/app/=500MB`. A `*` gives each segment its own limit. */
-  prefixQuotas: ["prefix-quotas", "list", [], "Limits on the space of key prefixes, including history, each like `/registry/*/=500MB`. A `*` gives each segment its own limit.", { isOwn: true }],
+  prefixQuotas: ["prefix-quotas", "list", [], "Limits on the space of key prefixes, including history, each like `/registry/*/=500MB`. A `*` gives each segment its own limit.", { isOwn: true, allowsEmptyList: true }],
   /** The maximum number of operations in one list of a transaction. */
   maxTxnOps: ["max-txn-ops", "uint", 128, "Maximum number of operations in one list of a transaction."],
   /** The maximum size of a request, as it is encoded in the Raft log. */
@@ -84,7 +84,7 @@ const MEMBER = {
   /** The maximum number of open HTTP/2 streams per client connection. 0 selects the default. */
   maxConcurrentStreams: ["max-concurrent-streams", "uint32", 0xffffffff, "Maximum number of open calls per client connection. Values above 131072, and 0, mean 131072."],
   /** Permanent rate limits, each like `user=backup;requests=100;bytes=2MB`. */
-  clientLimits: ["client-limits", "list", [], "Limits on this member, each like `user=NAME;requests=100;bytes=2MB` (per second) or `address=IP;connections=50;watchers=1000;leases=100`. `*` matches each user or address.", { isOwn: true }],
+  clientLimits: ["client-limits", "list", [], "Limits on this member, each like `user=NAME;requests=100;bytes=2MB` (per second) or `address=IP;connections=50;watchers=1000;leases=100`. `*` matches each user or address.", { isOwn: true, allowsEmptyList: true }],
   /** Clients that ping more often than this are disconnected. */
   grpcKeepaliveMinTimeMs: ["grpc-keepalive-min-time", "duration", 5 * SECOND, "Minimum interval between a client's keepalive pings."],
   /** The interval between the server's keepalive pings to a client. 0 disables them. */

@@ -122,6 +122,7 @@ export class ConfigFile {
 
   /** Returns undefined for a key without a value. */
   private read(flag: EtcdFlag, entry: YamlEntry): FlagValue | undefined {
+    if (flag.allowsEmptyList && Array.isArray(entry.value) && entry.value.length === 0) return undefined;
     try {
       requireContent(flag, String(entry.value ?? ""));
       return entry.value === null ? undefined : this.convert(flag, entry);

@@ -6,7 +6,7 @@ import { type EtcdConfig, type Extras, isRow, type Kind, type Row, type Rows } f
 import { type Flag, type FlagType, type FlagValue, flag, NONE, type RepeatPolicy } from "../flags/index.js";
 import * as values from "./flag-values.js";
 
-export interface EtcdFlag extends Flag, Pick<Extras, "inFile" | "isFileList" | "isOwn"> {
+export interface EtcdFlag extends Flag, Pick<Extras, "allowsEmptyList" | "inFile" | "isFileList" | "isOwn"> {
   /** The heading under which the help lists the flag. */
   readonly group: string;
   readonly repeat: RepeatPolicy;

@@ -157,5 +157,6 @@ The flags have the same names and meanings as in etcd 3.7. [Changing a setting](
 - **Overrides**: A variable such as \`ETCD_OVERRIDE_SNAPSHOT_COUNT\` takes precedence over all of these, and an empty one restores the default. [Adopted members](migrating-from-etcd.md#which-settings-win) have them.
 - **[Settings that etcd lacks](differences.md#additions)** are never dropped. Their flags and variables also work beside \`--config-file\`, which must not
   contradict them. An empty value is an error, whereas an empty variable of etcd's is ignored. \`none\` turns off a path, and clears the earlier entries of a list.
+  In the file, only \`prefix-quotas\` and \`client-limits\` may be \`[]\`.
   Such a key is also an error if it is nested or spelt like its variable. So is a typo or another ending, such as \`_PATH\`, in the key or variable of the root password or of the backups' recipients.
 `;

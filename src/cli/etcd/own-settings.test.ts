@@ -83,13 +83,19 @@ describe.each(OWN)("$name", (flag) => {
     ["an empty variable beside a file", { env: { [variable]: "" }, file: "" }],
     ["a key without a value", { file: `${name}:` }],
     ["a key with an empty string", { file: `${name}: ""` }],
-    ["a key with an empty list", { file: `${name}: []` }],
     ["a key with a list of an empty string", { file: `${name}: [""]` }],
     ["a flag with two empty entries", { args: [`--${name}=,`] }],
   ])("is rejected as %s", (_, given) => {
     const parsed = outcomeOf(given);
     const message = parsed.kind === "print" ? parsed.stderr : Reflect.get(parsed, "reason");
     expect(message).toMatch(isPathOrList ? /is empty.*none/ : /is empty/);
+  });
+
+  const isLimit = ["prefix-quotas", "client-limits"].includes(name);
+  test(`is ${isLimit ? "turned off" : "rejected"} as a key with an empty list`, () => {
+    expect(outcomeOf({ file: `${name}: []` })).toMatchObject(
+      isLimit ? { config: { [setting]: [] } } : { reason: expect.stringContaining("is empty") },
+    );
   });
 
   test.each<[string, Given, string]>([

@@ -86,7 +86,9 @@ export class EmptyValueError extends ValueError {}
 /** @throws EmptyValueError if the flag needs a value, and the text has nothing but separators */
 export function requireContent({ remedyIfEmpty }: Flag, text: string): void {
   if (remedyIfEmpty !== undefined && /^[\s,"]*$/.test(text))
-    throw new EmptyValueError(`the value is empty, as from a variable that is not set. ${remedyIfEmpty}`);
+    throw new EmptyValueError(
+      `the value is empty, which is rejected because an unset variable would look the same. ${remedyIfEmpty}`,
+    );
 }
 
 /** The `parse` function for a list of endpoints. */
