@@ -2,7 +2,7 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { MemberSettings } from "./member-settings.js";
 import { path, root, setUp, tearDown } from "./testkit.js";
 
@@ -59,6 +59,23 @@ test("the installed unit completes only the files that it uses", () => {
   expect(read("ETCD_NAME=other").account).toBeUndefined();
   write("etc/default/etcd", "ETCD_CONFIG_FILE=/etc/etcd.yml");
   expect(read("name: m1", "etc/etcd.yml").dataDir).toBe("/var/lib/etcd/m1.etcd");
+});
+
+test("beside a YAML file, the variables that etcd lacks count as for the member", () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv("ETCD_BACKUP_DIR", "/caller");
+  vi.stubEnv("ETCD_NAME", "ignored");
+  expect(read("data-dir: /d")).toMatchObject({ backups: "/caller", config: { name: "default" } });
+  expect(() => read("backup-dir: /file")).toThrow("ETCD_BACKUP_DIR");
+  // An environment file and a unit each give the member's variables, so the caller's do not count.
+  expect(read("ETCD_DATA_DIR=/d").backups).toBe("");
+  write("etc/etcd.yml", "data-dir: /d");
+  expect(read("ETCD_CONFIG_FILE=/etc/etcd.yml\nETCD_BACKUP_DIR=/file").backups).toBe("/file");
+  write(
+    "lib/systemd/system/etcd.service",
+    "[Service]\nEnvironment=ETCD_BACKUP_DIR=/unit\nExecStart=/usr/bin/etcd --config-file /etc/etcd.yml",
+  );
+  expect(read("data-dir: /d", "etc/etcd.yml").backups).toBe("/unit");
 });
 
 test("the caller's S3 credentials are not mixed with the member's", () => {

@@ -13,7 +13,7 @@ type ByHand = { readonly hasAutoJoin: boolean } | undefined;
 export function reportOf(recovery: Recovery, directories: Directories, byHand: ByHand): string {
   const { facts, objections } = recovery;
   const paragraphs = [
-    [...copyLines(facts), ...facts.peers.map(peerLine), ...backupLines(facts)],
+    [...copyLines(facts), ...facts.peers.map(peerLine), ...backupLines(facts, byHand)],
     objections.map((objection) => `Objection: ${objection}`),
     outcomeLines(recovery, byHand),
     originalLines(recovery, directories),
@@ -45,8 +45,10 @@ function peerLine(peer: Facts["peers"][number]): string {
   }
 }
 
-function backupLines({ backups, entriesFromArchive }: Facts): string[] {
-  if (backups === undefined) return ["No backups were compared, because --from is not given."];
+function backupLines({ backups, entriesFromArchive }: Facts, byHand: ByHand): string[] {
+  const remedy =
+    " If the cluster has any, repeat this command before you start the member, with --from LOCATION and without --no-backups.";
+  if (backups === undefined) return [`No backups were compared.${byHand === undefined ? "" : remedy}`];
   return [
     backups.lastIndex === 0
       ? "The backups record no entry with this history ID."

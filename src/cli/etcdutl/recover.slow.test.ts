@@ -55,6 +55,7 @@ test("the survivor serves alone at a new revision, keeps its original, and takes
   expect(await run("--dry-run")).toMatch(/revision 2 \(keys: 1.*would become.*exit 0/s);
   const output = await run();
   expect(output).toContain(`m0 is now a cluster of one at revision ${2 + BUMP}.`);
+  expect(output).toMatch(/No backups were compared.*before you start the member, with --from/);
   expect(output).toContain(`etcdctl member add m1 --peer-urls ${urls[1]} --learner`);
   const repeated = await run();
   expect(repeated).toContain("(keys: 1,");
