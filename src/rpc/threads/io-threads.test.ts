@@ -6,7 +6,7 @@ import { connect as connectHttp2 } from "node:http2";
 import { connect, type Socket } from "node:net";
 import { buffer, text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
-import { MessageChannel, type MessagePort } from "node:worker_threads";
+import { MessageChannel, type Transferable } from "node:worker_threads";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { SILENT } from "#base";
 import { turns, until } from "#testing";
@@ -21,6 +21,7 @@ import { commonNameOf } from "../x509/certificate-names.js";
 import type { ChannelMemory } from "./channel.js";
 import { IoThread } from "./io-thread.js";
 import { IoThreads } from "./io-threads.js";
+import type { Order } from "./protocol.js";
 
 const authority = await Authority.create();
 const own = { ...(await authority.issue({ ips: ["127.0.0.1"] })), ca: authority.cert };
@@ -45,7 +46,7 @@ class LocalWorker extends EventEmitter {
     new IoThread(this.pipe.port2, this.memory);
   }
 
-  postMessage(...[order, transfers]: Parameters<MessagePort["postMessage"]>): void {
+  postMessage(order: Order, transfers: Transferable[]): void {
     if (order.kind === "accept") this.accepted++;
     this.pipe.port1.postMessage(order, transfers);
   }
@@ -172,6 +173,7 @@ describe.each([true, false])("with TLS: %s", (isSecure) => {
     socket.write(LARGE);
     const body = await request.promise;
     expect(await settled(() => body.socket.bytesRead)).toBeLessThan(3 * BUDGETS.threadInputWindowBytes);
+    expect(socket.writableLength).toBeGreaterThan(0);
     expect((await buffer(body)).equals(LARGE)).toBe(true);
   });
 
