@@ -2,8 +2,9 @@
 // Tests create one themselves only if the command line is their subject, as with `--version` or a proxy.
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, existsSync, openSync } from "node:fs";
+import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { ioThreadsFault, ioThreadsSwitch, runsOwnLauncher, withIoThreadsGate } from "./io-threads.js";
 import { ownBin, referenceBin } from "./programs.js";
 
 /** The message that a server logs once it serves clients. */
@@ -21,6 +22,8 @@ export interface ProcessOptions {
    * wrapper such as `prlimit`. The default is `etcdCommand("process")`.
    */
   readonly command?: readonly string[];
+  /** Whether the command runs this checkout, so that IO_THREADS applies. It does if it names `bin/etcd`. */
+  readonly isOwn?: boolean;
   /** Variables that are added to the environment of this process. */
   readonly env?: NodeJS.ProcessEnv;
   /** Appends the output to this file, so that a benchmark need not read it. `ready` cannot be used then. */
@@ -51,12 +54,21 @@ export class EtcdProcess {
   readonly ended: Promise<End>;
   stderr = "";
   stdout = "";
+  /** The value of the gate IOThreads, if IO_THREADS has set it. */
+  readonly #hasIoThreads: boolean | undefined;
+  readonly #logFile: string | undefined;
 
   constructor(args: readonly string[], options: ProcessOptions = {}) {
-    const [program, ...before] = options.command ?? etcdCommand("process");
+    const command = options.command ?? etcdCommand("process");
+    const [program, ...before] = command;
+    const given = { args, env: { ...process.env, ...options.env } };
+    const isOn = (options.isOwn ?? runsOwnLauncher(command)) ? ioThreadsSwitch() : undefined;
+    const gated = isOn === undefined ? undefined : withIoThreadsGate(given, isOn);
+    const { args: flags, env } = gated ?? given;
+    this.#hasIoThreads = gated && isOn;
+    this.#logFile = options.logFile;
     const output = options.logFile === undefined ? "pipe" : openSync(options.logFile, "a");
-    const env = { ...process.env, ...options.env };
-    this.child = spawn(program, [...before, ...args], { stdio: ["ignore", output, output], env });
+    this.child = spawn(program, [...before, ...flags], { stdio: ["ignore", output, output], env });
     if (output !== "pipe") closeSync(output);
     for (const name of ["stdout", "stderr"] as const) {
       this.child[name]?.setEncoding("utf8").on("data", (text: string) => {
@@ -95,6 +107,13 @@ export class EtcdProcess {
     return fatal[0];
   }
 
+  /** Why a member that is ready does not run as IO_THREADS asks, or undefined if it does. */
+  get ioThreadsFault(): string | undefined {
+    if (this.#hasIoThreads === undefined) return undefined;
+    const log = this.#logFile === undefined ? this.stderr : readFileSync(this.#logFile, "utf8");
+    return ioThreadsFault(log, this.#hasIoThreads);
+  }
+
   /** Waits until the member serves clients. Rejects with the end of its log if it exits or hangs instead. */
   ready(): Promise<this> {
     return new Promise((resolve, reject) => {
@@ -105,7 +124,7 @@ export class EtcdProcess {
         else reject(new Error(`etcd ${failure}\n${this.stderr.slice(-4000)}`));
       };
       const check = (): void => {
-        if (this.stderr.includes(READY)) finish();
+        if (this.stderr.includes(READY)) finish(this.ioThreadsFault);
       };
       const timer = setTimeout(() => {
         this.child.kill("SIGKILL");

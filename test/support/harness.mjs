@@ -27,11 +27,12 @@ export async function importCompiled(paths) {
   return modules;
 }
 
-const names = ["etcd-process", "eventually", "member", "place", "ports", "shortcuts"];
-const [etcdProcess, polling, member, place, ports, shortcuts] = await importCompiled(names);
+const names = ["etcd-process", "eventually", "io-threads", "member", "place", "ports", "shortcuts"];
+const [etcdProcess, polling, ioThreads, member, place, ports, shortcuts] = await importCompiled(names);
 
 export const { EtcdProcess } = etcdProcess;
 export const { eventually } = polling;
+export const { ioThreadsSwitch } = ioThreads;
 export const { newMember } = member;
 export const { newPlaces } = place;
 export const { freePort } = ports;

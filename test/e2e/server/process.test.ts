@@ -38,7 +38,7 @@ test.runIf(process.platform === "linux")(
 
     const about = (name: string): string => readFileSync(`/proc/${etcd.child.pid}/${name}`, "utf8");
     expect(about("comm")).toBe("etcd\n");
-    expect(about("cmdline").replace(/\0*$/, "")).toBe(["etcd", ...member.flags].join(" "));
+    expect(about("cmdline").replace(/\0*$/, "")).toBe(["etcd", ...etcd.child.spawnargs.slice(2)].join(" "));
 
     for (const signal of IGNORED) etcd.child.kill(signal);
     const client = new Client({ endpoints: [member.endpoint] });

@@ -2,12 +2,19 @@
 //
 //   npm run suite memory -- [--limit-mib 256] [--seconds 8] [--only largePuts,largeLists] [--etcd FILE]
 //                           [--haproxy]
+//
+// With IO_THREADS=on, the default limit is higher by the fixed memory of the threads. A member would not start them
+// by itself at such a limit, and its memory plan has no share for them.
 
 import { parseArgs } from "node:util";
+import { ioThreadsSwitch } from "../../support/harness.mjs";
 import { ETCD, survives } from "./trial.mjs";
 
 /** In a mount namespace, this makes the cgroups look like those of a container whose parent has the limit. */
 const HIDE_LIMIT = 'mount -t tmpfs none /sys/fs/cgroup && echo max >/sys/fs/cgroup/memory.max && exec "$@"';
+const LIMIT_MIB = 256;
+/** Three threads of 15 MiB, with their rings. */
+const IO_THREADS_MIB = 45;
 const FLOODS = [
   "largePuts",
   "largestPuts",
@@ -26,7 +33,7 @@ const FLOODS = [
 
 const { values: options } = parseArgs({
   options: {
-    "limit-mib": { type: "string", default: "256" },
+    "limit-mib": { type: "string", default: String(LIMIT_MIB + (ioThreadsSwitch() ? IO_THREADS_MIB : 0)) },
     seconds: { type: "string", default: "8" },
     haproxy: { type: "boolean", default: false },
     only: { type: "string", default: FLOODS.join() },

@@ -69,6 +69,8 @@ async function judge(trial, member, cgroup, port) {
   }
   floods.close();
   const faults = [...floods.unexpected];
+  const { ioThreadsFault } = member.member.runs[0];
+  if (ioThreadsFault !== undefined) faults.push(`the member ${ioThreadsFault}`);
   const fault = member.child === undefined ? "the member has exited" : await faultOf(member);
   if (fault !== undefined) faults.push(fault);
   if (lacks() !== undefined) faults.push(`the flood has not got ${lacks()}`);

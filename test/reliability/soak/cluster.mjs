@@ -56,7 +56,8 @@ export class Member {
       process.execPath,
       join(import.meta.dirname, "probed-etcd.mjs"),
     ];
-    this.process = new EtcdProcess([], { command, env: this.env, logFile: join(this.directory, "etcd.log") });
+    const logFile = join(this.directory, "etcd.log");
+    this.process = new EtcdProcess([], { command, isOwn: true, env: this.env, logFile });
   }
 
   /**
