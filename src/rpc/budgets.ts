@@ -208,6 +208,10 @@ export const BUDGETS = {
   threadInputWindowBytes: 256 * KIB,
   threadOutputWindowBytes: 512 * KIB,
   threadCreditBytes: 64 * KIB,
+  /** HTTP/1.1 has no flow control of its own, so every request that waits for memory holds a whole window of its body. */
+  threadHttpInputWindowBytes: 64 * KIB,
+  /** A thread frees chunks of this size at once. Smaller ones go with the minor collections that their objects cause. */
+  threadFreedChunkBytes: 1 * KIB,
   /** The new sockets that may be on their way to a thread. That bounds the handshakes that begin in one iteration. */
   threadNewSockets: 2,
 
@@ -285,5 +289,6 @@ assert(
   "one stream at its mark does not park its neighbours",
 );
 assert(BUDGETS.outputLargeBytes <= BUDGETS.socketBufferBytes, "one full buffer does not block a connection");
+assert(BUDGETS.threadCreditBytes <= BUDGETS.threadHttpInputWindowBytes, "a full window earns a credit");
 assert(BUDGETS.threadRecordBytes <= BUDGETS.outputLargeBytes, "a record fits into one output buffer");
 assert(BUDGETS.sweepMs <= BUDGETS.lingerMs, "times are no finer than the sweep that checks them");

@@ -72,9 +72,14 @@ export class Channel {
   /** The senders that wait for room, at most one for each connection. */
   private readonly waiting = new Ring<() => void>();
 
+  /**
+   * @param mayBlock whether the whole thread stops while its ring is full. An I/O thread does, so that the input which
+   *   the main thread cannot take yet stays in the kernel. It would otherwise hold a chunk of every connection.
+   */
   constructor(
     [outgoing, incoming]: ChannelMemory,
     private readonly receive: Receiver,
+    private readonly mayBlock = false,
   ) {
     this.outgoing = new SharedRing(outgoing);
     this.incoming = new SharedRing(incoming);
@@ -84,7 +89,13 @@ export class Channel {
   /** Whether a record of any size fits. If not, call `awaitRoom`. */
   get hasRoom(): boolean {
     if (this.fits) return true;
-    this.taken = Atomics.load(this.outgoing.counters, READ);
+    const { counters } = this.outgoing;
+    this.taken = Atomics.load(counters, READ);
+    while (this.mayBlock && !this.fits) {
+      this.outgoing.advance(WRITTEN, this.written);
+      Atomics.wait(counters, READ, this.taken);
+      this.taken = Atomics.load(counters, READ);
+    }
     return this.fits;
   }
 

@@ -2,7 +2,7 @@
 // the main thread would: protocol detection, TLS handshakes, certificate checks and their deadlines. It knows no HTTP.
 
 import type { Socket } from "node:net";
-import type { MessagePort } from "node:worker_threads";
+import { isMainThread, type MessagePort } from "node:worker_threads";
 import { type Logger, SILENT } from "#base";
 import { BUDGETS } from "../budgets.js";
 import { trimOutputPools } from "../http2/output-buffer.js";
@@ -22,8 +22,11 @@ export class IoThread {
 
   /** @param parent receives the orders, and takes the log lines */
   constructor(parent: MessagePort, memory: ChannelMemory) {
-    this.channel = new Channel(memory, (kind, id, bytes, start, end) =>
-      this.relays.get(id)?.receive(kind, bytes, start, end),
+    this.channel = new Channel(
+      memory,
+      (kind, id, bytes, start, end) => this.relays.get(id)?.receive(kind, bytes, start, end),
+      // Tests run both ends in one thread.
+      !isMainThread,
     );
     this.logger = {
       ...SILENT,

@@ -41,7 +41,7 @@ export class Link {
   constructor(
     private readonly channel: Channel,
     private readonly id: number,
-    private readonly windowBytes: number,
+    public windowBytes: number,
     private readonly onSent: () => void,
   ) {}
 

@@ -16,6 +16,8 @@ export class SocketRelay {
   private out: OutputBuffer | undefined;
   private isFlushing = false;
   private bytesConfirmed = 0;
+  /** The input that the link has not copied yet. */
+  private unsent: Buffer | undefined;
 
   /** @param socket the TCP socket, which has just arrived */
   constructor(
@@ -23,7 +25,7 @@ export class SocketRelay {
     id: number,
     private socket: Socket,
   ) {
-    this.link = new Link(channel, id, BUDGETS.threadInputWindowBytes, () => this.out && this.socket.resume());
+    this.link = new Link(channel, id, BUDGETS.threadInputWindowBytes, () => this.onSent());
     this.link.send(Kind.Taken);
   }
 
@@ -45,6 +47,7 @@ export class SocketRelay {
     // No user has a name of that length.
     if (payload.length > BUDGETS.threadRecordBytes) return void socket.destroy();
     this.socket = socket;
+    if (protocol === "http/1.1") this.link.windowBytes = BUDGETS.threadHttpInputWindowBytes;
     this.out = new OutputBuffer(socket);
     // The main thread decides what follows the client's FIN.
     socket.allowHalfOpen = true;
@@ -74,9 +77,16 @@ export class SocketRelay {
   }
 
   private readonly onData = (chunk: Buffer): void => {
+    this.unsent = chunk;
     this.link.send(Kind.Data, chunk);
     if (this.link.hasQueued) this.socket.pause();
   };
+
+  private onSent(): void {
+    if (this.unsent !== undefined) free(this.unsent);
+    this.unsent = undefined;
+    if (this.out !== undefined) this.socket.resume();
+  }
 
   private write(bytes: Buffer, start: number, end: number): void {
     const out = this.out!;
@@ -96,4 +106,14 @@ export class SocketRelay {
     this.link.confirm(accepted - this.bytesConfirmed);
     this.bytesConfirmed = accepted;
   };
+}
+
+/**
+ * Frees a chunk that a socket has read. V8 would wait until each thread has tens of MiB of them, and the memory guard
+ * can collect only the main thread's garbage.
+ */
+function free({ buffer, length }: Buffer): void {
+  // A chunk that is only a part of its buffer shares that with others.
+  if (length >= BUDGETS.threadFreedChunkBytes && length === buffer.byteLength)
+    (buffer as ArrayBuffer).transfer(0);
 }

@@ -22,7 +22,8 @@ export class ThreadSocket extends RelayedSocket {
   private idleTimer: NodeJS.Timeout | undefined;
 
   constructor(channel: Channel, id: number, { addresses, isEncrypted, commonName }: Opening) {
-    super({ allowHalfOpen: false });
+    // The link's window is the only read-ahead, so the stream asks for more only when it is empty.
+    super({ allowHalfOpen: false, readableHighWaterMark: 1 });
     this.link = new Link(channel, id, BUDGETS.threadOutputWindowBytes, () => this.onSent());
     Object.assign(this, addresses, isEncrypted && { encrypted: true, authorized: commonName !== undefined });
     noteCommonName(this.asSocket, commonName);
