@@ -39,7 +39,7 @@ import {
   WITH_IO_THREADS,
 } from "./embed-options.js";
 import { createHttp, type Poller } from "./http.js";
-import { connectionsMax, Listeners } from "./listeners.js";
+import { Listeners } from "./listeners.js";
 import { OpenClients } from "./open-clients.js";
 import { bindWithOptionalPeerPort } from "./peer-port.js";
 import { Recipes } from "./recipes.js";
@@ -76,7 +76,7 @@ export class Etcd {
     this.server = parts.server;
     this.peers = parts.peers;
     this.rpc = createRpcServer(config, this.server, logger);
-    this.server.services.resources.ledger.connectionsMax = connectionsMax();
+    this.server.services.resources.ledger.connectionsMax = listeners.connectionsMax;
     this.recipes = new Recipes(this.rpc, () => this.server.replica.isPlainLearner);
     this.backups = Backups.of(config, parts.server, NODE_CLOCK, logger);
     this.spans = config.tracing.enabled ? new SpanExporter(config.tracing, logger) : undefined;
@@ -179,7 +179,7 @@ export class Etcd {
         // The error that made the start fail is the one to throw, so this one is only logged.
         logger.warn("failed to stop after a failed start", { error: again });
       });
-      await listeners?.endConnections();
+      await listeners?.endConnections(0);
       if (certificates !== undefined) closeCertificates(certificates);
       // After a fatal error, `error` only says that the server has stopped. Throw the root cause instead.
       const cause = parts?.failure.error ?? error;
@@ -306,8 +306,9 @@ export class Etcd {
     server.services.endStreams();
     this.recipes.close();
     this.clients.closeAll();
+    const drainedByMs = NODE_CLOCK.now() + DRAIN_MS;
     await Promise.all([this.rpc.stop(DRAIN_MS), listeners.drainHttp(DRAIN_MS)]);
-    await listeners.endConnections();
+    await listeners.endConnections(drainedByMs - NODE_CLOCK.now());
     await this.backups?.finish();
     // A snapshot that is being received must be aborted before the files are closed.
     this.peers.close();

@@ -8,21 +8,20 @@ import type { Server as HttpServer, RequestListener, ServerResponse } from "node
 import { connect } from "node:net";
 import { errorCode, errorText, type Logger, NODE_CLOCK, withDeadline } from "#base";
 import type { ServerCertificates } from "#certificates";
-import { type EtcdConfig, IO_THREADS, isSecure, parseMemberUrl } from "#config";
+import { type EtcdConfig, isSecure, parseMemberUrl } from "#config";
 import { DESCRIPTORS_RESERVED } from "#fairness";
 import { openFilesMax } from "#observability";
 import {
   BoundedHttpServer,
   BoundPort,
-  IoThreads,
+  type IoThreads,
   type ListenAddress,
-  type ListenerOptions,
   RpcListener,
   type RpcServer,
-  type ThreadedListener,
+  ThreadedPort,
 } from "#rpc";
-import { startThread } from "#storage";
 import { hostUrl } from "./default-host.js";
+import { IO_THREAD_FILES, startIoThreads } from "./io-threads.js";
 
 /** The file descriptors that etcd keeps from client connections. Light clients may use some of them here. */
 const FILES_RESERVED = 150;
@@ -33,9 +32,7 @@ interface Row {
   readonly audience: Audience;
   readonly url: string;
   /** Rows whose URLs differ only in the scheme share a port, which serves both schemes, as in etcd. */
-  readonly bound: BoundPort;
-  /** Whether the I/O threads serve it. */
-  readonly isThreaded: boolean;
+  readonly bound: BoundPort | ThreadedPort;
 }
 
 /** URLs with port 0 never share an address, because each listener gets its own port. */
@@ -46,26 +43,24 @@ function isSameAddress(a: string, b: string): boolean {
 }
 
 export class Listeners {
-  private readonly serving: ThreadedListener[] = [];
+  private readonly serving: RpcListener[] = [];
   private readonly http = new Map<HttpServer, Audience>();
   private readonly interim: HttpServer[] = [];
   /** The HTTP responses that have not been sent completely. */
   private readonly responses = new Set<ServerResponse>();
 
-  private readonly threads: IoThreads | undefined;
-
   private constructor(
     private readonly rows: readonly Row[],
     readonly certificates: ServerCertificates,
     private readonly logger: Logger,
-  ) {
-    // They start now, so that they are ready when the member is.
-    if (rows.some((row) => row.isThreaded)) this.threads = startIoThreads(logger);
-  }
+    private readonly threads: IoThreads | undefined,
+    /** The number of client connections for which there are file descriptors. */
+    readonly connectionsMax: number,
+  ) {}
 
   /**
    * Binds every address.
-   * @param withThreads whether I/O threads serve the TCP ports of clients. Node cannot move a Unix socket to a thread.
+   * @param withThreads whether I/O threads serve the TCP ports of clients
    * @throws Error in the form `listen tcp 127.0.0.1:2379: bind: address already in use`
    */
   static async bind(
@@ -81,22 +76,27 @@ export class Listeners {
       ["metrics", config.listenMetricsUrls],
     ];
     const rows: Row[] = [];
-    const clientsMax = connectionsMax();
+    const clientsMax = connectionsMax(withThreads ? IO_THREAD_FILES : 0);
+    // They start now, so that they are ready when the member is.
+    const threads = withThreads ? startIoThreads(logger) : undefined;
     const reusePort = config.socketReusePort && canReusePort(logger);
     try {
       for (const [audience, urls] of wanted)
         for (const url of urls) {
           const twin = rows.find((row) => row.audience === audience && isSameAddress(row.url, url));
           const most = audience === "peers" ? Number.POSITIVE_INFINITY : clientsMax;
-          const isThreaded = withThreads && isForClients(audience) && parseMemberUrl(url).path === "";
-          const bound = twin?.bound ?? (await bindUrl(url, reusePort, logger, most, isThreaded));
-          rows.push({ audience, url, bound, isThreaded });
+          let bound = twin?.bound ?? (await bindUrl(url, reusePort, logger, most));
+          // Closing the main thread's copy of a Unix socket would remove its file.
+          if (threads && isForClients(audience) && bound instanceof BoundPort && bound.port !== 0)
+            bound = threads.take(bound, most);
+          rows.push({ audience, url, bound });
         }
     } catch (error) {
       for (const { bound } of rows) await bound.close();
+      await threads?.close(0);
       throw error;
     }
-    return new Listeners(rows, certificates, logger);
+    return new Listeners(rows, certificates, logger, threads, clientsMax);
   }
 
   /** Closes new connections to a port that has this many. Peers are exempt. */
@@ -131,25 +131,32 @@ export class Listeners {
     const certificates = audience === "peers" ? this.certificates.peers : this.certificates.clients;
     const rows = this.rows.filter((row) => row.audience === audience);
     for (const bound of new Set(rows.map((row) => row.bound))) {
-      const sharing = rows.filter((row) => row.bound === bound);
-      const schemes = sharing.map(({ url }) => isSecure(parseMemberUrl(url)));
+      const schemes = rows
+        .filter((row) => row.bound === bound)
+        .map(({ url }) => isSecure(parseMemberUrl(url)));
       const tls = schemes.includes(true) ? certificates?.rules : undefined;
       const options = { rpc, http, tls, alsoPlain: schemes.includes(false) };
-      const listener = sharing[0].isThreaded
-        ? this.threads!.serve(bound, options)
-        : this.serveHere(audience, bound, options);
+      const listener = this.servePort(bound, audience, options);
       if (tls !== undefined) certificates?.onChange((rules) => listener.setTls(rules));
-      this.serving.push(listener);
     }
   }
 
-  private serveHere(audience: Audience, bound: BoundPort, options: ListenerOptions): RpcListener {
+  private servePort(
+    bound: Row["bound"],
+    audience: Audience,
+    options: Parameters<ThreadedPort["serve"]>[0],
+  ): RpcListener | ThreadedPort {
+    if (bound instanceof ThreadedPort) {
+      bound.serve(options);
+      return bound;
+    }
     const { logger } = this;
     const listener = new RpcListener({
       ...options,
       audience: audience === "peers" ? "peer" : "client",
       logger,
     });
+    this.serving.push(listener);
     listener.serve(bound);
     return listener;
   }
@@ -173,7 +180,8 @@ export class Listeners {
   /** Closes each client connection instead of queueing it, until `serve` is called. */
   rejectClients(): void {
     for (const { audience, bound } of this.rows)
-      if (isForClients(audience)) bound.serve((socket) => socket.destroy());
+      if (bound instanceof ThreadedPort) bound.listen();
+      else if (isForClients(audience)) bound.serve((socket) => socket.destroy());
   }
 
   /**
@@ -202,27 +210,19 @@ export class Listeners {
   /**
    * Closes the remaining HTTP connections. It also closes the HTTP servers, whose timeout timers would
    * otherwise keep them in memory, and ends the I/O threads.
+   * @param graceMs how long those may take to send the responses that they still hold
    */
-  async endConnections(): Promise<void> {
+  async endConnections(graceMs: number): Promise<void> {
     for (const server of this.http.keys()) {
       server.closeAllConnections();
       server.close();
     }
-    await this.threads?.close();
+    await this.threads?.close(graceMs);
   }
 }
 
 function isForClients(audience: Audience): boolean {
   return audience === "clients" || audience === "http clients";
-}
-
-function startIoThreads(logger: Logger): IoThreads {
-  logger.info("starting I/O threads for the client ports", { threads: IO_THREADS });
-  // Only the `etcd` command has these threads, and it logs an uncaught error and exits.
-  const onDeath = (error: Error): never => {
-    throw error;
-  };
-  return new IoThreads(IO_THREADS, (memory) => startThread("io-worker", memory), logger, onDeath);
 }
 
 /** Go's messages for the common system errors. */
@@ -242,8 +242,8 @@ const WITHOUT_REUSE: ReadonlySet<string> = new Set(["darwin", "win32"]);
  * Limits client connections so that they cannot use up the file descriptors. A member that cannot open a WAL
  * segment or its database has to stop.
  */
-export function connectionsMax(): number {
-  const files = openFilesMax();
+function connectionsMax(threadFiles: number): number {
+  const files = openFilesMax() - threadFiles;
   return files - Math.min(FILES_RESERVED - DESCRIPTORS_RESERVED, Math.floor(files / 2));
 }
 
@@ -261,19 +261,13 @@ function canReusePort(logger: Logger): boolean {
  * Binds the address of a URL. The error messages are Go's, because operators and their tools search for them.
  * @throws Error in the form `listen tcp 127.0.0.1:2379: bind: address already in use`
  */
-async function bindUrl(
-  url: string,
-  reusePort: boolean,
-  logger: Logger,
-  connectionsMax: number,
-  isThreaded: boolean,
-): Promise<BoundPort> {
+async function bindUrl(url: string, reusePort: boolean, logger: Logger, connectionsMax: number) {
   const { host, port, path } = parseMemberUrl(url);
   if (port > PORT_MAX) throw new Error(`listen tcp: address ${port}: invalid port`);
   const address: ListenAddress = path === "" ? { host, port, reusePort } : { path };
   if (path !== "") await removeStaleSocket(path);
   try {
-    return await BoundPort.bind(address, logger, connectionsMax, isThreaded);
+    return await BoundPort.bind(address, logger, connectionsMax);
   } catch (error) {
     const where = path === "" ? `tcp ${url.replace(/^\w+:\/\//, "")}` : `unix ${path}`;
     const reason = REASONS[errorCode(error) ?? ""] ?? errorText(error);

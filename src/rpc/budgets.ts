@@ -138,7 +138,6 @@ export const BUDGETS = {
 
   /**
    * The kernel's accept backlog. It is large because thousands of clients reconnect when a member returns.
-   * As many accepted connections may wait for an I/O thread.
    */
   listenBacklog: 4_096,
   /** The connections that may wait at a port that is not served yet. One more closes the oldest. */
@@ -212,8 +211,6 @@ export const BUDGETS = {
   threadHttpInputWindowBytes: 64 * KIB,
   /** A thread frees chunks of this size at once. Smaller ones go with the minor collections that their objects cause. */
   threadFreedChunkBytes: 1 * KIB,
-  /** The new sockets that may be on their way to a thread. That bounds the handshakes that begin in one iteration. */
-  threadNewSockets: 2,
 
   // -- output buffers -----------------------------------------------------------------------------------
 

@@ -4,7 +4,7 @@
 // differently. None of them may then let an unverified certificate through.
 
 import type { Server as HttpServer } from "node:http";
-import type { Socket } from "node:net";
+import type { Server, Socket } from "node:net";
 import type { SecureContext, TLSSocket } from "node:tls";
 import { types } from "node:util";
 
@@ -62,6 +62,16 @@ export function reviewServerVerification(
     const verdict = verifyError();
     return types.isNativeError(verdict) && isAcceptable(verdict) ? null : verdict;
   };
+}
+
+/** Returns the descriptor of a listening socket, from which other threads then accept.
+ *  @throws Error if Node does not reveal it */
+export function descriptorOf(server: Server): number {
+  const fd = (server as Server & { readonly _handle?: { readonly fd?: unknown } })._handle?.fd;
+  if (typeof fd === "number" && fd >= 0) return fd;
+  throw new Error(
+    `Node ${process.version} cannot share a port between threads; set --feature-gates=IOThreads=false`,
+  );
 }
 
 /** Starts the header and request timeouts of an HTTP server that is handed its connections and never listens.

@@ -7,6 +7,7 @@ import { errorStack, NODE_CLOCK, withDeadline } from "#base";
 import { usesIoThreads } from "#config";
 import { Etcd, type EtcdConfig, RemovedError, type StartOptions, WITH_IO_THREADS } from "#embed";
 import { logFiles, ZapShapedLogger } from "#observability";
+import { cgroupV1Cores, hasLibc } from "#storage";
 import { SIGPIPE_CODE } from "../command/process.js";
 import { findMemoryLimit } from "./memory.js";
 import { notifyReady } from "./notify.js";
@@ -78,10 +79,9 @@ function endOnDefects(logger: ZapShapedLogger): void {
 }
 
 function wantsIoThreads({ featureGates }: EtcdConfig, limitBytes = Number.POSITIVE_INFINITY): boolean {
-  // Bun and Deno cannot move a socket to another thread.
-  if ("bun" in process.versions || "deno" in process.versions) return false;
   const memoryBytes = Math.min(limitBytes, totalmem());
-  return usesIoThreads(featureGates["IOThreads"], { cores: availableParallelism(), memoryBytes });
+  const cores = Math.min(availableParallelism(), cgroupV1Cores());
+  return usesIoThreads(featureGates["IOThreads"], { cores, memoryBytes }) && hasLibc("fcntl");
 }
 
 /** @returns undefined if `signal` aborted the startup */

@@ -7,6 +7,7 @@ import { once } from "node:events";
 import { createServer, isIP, type ListenOptions, type Server, type Socket } from "node:net";
 import { errorCode, LimitedLog, type Logger, NODE_CLOCK, SILENT, yieldToConnections } from "#base";
 import { BUDGETS } from "../budgets.js";
+import { descriptorOf } from "../node-internals.js";
 import { withTcpKeepalive } from "./tcp-keepalive.js";
 
 export type ListenAddress =
@@ -26,16 +27,8 @@ export class BoundPort {
   private readonly early = new Set<Socket>();
   private onConnection: (socket: Socket) => void = (socket) => this.hold(socket);
 
-  /** The current limit, and the open connections that other threads have. Node no longer counts those. */
-  private limit = Number.POSITIVE_INFINITY;
-  private transferred = 0;
-
-  private constructor(
-    private readonly connectionsMax: number,
-    pauseOnConnect: boolean,
-  ) {
-    this.server = createServer({ noDelay: true, pauseOnConnect });
-    this.limitConnections(connectionsMax);
+  private constructor(private readonly connectionsMax: number) {
+    this.server = createServer({ noDelay: true });
     this.server.on("connection", (socket: Socket) => this.onConnection(withTcpKeepalive(socket)));
     this.server.on("connection", yieldToConnections);
   }
@@ -43,24 +36,16 @@ export class BoundPort {
   /**
    * Binds the address, and rejects if that fails.
    * @param connectionsMax connections beyond this number are closed at once
-   * @param isTransferred whether the sockets will move to other threads, which they can only while nothing is read
    */
   static async bind(
     address: ListenAddress,
     logger: Logger = SILENT,
     connectionsMax = Number.POSITIVE_INFINITY,
-    isTransferred = false,
   ): Promise<BoundPort> {
-    const bound = new BoundPort(connectionsMax, isTransferred);
-    const log = new LimitedLog(logger, NODE_CLOCK);
-    bound.server.on("drop", (peer) =>
-      log.warn("closed a new connection, because the port has reached its limit", () => ({
-        "remote-addr": peer?.remoteAddress,
-        "connections-max": bound.limit,
-        remedy:
-          "find the client that leaks connections with `ss -tn`, or raise the memory or open files limit",
-      })),
-    );
+    const bound = new BoundPort(connectionsMax);
+    bound.server.maxConnections = connectionsMax;
+    const logDrop = dropLogger(logger);
+    bound.server.on("drop", (peer) => logDrop(peer?.remoteAddress, bound.server.maxConnections));
     await listenOn(bound.server, { ...address, backlog: BUDGETS.listenBacklog });
     bound.server.on("error", (error) => logger.error("listener failed", { error: error.message }));
     return bound;
@@ -72,16 +57,14 @@ export class BoundPort {
     return address !== null && typeof address === "object" ? address.port : 0;
   }
 
-  /** Sets a limit on connections, which applies if it is below that of `bind`. */
-  limitConnections(count: number): void {
-    this.limit = Math.min(count, this.connectionsMax);
-    this.countTransferred(0);
+  /** The descriptor of the listening socket. */
+  get fd(): number {
+    return descriptorOf(this.server);
   }
 
-  /** Counts connections that have moved to another thread, or with a negative number, that have closed there. */
-  countTransferred(count: number): void {
-    this.transferred += count;
-    this.server.maxConnections = this.limit - this.transferred;
+  /** Sets a limit on connections, which applies if it is below that of `bind`. */
+  limitConnections(count: number): void {
+    this.server.maxConnections = Math.min(count, this.connectionsMax);
   }
 
   /** Passes every connection to `onConnection`, beginning with those that were held. */
@@ -112,6 +95,17 @@ export class BoundPort {
     socket.on("error", ignore);
     socket.once("close", () => this.early.delete(socket));
   }
+}
+
+/** Returns the function that logs a connection which was closed at a port's limit. */
+export function dropLogger(logger: Logger): (address: string | undefined, connectionsMax: number) => void {
+  const log = new LimitedLog(logger, NODE_CLOCK);
+  return (address, connectionsMax) =>
+    log.warn("closed a new connection, because the port has reached its limit", () => ({
+      "remote-addr": address,
+      "connections-max": connectionsMax,
+      remedy: "find the client that leaks connections with `ss -tn`, or raise the memory or open files limit",
+    }));
 }
 
 /** A held connection that fails is closed by its socket, and nothing depends on it yet. */

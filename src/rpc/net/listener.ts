@@ -29,6 +29,8 @@ export interface ListenerOptions extends Servers {
   readonly tls?: ServerTls;
   /** Also accepts plaintext connections on the same port. This is always the case without `tls`. */
   readonly alsoPlain?: boolean;
+  /** Decides when a handshake begins, which by default is at once. `begin` returns false if the client has left. */
+  readonly paceHandshake?: (begin: () => boolean) => void;
   /** Who connects to this port, for log messages. */
   readonly audience?: "client" | "peer";
   readonly clock?: Clock;
@@ -106,7 +108,7 @@ export class RpcListener {
 
   /** Reads until the first bytes reveal the protocol. A silent connection costs only its socket. */
   private sniff(socket: Socket, tls: ServerTls | undefined): void {
-    const { alsoPlain = false } = this.options;
+    const { alsoPlain = false, paceHandshake = (begin) => begin() } = this.options;
     let seen: Buffer = Buffer.alloc(0);
     const onData = (chunk: Buffer): void => {
       seen = seen.length === 0 ? chunk : Buffer.concat([seen, chunk]);
@@ -126,7 +128,7 @@ export class RpcListener {
       }
       socket.pause();
       socket.unshift(request);
-      if (isTls) this.startTls(socket, tls);
+      if (isTls) paceHandshake(() => this.startTls(socket, tls));
       else this.toHttp(socket);
     };
     socket.on("data", onData);
@@ -138,7 +140,8 @@ export class RpcListener {
     socket.end(speaksHttp2 ? goaway(TLS_EXPECTED) : HTTP_TO_HTTPS);
   }
 
-  private startTls(socket: Socket, rules: ServerTls): void {
+  private startTls(socket: Socket, rules: ServerTls): boolean {
+    if (socket.destroyed) return false;
     const remote = remoteName(socket);
     const protocols = this.handover.hasRpc ? ["h2", "http/1.1"] : ["http/1.1"];
     beginHandshake(socket, rules, protocols, {
@@ -154,6 +157,7 @@ export class RpcListener {
           .then((rejection) => this.onChecked(secured, rules, rejection));
       },
     });
+    return true;
   }
 
   private onChecked(socket: TLSSocket, rules: ServerTls, fault: string | undefined): void {

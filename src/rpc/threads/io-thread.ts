@@ -1,24 +1,39 @@
-// What an I/O thread does. It gets accepted TCP sockets from the main thread, and treats them with the same listener as
-// the main thread would: protocol detection, TLS handshakes, certificate checks and their deadlines. It knows no HTTP.
+// What an I/O thread does. It accepts connections, and treats them with the same listener as the main thread would:
+// protocol detection, TLS handshakes, certificate checks and their deadlines. It knows no HTTP.
+//
+// An event-loop iteration begins only one handshake. Otherwise it would answer every ClientHello that has arrived, which
+// after a mass reconnect takes seconds, and its open connections could renew no lease meanwhile.
 
-import type { Socket } from "node:net";
+import { createServer, type Server, type Socket } from "node:net";
 import { isMainThread, type MessagePort } from "node:worker_threads";
-import { type Logger, SILENT } from "#base";
+import { type Logger, Ring, SILENT } from "#base";
 import { BUDGETS } from "../budgets.js";
 import { trimOutputPools } from "../http2/output-buffer.js";
-import { TCP_SOCKETS } from "../http2/reset-socket.js";
+import { dropLogger } from "../net/bound-port.js";
 import { RpcListener } from "../net/listener.js";
+import { withTcpKeepalive } from "../net/tcp-keepalive.js";
 import { TlsRules, type TlsSettings } from "../tls/tls.js";
 import { Channel, type ChannelMemory } from "./channel.js";
-import type { LogLine, Opening, Order, PortRules } from "./protocol.js";
+import {
+  LIMIT,
+  LISTENING,
+  type LogLine,
+  OPEN,
+  type Opening,
+  type Order,
+  type PortRules,
+} from "./protocol.js";
 import { SocketRelay } from "./socket-relay.js";
 
 export class IoThread {
   private readonly channel: Channel;
   private readonly logger: Logger;
+  private readonly servers = new Map<number, Server>();
   private readonly listeners = new Map<number, RpcListener>();
   private readonly relays = new Map<number, SocketRelay>();
-  private readonly relayOf = new WeakMap<Socket, SocketRelay>();
+  private lastId = 0;
+  /** The handshakes that wait. Each iteration also accepts at most one connection per port, so they do not pile up. */
+  private readonly handshakes = new Ring<() => boolean>();
 
   /** @param parent receives the orders, and takes the log lines */
   constructor(parent: MessagePort, memory: ChannelMemory) {
@@ -28,48 +43,76 @@ export class IoThread {
       // Tests run both ends in one thread.
       !isMainThread,
     );
-    this.logger = {
-      ...SILENT,
-      warn: (message, fields) => parent.postMessage({ message, fields } satisfies LogLine),
-    };
+    const logAt =
+      (level: LogLine["level"]): Logger["warn"] =>
+      (message, fields) =>
+        parent.postMessage({ level, message, fields } satisfies LogLine);
+    this.logger = { ...SILENT, warn: logAt("warn"), error: logAt("error") };
     parent.on("message", (order: Order) => this.obey(order));
     const trimming = setInterval(trimOutputPools, BUDGETS.sweepMs);
     parent.once("close", () => clearInterval(trimming));
   }
 
   private obey(order: Order): void {
-    if (order.kind === "serve") return void this.listeners.set(order.port, this.listenerOf(order.rules));
-    const listener = this.listeners.get(order.port)!;
-    if (order.kind === "accept") this.accept(listener, order.id, order.socket);
-    else if (order.kind === "reload") listener.setTls(rulesOf(order.tls));
-    else void listener.close();
+    const { port } = order;
+    if (order.kind === "listen") this.servers.set(port, this.listen(port, order.fd, order.counts));
+    else if (order.kind === "serve") this.listeners.set(port, this.listenerOf(port, order.rules));
+    else if (order.kind === "reload") this.listeners.get(port)!.setTls(rulesOf(order.tls));
+    else {
+      this.servers.get(port)!.close();
+      void this.listeners.get(port)?.close();
+      Atomics.sub(order.counts, LISTENING, 1);
+      Atomics.notify(order.counts, LISTENING);
+    }
   }
 
-  private listenerOf({ tls, alsoPlain, hasRpc }: PortRules): RpcListener {
-    const open = (socket: Socket, protocol: Opening["protocol"], first?: Buffer): void =>
-      this.relayOf.get(TCP_SOCKETS.get(socket) ?? socket)!.open(socket, protocol, first);
+  private listen(port: number, fd: number, counts: Int32Array): Server {
+    const logDrop = dropLogger(this.logger);
+    const server = createServer({ noDelay: true }, (socket) => {
+      socket.once("close", () => Atomics.sub(counts, OPEN, 1));
+      const isFull = Atomics.add(counts, OPEN, 1) >= Atomics.load(counts, LIMIT);
+      if (isFull) logDrop(socket.remoteAddress, Atomics.load(counts, LIMIT));
+      const listener = this.listeners.get(port);
+      if (isFull || listener === undefined) socket.destroy();
+      else listener.accept(withTcpKeepalive(socket));
+    });
+    // Until then, an error ends the thread.
+    server.once("listening", () =>
+      server.on("error", (error) => this.logger.error("listener failed", { error: error.message })),
+    );
+    return server.listen({ fd }, BUDGETS.listenBacklog);
+  }
+
+  private listenerOf(port: number, { tls, alsoPlain, hasRpc }: PortRules): RpcListener {
     return new RpcListener({
       handover: {
         hasRpc,
         onHandshake: () => {},
-        toRpc: (socket, first, hasAlpn) => open(socket, hasAlpn ? "h2" : "grpc", first),
-        toHttp: (socket) => open(socket, "http/1.1"),
+        toRpc: (socket, first, hasAlpn) => this.relay(socket, port, hasAlpn ? "h2" : "grpc", first),
+        toHttp: (socket) => this.relay(socket, port, "http/1.1"),
       },
       tls: tls && rulesOf(tls),
       alsoPlain,
+      paceHandshake: (begin) => {
+        this.handshakes.push(begin);
+        if (this.handshakes.length === 1) setImmediate(this.beginHandshake);
+      },
       logger: this.logger,
     });
   }
 
-  private accept(listener: RpcListener, id: number, socket: Socket): void {
-    const relay = new SocketRelay(this.channel, id, socket);
+  private readonly beginHandshake = (): void => {
+    const { handshakes } = this;
+    while (handshakes.length > 0 && !handshakes.shift()!());
+    if (handshakes.length > 0) setImmediate(this.beginHandshake);
+  };
+
+  private relay(socket: Socket, port: number, protocol: Opening["protocol"], first?: Buffer): void {
+    const id = ++this.lastId;
+    const relay = new SocketRelay(this.channel, id, socket, protocol);
     this.relays.set(id, relay);
-    this.relayOf.set(socket, relay);
-    socket.once("close", () => {
-      this.relays.delete(id);
-      relay.onClosed();
-    });
-    listener.accept(socket);
+    socket.once("close", () => this.relays.delete(id));
+    relay.open(port, first);
   }
 }
 

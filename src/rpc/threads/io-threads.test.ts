@@ -1,14 +1,16 @@
 // Tests ports that I/O threads serve, through real sockets. The threads' code runs in this thread, behind a message port.
 
 import { EventEmitter, once } from "node:events";
+import { closeSync } from "node:fs";
 import type { RequestListener, ServerOptions } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
 import { connect, type Socket } from "node:net";
 import { buffer, text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
-import { MessageChannel, type Transferable } from "node:worker_threads";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { MessageChannel } from "node:worker_threads";
+import { test as anywhere, describe, expect, onTestFinished } from "vitest";
 import { SILENT } from "#base";
+import { callLibc } from "#storage";
 import { turns, until } from "#testing";
 import { Authority, serverRules } from "../../../test/e2e/client/certificates.js";
 import { BUDGETS } from "../budgets.js";
@@ -17,17 +19,20 @@ import { resetSocket } from "../http2/reset-socket.js";
 import { BoundPort } from "../net/bound-port.js";
 import { dial } from "../net/dial.js";
 import { BoundedHttpServer } from "../net/http-server.js";
+import type { TlsRules } from "../tls/tls.js";
 import { commonNameOf } from "../x509/certificate-names.js";
 import type { ChannelMemory } from "./channel.js";
 import { IoThread } from "./io-thread.js";
 import { IoThreads } from "./io-threads.js";
 import type { Order } from "./protocol.js";
 
+const test = anywhere.runIf(process.platform === "linux");
 const authority = await Authority.create();
 const own = { ...(await authority.issue({ ips: ["127.0.0.1"] })), ca: authority.cert };
 const alice = { ...(await authority.issue({ commonName: "alice" })), ca: authority.cert };
 const bob = { ...(await authority.issue({ commonName: "bob" })), ca: authority.cert };
 
+const F_DUPFD_CLOEXEC = 1030;
 const GET = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
 const LAST_GET = "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n";
 /** This is more than the kernel buffers on both sides. */
@@ -35,20 +40,15 @@ const LARGE = Buffer.alloc(48 << 20, "0123456789abcdefg");
 
 class LocalWorker extends EventEmitter {
   private readonly pipe = new MessageChannel();
-  accepted = 0;
 
-  constructor(private readonly memory: ChannelMemory) {
+  constructor(memory: ChannelMemory) {
     super();
     this.pipe.port1.on("message", (line) => this.emit("message", line));
+    new IoThread(this.pipe.port2, memory);
   }
 
-  run(): void {
-    new IoThread(this.pipe.port2, this.memory);
-  }
-
-  postMessage(order: Order, transfers: Transferable[]): void {
-    if (order.kind === "accept") this.accepted++;
-    this.pipe.port1.postMessage(order, transfers);
+  postMessage(order: Order): void {
+    this.pipe.port1.postMessage(order);
   }
 
   async terminate(): Promise<void> {
@@ -62,42 +62,45 @@ interface Options {
   readonly respond?: RequestListener;
   readonly http?: ServerOptions;
   readonly connectionsMax?: number;
-  readonly isStalled?: boolean;
+  readonly isServed?: boolean;
+  readonly tls?: TlsRules;
 }
 
 async function start({
   isSecure = true,
   respond,
   http: limits = {},
-  connectionsMax,
-  isStalled,
+  connectionsMax = Number.POSITIVE_INFINITY,
+  isServed = true,
+  tls = serverRules(own),
 }: Options = {}) {
   const workers: LocalWorker[] = [];
   const warnings: unknown[] = [];
   const deaths: Error[] = [];
-  const threads = new IoThreads(
-    2,
-    (memory) => workers[workers.push(new LocalWorker(memory)) - 1],
-    { ...SILENT, warn: (_, fields) => void warnings.push(fields?.["error"]) },
-    (error) => void deaths.push(error),
-  );
-  if (!isStalled) for (const worker of workers) worker.run();
+  const threads = new IoThreads(2, {
+    start: (memory) => workers[workers.push(new LocalWorker(memory)) - 1],
+    duplicate: (fd) => callLibc("fcntl", fd, F_DUPFD_CLOEXEC, 0),
+    closeDescriptor: closeSync,
+    onDeath: (error) => void deaths.push(error),
+    logger: { ...SILENT, warn: (_, fields) => void warnings.push(fields?.["error"]) },
+  });
   const rpc = new RpcServer({ maxReceiveBytes: LARGE.length });
   rpc.register("t.S", "Echo", "unary", (call, message) => call.reply(message));
   rpc.register("t.S", "Name", "unary", (call) => call.reply(Buffer.from(`${call.commonName}`)));
   const named: RequestListener = ({ socket }, response) =>
     response.end(`${commonNameOf(socket)} at ${socket.remoteAddress}`);
   const http = new BoundedHttpServer(limits, respond ?? named);
-  const bound = await BoundPort.bind({ host: "127.0.0.1", port: 0 }, SILENT, connectionsMax, true);
-  const listener = threads.serve(bound, { rpc, http, tls: isSecure ? serverRules(own) : undefined });
-  const address = { host: "127.0.0.1", port: bound.port };
+  const listener = threads.take(await BoundPort.bind({ host: "127.0.0.1", port: 0 }), connectionsMax);
+  const serve = () => listener.serve({ rpc, http, tls: isSecure ? tls : undefined });
+  if (isServed) serve();
+  const address = { host: "127.0.0.1", port: listener.port };
   const sockets: Socket[] = [];
   onTestFinished(async () => {
     for (const socket of sockets) socket.destroy();
     await listener.close();
     rpc.close();
     http.close();
-    await threads.close();
+    await threads.close(0);
   });
   const open = (identity = alice): Socket => {
     const socket = isSecure ? connectTls({ ...address, ...identity }) : connect(address);
@@ -108,7 +111,7 @@ async function start({
     const connection = await dial({ address, tls: isSecure ? identity : undefined });
     return Buffer.from(await connection.unary(`/t.S/${method}`, message).finally(() => connection.close()));
   };
-  return { address, call, deaths, listener, open, threads, warnings, workers };
+  return { address, call, deaths, listener, open, serve, threads, warnings, workers };
 }
 
 function ask(socket: Socket): Promise<string> {
@@ -221,10 +224,9 @@ test("a foreign certificate is rejected and logged", async () => {
 });
 
 test("a new CRL closes the revoked client's connections on every thread, and no others", async () => {
-  const { listener, open, workers } = await start();
-  const revoked = [await served(open()), await served(open())];
+  const { listener, open } = await start();
+  const revoked = await Promise.all(Array.from({ length: 12 }, () => served(open())));
   const other = await served(open(bob));
-  expect(workers.map(({ accepted }) => accepted)).toEqual([2, 1]);
   listener.setTls(serverRules(own, { crl: await authority.revocationList([alice]) }));
   await until(() => revoked.every((socket) => socket.destroyed));
   expect(await ask(other)).toContain("bob at");
@@ -254,30 +256,70 @@ test("the limit of a port counts the connections of all threads, until they clos
   expect(await ask(await admitted())).toContain("alice");
 });
 
-test("busy threads get only a few new sockets, and the others wait for them", async () => {
-  const { open, workers } = await start({ isStalled: true, isSecure: false });
-  const sockets = Array.from({ length: 20 }, () => open());
-  await Promise.all(sockets.map((socket) => once(socket, "connect")));
-  expect(await settled(() => workers[0].accepted + workers[1].accepted)).toBe(2 * BUDGETS.threadNewSockets);
-  for (const worker of workers) worker.run();
-  for (const response of await Promise.all(sockets.map(ask))) expect(response).toContain("200 OK");
+test("connections wait until the port is served, or are closed once it listens without rules", async () => {
+  const { address, listener, open, serve } = await start({ isSecure: false, isServed: false });
+  const early = open();
+  await once(early, "connect");
+  await turns(200);
+  expect(early.destroyed).toBe(false);
+  listener.listen();
+  expect(await ask(early)).toBe("");
+  serve();
+  await expect.poll(() => ask(open())).toContain("200 OK");
+  await listener.close();
+  expect((await once(connect(address), "error"))[0].code).toBe("ECONNREFUSED");
+});
+
+test("a port that is closed before it is served refuses connections", async () => {
+  const { address, listener } = await start({ isServed: false });
+  await listener.close();
+  expect((await once(connect(address), "error"))[0].code).toBe("ECONNREFUSED");
 });
 
 test("a closed port drops the connections that have not revealed their protocol, and keeps the others", async () => {
-  const { address, listener, open, workers } = await start();
+  const { address, listener, open } = await start();
+  const silent = connect(address)
+    .resume()
+    .on("error", () => silent.destroy());
+  await once(silent, "connect");
   const kept = await served(open());
-  const silent = connect(address).resume();
-  await until(() => workers[1].accepted === 1);
   await listener.close();
-  await once(silent, "close");
+  await until(() => silent.destroyed);
   expect(await ask(kept)).toContain("alice");
 });
 
+test("a stop sends the rest of a response that is complete on the main thread", async () => {
+  const { listener, open, threads } = await start({
+    respond: ({ socket }, response) =>
+      response.end(LARGE, async () => {
+        await listener.close();
+        socket.destroy();
+        await threads.close(100_000);
+      }),
+  });
+  const socket = open();
+  socket.write(GET);
+  const chunks: Buffer[] = [];
+  for await (const chunk of socket) await turns(chunks.push(chunk) && 1);
+  expect(Buffer.concat(chunks).subarray(-LARGE.length).equals(LARGE)).toBe(true);
+});
+
+test("a session is resumed by any thread", async () => {
+  const { address } = await start({ tls: serverRules({ cert: own.cert, key: own.key }) });
+  const first = connectTls({ ...address, ca: authority.cert }).resume();
+  const [session] = await once(first, "session");
+  const sockets = Array.from({ length: 12 }, () => connectTls({ ...address, ca: authority.cert, session }));
+  await Promise.all(sockets.map((socket) => once(socket, "secureConnect")));
+  expect(sockets.filter((socket) => socket.isSessionReused())).toHaveLength(12);
+  for (const socket of [first, ...sockets]) socket.destroy();
+});
+
 test("the end of a thread is reported with its cause, unless the threads were closed", async () => {
-  const { deaths, threads, workers } = await start();
+  const { deaths, listener, threads, workers } = await start();
+  await listener.close();
   workers[0].emit("error", new Error("out of memory"));
   workers[0].emit("exit");
-  await threads.close();
+  await threads.close(0);
   expect(deaths.map(({ message }) => message)).toEqual([
     expect.stringMatching(/^an I\/O thread has ended: Error: out of memory/),
   ]);

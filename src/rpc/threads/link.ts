@@ -14,16 +14,15 @@ export enum Kind {
   Credit,
   /** No more data follows. */
   End,
-  /** From an I/O thread: it has the socket, and can take another one. */
-  Taken,
   /** From an I/O thread: the client is accepted. The payload is an `Opening` in JSON. */
   Open,
   /** From an I/O thread: the kernel has accepted everything up to the main thread's End. */
   Flushed,
   /** From an I/O thread: the socket is closed. This is the last record of every connection. */
   Closed,
-  /** From the main thread: close the socket, or reset it. */
+  /** From the main thread: close the socket now, close it once the kernel has accepted its output, or reset it. */
   Close,
+  Finish,
   Reset,
 }
 
@@ -41,7 +40,7 @@ export class Link {
   constructor(
     private readonly channel: Channel,
     private readonly id: number,
-    public windowBytes: number,
+    private readonly windowBytes: number,
     private readonly onSent: () => void,
   ) {}
 

@@ -1,7 +1,6 @@
-// What the main thread and an I/O thread tell each other besides the bytes of connections (link.ts). These are rare,
-// or carry a socket, so they use `postMessage`.
+// What the main thread and an I/O thread tell each other besides the bytes of connections (link.ts). Orders and log
+// lines are rare, so they use `postMessage`.
 
-import type { Socket } from "node:net";
 import type { TlsSettings } from "../tls/tls.js";
 
 /** How a port treats new connections. */
@@ -11,24 +10,37 @@ export interface PortRules {
   readonly hasRpc: boolean;
 }
 
-/** From the main thread, which numbers the ports and the connections. */
-export type Order =
-  | { readonly kind: "serve"; readonly port: number; readonly rules: PortRules }
-  | { readonly kind: "reload"; readonly port: number; readonly tls: TlsSettings }
-  | { readonly kind: "close"; readonly port: number }
-  | { readonly kind: "accept"; readonly port: number; readonly id: number; readonly socket: Socket };
+/** The indexes in a port's shared counts: its open connections in all threads, their limit, and the threads that listen. */
+export const OPEN = 0;
+export const LIMIT = 1;
+export const LISTENING = 2;
 
-/** From an I/O thread, which logs only through a `LimitedLog`. */
+/** From the main thread, which numbers the ports. */
+export type Order = { readonly port: number } & (
+  | { readonly kind: "listen"; readonly fd: number; readonly counts: Int32Array }
+  | { readonly kind: "serve"; readonly rules: PortRules }
+  | { readonly kind: "reload"; readonly tls: TlsSettings }
+  | { readonly kind: "close"; readonly counts: Int32Array }
+);
+
+/** From an I/O thread, which limits their rate. */
 export interface LogLine {
+  readonly level: "warn" | "error";
   readonly message: string;
   readonly fields: Readonly<Record<string, unknown>> | undefined;
 }
 
 /** What the main thread learns about a client that an I/O thread has accepted. */
 export interface Opening {
+  readonly port: number;
   /** "h2" is HTTP/2 by ALPN, whose requests need not be gRPC. */
   readonly protocol: "grpc" | "h2" | "http/1.1";
-  readonly addresses: Pick<Socket, "remoteAddress" | "remotePort" | "localAddress" | "localPort">;
+  readonly addresses: {
+    readonly remoteAddress: string | undefined;
+    readonly remotePort: number | undefined;
+    readonly localAddress: string | undefined;
+    readonly localPort: number | undefined;
+  };
   readonly isEncrypted: boolean;
   /** The name in the client's verified certificate, if it has shown one. */
   readonly commonName: string | undefined;

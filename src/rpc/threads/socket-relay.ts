@@ -12,32 +12,34 @@ import type { Opening } from "./protocol.js";
 
 export class SocketRelay {
   private readonly link: Link;
-  /** Set by `open`. The main thread sends nothing before. */
-  private out: OutputBuffer | undefined;
+  private readonly out: OutputBuffer;
   private isFlushing = false;
   private bytesConfirmed = 0;
   /** The input that the link has not copied yet. */
   private unsent: Buffer | undefined;
 
-  /** @param socket the TCP socket, which has just arrived */
   constructor(
     channel: Channel,
     id: number,
-    private socket: Socket,
+    private readonly socket: Socket,
+    private readonly protocol: Opening["protocol"],
   ) {
-    this.link = new Link(channel, id, BUDGETS.threadInputWindowBytes, () => this.onSent());
-    this.link.send(Kind.Taken);
+    const windowBytes =
+      protocol === "http/1.1" ? BUDGETS.threadHttpInputWindowBytes : BUDGETS.threadInputWindowBytes;
+    this.link = new Link(channel, id, windowBytes, () => this.onSent());
+    this.out = new OutputBuffer(socket);
   }
 
   /**
    * Hands the connection over to the main thread.
-   * @param socket the TCP socket, or the TLS socket on top of it
-   * @param first bytes that have already been read from it
+   * @param first bytes that have already been read from the socket
    */
-  open(socket: Socket, protocol: Opening["protocol"], first?: Buffer): void {
+  open(port: number, first: Buffer | undefined): void {
+    const { protocol, socket } = this;
     const { remoteAddress, remotePort, localAddress, localPort } = socket;
     const addresses = { remoteAddress, remotePort, localAddress, localPort };
     const opening = {
+      port,
       protocol,
       addresses,
       isEncrypted: "encrypted" in socket,
@@ -46,14 +48,12 @@ export class SocketRelay {
     const payload = Buffer.from(JSON.stringify(opening satisfies Opening));
     // No user has a name of that length.
     if (payload.length > BUDGETS.threadRecordBytes) return void socket.destroy();
-    this.socket = socket;
-    if (protocol === "http/1.1") this.link.windowBytes = BUDGETS.threadHttpInputWindowBytes;
-    this.out = new OutputBuffer(socket);
     // The main thread decides what follows the client's FIN.
     socket.allowHalfOpen = true;
     socket.on("data", this.onData);
     socket.on("end", () => this.link.send(Kind.End));
     socket.on("drain", this.flush);
+    socket.on("close", () => this.onClosed());
     this.link.send(Kind.Open, payload);
     if (first !== undefined) this.onData(first);
   }
@@ -66,13 +66,13 @@ export class SocketRelay {
     if (kind === Kind.Reset) return resetSocket(socket);
     this.flush();
     if (kind === Kind.End) socket.end(() => socket.destroyed || link.send(Kind.Flushed));
+    else if (kind === Kind.Finish) socket.destroySoon();
     // A TLS write completes in the next iteration, and only then do the writes behind it reach the kernel.
     else setImmediate(() => setImmediate(() => socket.destroy()));
   }
 
-  /** To be called when the TCP socket has closed. */
-  onClosed(): void {
-    this.out?.discard();
+  private onClosed(): void {
+    this.out.discard();
     this.link.close(Kind.Closed);
   }
 
@@ -85,11 +85,11 @@ export class SocketRelay {
   private onSent(): void {
     if (this.unsent !== undefined) free(this.unsent);
     this.unsent = undefined;
-    if (this.out !== undefined) this.socket.resume();
+    this.socket.resume();
   }
 
   private write(bytes: Buffer, start: number, end: number): void {
-    const out = this.out!;
+    const { out } = this;
     const at = out.reserve(end - start);
     bytes.copy(out.buf, at, start, end);
     if (!this.isFlushing) process.nextTick(this.flush);
@@ -98,7 +98,7 @@ export class SocketRelay {
 
   /** Writes what has arrived, and confirms what the kernel has accepted. */
   private readonly flush = (): void => {
-    const out = this.out!;
+    const { out } = this;
     this.isFlushing = false;
     if (this.socket.destroyed) return out.discard();
     out.flush();

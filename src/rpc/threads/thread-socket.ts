@@ -18,10 +18,16 @@ export class ThreadSocket extends RelayedSocket {
   private bytesConfirmed = 0;
   private onWritten: Done | undefined;
   private onFlushed: Done | undefined;
-  private closing = Kind.Close;
+  private isReset = false;
   private idleTimer: NodeJS.Timeout | undefined;
 
-  constructor(channel: Channel, id: number, { addresses, isEncrypted, commonName }: Opening) {
+  /** @param finishes whether the thread should still send what it has been given, if the socket is destroyed now */
+  constructor(
+    channel: Channel,
+    id: number,
+    { addresses, isEncrypted, commonName }: Opening,
+    private readonly finishes: () => boolean,
+  ) {
     // The link's window is the only read-ahead, so the stream asks for more only when it is empty.
     super({ allowHalfOpen: false, readableHighWaterMark: 1 });
     this.link = new Link(channel, id, BUDGETS.threadOutputWindowBytes, () => this.onSent());
@@ -60,7 +66,7 @@ export class ThreadSocket extends RelayedSocket {
   }
 
   reset(): void {
-    this.closing = Kind.Reset;
+    this.isReset = true;
     this.destroy();
   }
 
@@ -106,7 +112,7 @@ export class ThreadSocket extends RelayedSocket {
   override _destroy(error: Error | null, done: Done): void {
     clearTimeout(this.idleTimer);
     // This also completes a write that is under way, so that its buffers are released.
-    this.link.close(this.closing);
+    this.link.close(this.isReset ? Kind.Reset : this.finishes() ? Kind.Finish : Kind.Close);
     done(error);
   }
 

@@ -67,6 +67,8 @@ export interface TlsSettings {
   /** "TLS1.2", "TLS1.3" or "". */
   readonly minVersion?: string;
   readonly maxVersion?: string;
+  /** The 48 bytes that protect session tickets. By default, they are random. */
+  readonly ticketKeys?: Buffer;
 }
 
 /** The content of a file cannot be used. */
@@ -139,6 +141,7 @@ export class TlsRules implements ServerTls {
       ...suites,
       cert,
       key,
+      ticketKeys: settings.ticketKeys,
       honorCipherOrder: true,
       sessionIdContext: SESSION_ID_CONTEXT,
       secureOptions: requestCert ? constants.SSL_OP_NO_TICKET : 0,

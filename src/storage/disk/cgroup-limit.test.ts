@@ -1,10 +1,31 @@
 import * as fs from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { replaceBuiltin, systemError } from "../testkit.js";
-import { anonymousMemory, cgroupMemoryLimit, socketMemory, socketQueues } from "./cgroup-limit.js";
+import {
+  anonymousMemory,
+  cgroupMemoryLimit,
+  cgroupV1Cores,
+  socketMemory,
+  socketQueues,
+} from "./cgroup-limit.js";
 
 const V1 = "5:cpu:/x\n4:memory:/task/etcd\n0::/\n";
 const V2 = "0::/a.slice/etcd.service\n";
+
+test.each<[string, Record<string, string>, number]>([
+  ["4:cpu,cpuacct:/pod/etcd\n", { "/pod/etcd": "-1\n", "/pod": "250000\n" }, 2.5],
+  ["5:cpuset:/x\n4:cpuacct,cpu:/docker/x\n", { "": "200000\n" }, 2],
+  ["4:cpu:/x\n", { "/x": "-1\n" }, Number.POSITIVE_INFINITY],
+  [V2, {}, Number.POSITIVE_INFINITY],
+])("the CPU quota of cgroup v1 is found in %j", (cgroups, quotas, cores) => {
+  const read = (path: string): string => {
+    const [, directory, file] = /^\/sys\/fs\/cgroup\/cpu(.*)\/cpu\.cfs_(\w+)$/.exec(path) ?? [];
+    if (file === undefined) return cgroups;
+    return directory in quotas ? (file === "quota_us" ? quotas[directory] : "100000\n") : "";
+  };
+  expect(cgroupV1Cores(read)).toBe(cores);
+});
+
 const STAT = "cache 1\nhierarchical_memory_limit 300\n";
 
 test.each<[string, string, Record<string, string>, number]>([

@@ -1,4 +1,4 @@
-// Finds the memory limit that the kernel enforces on this process. Node reads only the process's own cgroup,
+// Finds the limits that the kernel enforces on this process. Node reads only the process's own cgroup,
 // but the limit of an ancestor, such as a systemd slice or an ECS task, applies just the same.
 
 import { readFileSync } from "node:fs";
@@ -6,6 +6,7 @@ import { dirname } from "node:path";
 import { ifReadable } from "#base";
 
 const V1_ROOT = "/sys/fs/cgroup/memory";
+const V1_CPU_ROOT = "/sys/fs/cgroup/cpu";
 const V2_ROOT = "/sys/fs/cgroup";
 
 /**
@@ -24,6 +25,17 @@ export function cgroupMemoryLimit(read: (path: string) => string = textOf): numb
       ]
     : directories.flatMap((path) => [read(`${path}/memory.max`), read(`${path}/memory.high`)]);
   return Math.min(...[process.constrainedMemory(), ...found].map(Number).filter((bytes) => bytes > 0));
+}
+
+/** Returns the lowest CPU quota of cgroup v1 in cores, or Infinity. `os.availableParallelism` knows only those of v2. */
+export function cgroupV1Cores(read: (path: string) => string = textOf): number {
+  const own = /^\d+:(?:[^:\n]*,)?cpu(?:,[^:\n]*)?:(\/.*)$/m.exec(read("/proc/self/cgroup"))?.[1];
+  const quotas = ancestry(own).map(
+    (path) =>
+      Number(read(`${V1_CPU_ROOT}${path}/cpu.cfs_quota_us`)) /
+      Number(read(`${V1_CPU_ROOT}${path}/cpu.cfs_period_us`)),
+  );
+  return Math.min(...quotas.filter((cores) => cores > 0));
 }
 
 /** Returns the bytes of this process that count against the limit and cannot be reclaimed, or 0 if unknown. */

@@ -12,6 +12,7 @@ import { Worker } from "node:worker_threads";
 const SIGNATURES = {
   __errno_location: { arguments: [], return: "pointer" },
   fallocate: { arguments: ["int32", "int32", "int64", "int64"], return: "int32" },
+  fcntl: { arguments: ["int32", "int32", "int32"], return: "int32" },
   flock: { arguments: ["int32", "int32"], return: "int32" },
   malloc_trim: { arguments: ["uint64"], return: "int32" },
   mallopt: { arguments: ["int32", "int32"], return: "int32" },
@@ -40,6 +41,15 @@ export function callLibc<N extends Name>(name: N, ...args: Parameters<Native<N>>
   const number = errno();
   const code = Object.entries(constants.errno).find(([, one]) => one === number)?.[0] ?? `errno ${number}`;
   throw Object.assign(new Error(`${name}: ${code}`), { code });
+}
+
+/** Whether the function can be called here. */
+export function hasLibc(name: Name): boolean {
+  try {
+    return process.platform === "linux" && find(name) !== undefined;
+  } catch {
+    return false;
+  }
 }
 
 /** The script is a string, so that it also runs where an application has bundled this package. */
