@@ -51,7 +51,11 @@ export class SocketRelay {
     // The main thread decides what follows the client's FIN.
     socket.allowHalfOpen = true;
     socket.on("data", this.onData);
-    socket.on("end", () => this.link.send(Kind.End));
+    socket.on("end", () => {
+      this.link.send(Kind.End);
+      // Node never completes a TLS write that fails after the FIN, as when the client has reset the connection.
+      socket.setTimeout(BUDGETS.socketStallMs, () => socket.destroy());
+    });
     socket.on("drain", this.flush);
     socket.on("close", () => this.onClosed());
     this.link.send(Kind.Open, payload);
