@@ -1,6 +1,6 @@
 // The benchmark's everyday section runs ordinary workloads on clusters as they are deployed: members with
 // mTLS and a distance between them, and more than one client. The Go program in everyday/ starts the clusters
-// and measures, and this file reports its results. The rolling-restart section uses the same clusters.
+// and measures, and this file reports its results. The rolling-restart and storms sections use the same clusters.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -95,6 +95,32 @@ export async function measureRollingRestart(pair, report, sizes, directory, port
       report.add({ name, unit: "ms", better: "lower", ours, other, target, note, raw, isShown: true });
     }
     addFailures(report, [result]);
+  }
+}
+
+/** Connects crowds of TLS clients to one member, with its I/O threads on and off (everyday/storms.go). */
+export async function measureStorms(pair, report, { rounds, stormClients }, directory, ports) {
+  const { program, commands } = await prepare(pair, {}, directory);
+  const [ours, other] = commands;
+  const withThreads = (isOn) => [...ours, `--feature-gates=IOThreads=${isOn}`];
+  report.begin(`Storms, ${stormClients} clients, with I/O threads: ${rounds} rounds`);
+  const args = [`-dir=${directory}`, `-rounds=${rounds}`, `-storms=${stormClients}`];
+  for (const command of [withThreads(true), other, withThreads(false)])
+    args.push(await planOf(command, 1, ports));
+  for await (const result of resultsOf(program, args)) {
+    for (const field of Object.keys(result.rounds[0][0])) {
+      const [, figure, unit] = field.match(/(.*), (.*)/);
+      const [on, other, off] = mediansOf(result, field);
+      report.add({
+        name: `${result.name}: ${figure}`,
+        unit,
+        better: unit.endsWith("/s") ? "higher" : "lower",
+        ours: on,
+        other,
+        note: `without the threads: ${Number(off.toFixed(2))}`,
+        raw: result.rounds.map((round) => round.map((side) => side[field])),
+      });
+    }
   }
 }
 

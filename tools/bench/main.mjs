@@ -18,7 +18,7 @@ import { measureCluster } from "./cluster.mjs";
 import { measureCold } from "./cold.mjs";
 import { calmDisk } from "./disk.mjs";
 import { commandOf, Endpoint, Pair, Ports } from "./endpoints.mjs";
-import { measureEveryday, measureRollingRestart } from "./everyday.mjs";
+import { measureEveryday, measureRollingRestart, measureStorms } from "./everyday.mjs";
 import { FLOODS } from "./floods.mjs";
 import { measureImports } from "./imports.mjs";
 import { measureKubernetes, measureKubernetesRate } from "./kubernetes.mjs";
@@ -42,7 +42,7 @@ const USAGE = `usage: npm run bench -- [options]
 
   --only LIST           sections to run, of everyday,rolling-restart,load,lists,scale,restarts,watch,streams,clients,
                         queue,cluster,catch-up,long-requests,cold,archive,quotas,standby,values,kubernetes,
-                        kubernetes-rate,imports,restore,undo,large,bad-day;
+                        kubernetes-rate,storms,imports,restore,undo,large,bad-day;
                         clients includes queue
                         (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
   --round-trips LIST    between the members of the everyday section, in ms (default 2,30)
@@ -106,6 +106,7 @@ const QUICK = {
 const SECTIONS = {
   everyday: measureEveryday,
   "rolling-restart": measureRollingRestart,
+  storms: measureStorms,
   load: measureLoad,
   lists: measureLists,
   scale: measureScale,
@@ -204,6 +205,7 @@ function options() {
       warmUpMs: values.quick ? 1000 : 120_000,
       workloads: values.workloads,
       spanMs: count(values["span-ms"], values.quick ? 100 : 2000),
+      stormClients: values.quick ? 200 : 3000,
       keys,
       scenarios,
       floodRounds: count(values.rounds, 1),

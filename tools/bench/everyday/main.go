@@ -29,6 +29,8 @@ var (
 	first     = flag.Bool("first", false, "restart the members before each round, and measure only the first call")
 	rates     = flag.String("steady", "", "instead of the workloads, measure latencies at these calls per second, such as 50,500")
 	restarts  = flag.Float64("restarts", 0, "instead of the workloads, restart each member in turn under this many calls per second")
+	storms    = flag.Int("storms", 0, "instead of the workloads, connect this many clients at once, and then flood the member with connections")
+	crowd     = flag.String("crowd", "", "used by -storms: be the clients of a storm, a late storm or a flood at the URL in the argument")
 	bare      = flag.String("bare", "", "the plan of a bare HTTPS server, with which the first cluster's new connections are compared")
 	warmUp    = flag.Duration("warm-up", time.Minute, "how long each steady rate runs before it is measured")
 
@@ -50,6 +52,10 @@ type sample struct {
 func main() {
 	flag.Parse()
 	log.SetFlags(0)
+	if *crowd != "" {
+		beCrowd(flag.Arg(0))
+		return
+	}
 	if *grownKeys%(resources*namespaces) != 0 {
 		log.Fatalf("the number of grown keys must be a multiple of %d", resources*namespaces)
 	}
@@ -61,6 +67,10 @@ func main() {
 	issueCertificates()
 	if *restarts > 0 {
 		compareRestarts()
+		return
+	}
+	if *storms > 0 {
+		compareStorms()
 		return
 	}
 	clusters := make([]*cluster, flag.NArg())
