@@ -304,6 +304,20 @@ test("a stop sends the rest of a response that is complete on the main thread", 
   expect(Buffer.concat(chunks).subarray(-LARGE.length).equals(LARGE)).toBe(true);
 });
 
+test("a thread begins one handshake in an iteration, however many ClientHellos have arrived", async () => {
+  const { address, open, workers } = await start();
+  const sockets = Array.from({ length: 60 }, () => connect(address));
+  // Connections are accepted in order, so this one is the last.
+  await Promise.all(sockets.map((socket) => once(socket, "connect")));
+  await served(open());
+  let secured = 0;
+  const clients = sockets.map((socket) => connectTls({ ...address, ...alice, socket }, () => secured++));
+  let iterations = 0;
+  for (; secured < clients.length; iterations++) await turns(1);
+  expect(iterations).toBeGreaterThanOrEqual(clients.length / workers.length);
+  for (const response of await Promise.all(clients.map(ask))) expect(response).toContain("alice");
+});
+
 test("a session is resumed by any thread", async () => {
   const { address } = await start({ tls: serverRules({ cert: own.cert, key: own.key }) });
   const first = connectTls({ ...address, ca: authority.cert }).resume();
