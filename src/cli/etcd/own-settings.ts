@@ -12,10 +12,10 @@ import { ETCD_FLAGS } from "./flags.js";
 export const OWN_FLAGS = ETCD_FLAGS.filter(({ isOwn }) => isOwn);
 
 /** Returns the variables that count beside a configuration file. */
-export function ownVariables(env: Environment): Record<string, string> {
+export function ownVariables(env: Environment): Environment {
   return Object.fromEntries(
     OWN_FLAGS.map((flag) => envName("ETCD", flag)).flatMap((name) =>
-      env[name] === undefined ? [] : [[name, env[name]]],
+      name in env ? [[name, env[name]]] : [],
     ),
   );
 }

@@ -61,13 +61,11 @@ test("the installed unit completes only the files that it uses", () => {
   expect(read("name: m1", "etc/etcd.yml").dataDir).toBe("/var/lib/etcd/m1.etcd");
 });
 
-test("beside a YAML file, the variables that etcd lacks count as for the member", () => {
+test("beside a YAML file, the member's variables count, and the caller's do not", () => {
   onTestFinished(() => void vi.unstubAllEnvs());
   vi.stubEnv("ETCD_BACKUP_DIR", "/caller");
-  vi.stubEnv("ETCD_NAME", "ignored");
-  expect(read("data-dir: /d")).toMatchObject({ backups: "/caller", config: { name: "default" } });
-  expect(() => read("backup-dir: /file")).toThrow("ETCD_BACKUP_DIR");
-  // An environment file and a unit each give the member's variables, so the caller's do not count.
+  expect(read("data-dir: /d").backups).toBe("");
+  expect(read("backup-dir: /file").backups).toBe("/file");
   expect(read("ETCD_DATA_DIR=/d").backups).toBe("");
   write("etc/etcd.yml", "data-dir: /d");
   expect(read("ETCD_CONFIG_FILE=/etc/etcd.yml\nETCD_BACKUP_DIR=/file").backups).toBe("/file");

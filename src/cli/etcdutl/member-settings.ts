@@ -12,7 +12,6 @@ import { environmentFile, unitWords, type Variables } from "#system";
 import type { Started } from "#takeover";
 import { type Found, type Machine, ofUnit, THIS_MACHINE, textOf } from "#takeover";
 import { type ParsedArguments, parseArguments, reasonOf } from "../etcd/arguments.js";
-import { ownVariables } from "../etcd/own-settings.js";
 
 const MANUAL_PATH = "/etc/default/etcd";
 const [RECORD, OVERRIDES] = ["/etc/etcd-ts/etcd.env", "/etc/etcd-ts/overrides.env"];
@@ -88,7 +87,6 @@ export class MemberSettings {
   }
 }
 
-/** Beside a YAML file, the caller's variables stand for the member's, as they do in its container. */
 function invocationOf(file: string, content: Buffer): Invocation {
   const text = utf16Text(content) ?? utf8Text(content);
   // Init scripts source the same file, and need `export` in it.
@@ -96,7 +94,7 @@ function invocationOf(file: string, content: Buffer): Invocation {
   const isEnvironment = Object.keys(env).some((name) => name.startsWith("ETCD_") || name === "DAEMON_ARGS");
   return isEnvironment
     ? { args: unitWords(env["DAEMON_ARGS"] ?? ""), env }
-    : { args: ["--config-file", file], env: ownVariables(process.env) };
+    : { args: ["--config-file", file], env: {} };
 }
 
 /** Returns the installed unit if it reads `file`, as an environment file or through --config-file. */
