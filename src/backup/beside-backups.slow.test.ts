@@ -5,8 +5,10 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { Etcd, type EtcdSettings } from "#embed";
 import { ZapShapedLogger } from "#observability";
+import { identify, pollListed } from "#server";
 import { freePort, testDirectory, until } from "#testing";
 import { backupsIn } from "./backup-files.js";
+import { runningMembers, withPeerClient } from "./recover/ask-peers.js";
 import { restoreSnapshot } from "./restore.js";
 
 const logger = new ZapShapedLogger("error", "json", { write: () => {} });
@@ -152,6 +154,21 @@ test.each(["new", "existing"] as const)(
     expect((await (await starting).client().kv.get("k")).count).toBe(1);
   },
 );
+
+test("a member that waits for a quorum prevents no restore or recovery, unlike the one with data", async () => {
+  const { starting } = await startBeforeQuorum({ initialClusterState: "existing" });
+  starting.catch(() => {});
+  const list = urls.map((url, i) => ({ name: `m${i}`, peerUrls: [url] }));
+  await withPeerClient(
+    () => ({}),
+    async (ask) => {
+      expect(await runningMembers(ask, list, 1n)).toEqual([{ ...list[0], failure: undefined }]);
+      expect(await identify(ask, [urls[2]])).toEqual({ state: "waiting" });
+      // A leader with --auto-join would replace a member that it sees as empty.
+      expect((await pollListed(ask, list[2], list)).state).toBe("unreachable");
+    },
+  );
+});
 
 test("a member that waits for a quorum can be stopped, and leaves its directory empty", async () => {
   const { starting } = await startBeforeQuorum({ initialClusterState: "existing" });
