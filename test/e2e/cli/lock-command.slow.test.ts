@@ -17,6 +17,7 @@ echo $$ >pid.new; mv pid.new pid
 while [ -e running ] && [ ! -e finish ]; do sleep 0.1; done`;
 const WAIT = "while [ -e running ]; do sleep 0.1; done";
 const DAEMON = 'env -i PATH="$PATH" setsid -f sh step >/dev/null 2>&1';
+const WITHOUT_FFI = ["env", "NODE_OPTIONS=--no-experimental-ffi"];
 const WAITING = "etcdctl waits for its processes";
 
 let cluster: Awaited<ReturnType<typeof Etcd.cluster>>;
@@ -76,10 +77,27 @@ const STOPS: [string, (job: Job) => unknown][] = [
 
 describe.runIf(process.platform === "linux")("etcdctl lock", () => {
   test("without node:ffi, the command runs, and its step is stopped when the lock is lost", async () => {
-    const job = await startJob("sh step; true", { wrapper: ["env", "NODE_OPTIONS=--no-experimental-ffi"] });
+    const job = await startJob("sh step; true", { wrapper: WITHOUT_FFI });
     await client.lease.revoke((await job.holders())[0].lease);
     expect(await job.exit).toBe(1);
     await until(() => existsSync(job.path("cleaned")));
+  });
+
+  test.each(STOPS.slice(4))(
+    "without node:ffi, a step that ignores SIGTERM and outlives its script is killed after %s",
+    async (_, stop) => {
+      const step = STEP.replace(/^trap.*/, "trap '' TERM");
+      const job = await startJob("sh step; true", { step, wrapper: WITHOUT_FFI });
+      await stop(job);
+      await expect.poll(job.isWorking).toBe(false);
+    },
+  );
+
+  test("without node:ffi, a daemon that was seen at SIGTERM neither keeps the lock nor gets a signal", async () => {
+    const job = await startJob("setsid -w sh step >/dev/null 2>&1; true", { wrapper: WITHOUT_FFI });
+    job.child.kill("SIGTERM");
+    await job.exit;
+    expect([job.isWorking(), existsSync(job.path("signals"))]).toEqual([true, false]);
   });
 
   // A shell defers SIGINT until its step has ended. The stops in the third column miss that step, so SIGTERM follows.

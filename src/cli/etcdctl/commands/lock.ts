@@ -21,7 +21,8 @@ after its exit, or at a further signal. All may take their time to exit.
 If the lock is lost, or etcdctl is killed, all processes get SIGTERM, daemons too, and SIGKILL at most five seconds later.
 After a loss, the exit code is 1. Processes that this user may not signal keep running: etcdctl names them, and waits.
 Nothing is stopped once etcdctl's process lock-supervisor has been killed. On other systems than Linux, all this applies
-only to the command's own process. In Bun and Deno, it does not apply to a process whose parent has exited.
+only to the command's own process. In Bun and Deno, it does not apply to a process whose parent had exited before
+etcdctl sent its first signal.
 `,
   flags: [
     flag("ttl", 10, "seconds for which the lock outlives this process if it crashes or is disconnected"),

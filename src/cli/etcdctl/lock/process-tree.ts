@@ -17,6 +17,8 @@ export interface Descendant {
 
 export class ProcessTree {
   command: ChildProcess | undefined;
+  /** The start time of each process that has been listed, by pid. A later process with the same pid has another one. */
+  private readonly listed = new Map<number, string>();
 
   /** Makes this process the parent of every descendant whose own parent exits. */
   constructor() {
@@ -24,7 +26,7 @@ export class ProcessTree {
     try {
       callLibc("prctl", PR_SET_CHILD_SUBREAPER, 1n, 0n, 0n, 0n);
     } catch (error) {
-      // Without node:ffi, as in Bun and Deno, such a descendant leaves the tree.
+      // Without node:ffi, as in Bun and Deno, such a descendant stays in the tree only if it was listed before.
       if (errorCode(error) === "ENOSYS") return;
       throw error;
     }
@@ -51,10 +53,19 @@ export class ProcessTree {
     const all = allProcesses();
     const childrenOf = Map.groupBy(all, ({ parent }) => parent);
     const own = all.find(({ pid }) => pid === process.pid);
-    const found = (childrenOf.get(process.pid) ?? []).filter(
+    // The new parent of an orphan may never wait for it.
+    const known = all.filter(
+      ({ pid, startTime, isZombie }) => this.listed.get(pid) === startTime && !isZombie,
+    );
+    const parents = new Set([process.pid, ...known.map(({ pid }) => pid)]);
+    const orphans = known.filter(({ parent }) => !parents.has(parent));
+    const found = [...(childrenOf.get(process.pid) ?? []), ...orphans].filter(
       ({ session }) => hasDaemons || session === own?.session,
     );
-    for (const one of found) found.push(...(childrenOf.get(one.pid) ?? []));
+    for (const { pid, startTime } of found) {
+      this.listed.set(pid, startTime);
+      found.push(...(childrenOf.get(pid) ?? []));
+    }
     return found.map(({ pid, group }) => ({ pid, isInOtherGroup: group !== own?.group }));
   }
 
@@ -77,6 +88,7 @@ interface Status {
   readonly parent: number;
   readonly group: number;
   readonly session: number;
+  readonly startTime: string;
   readonly isZombie: boolean;
 }
 
@@ -85,12 +97,14 @@ function allProcesses(): Status[] {
     const stat = /^\d+$/.test(pid) && ifReadable(() => readFileSync(`/proc/${pid}/stat`, "latin1"));
     if (!stat) return [];
     // These are the fields of proc_pid_stat(5) from the third on. The name before them may contain any character.
-    const [state, parent, group, session] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+    const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+    const [state, parent, group, session] = fields;
     return {
       pid: Number(pid),
       parent: Number(parent),
       group: Number(group),
       session: Number(session),
+      startTime: fields[19],
       isZombie: state === "Z",
     };
   });
