@@ -25,7 +25,7 @@ $ etcdctl import --overwrite <app.ndjson
   flags: [
     flag("dry-run", false, "report what would be written, without writing anything"),
     flag("overwrite", false, "overwrite keys that have a different value or lease"),
-    flag("permanent", false, "write keys without the leases that they had, so that they never expire"),
+    flag("permanent", false, "write keys without the leases that they had; an unchanged key keeps its lease"),
   ],
   run: importKeys,
 };
