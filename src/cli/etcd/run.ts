@@ -78,10 +78,19 @@ function endOnDefects(logger: ZapShapedLogger): void {
   process.on("unhandledRejection", end);
 }
 
-function wantsIoThreads({ featureGates }: EtcdConfig, limitBytes = Number.POSITIVE_INFINITY): boolean {
+function wantsIoThreads(
+  { featureGates }: EtcdConfig,
+  logger: ZapShapedLogger,
+  limitBytes = Number.POSITIVE_INFINITY,
+): boolean {
   const memoryBytes = Math.min(limitBytes, totalmem());
   const cores = Math.min(availableParallelism(), cgroupV1Cores());
-  return usesIoThreads(featureGates["IOThreads"], { cores, memoryBytes }) && hasLibc("fcntl");
+  const gate = featureGates["IOThreads"];
+  if (!usesIoThreads(gate, { cores, memoryBytes })) return false;
+  if (hasLibc("fcntl")) return true;
+  if (gate)
+    logger.warn("the feature gate IOThreads has no effect, because the threads need Linux and node:ffi");
+  return false;
 }
 
 /** @returns undefined if `signal` aborted the startup */
@@ -93,7 +102,7 @@ async function startOrExit(config: EtcdConfig, logger: ZapShapedLogger, signal: 
       signal,
       requirePeerPort: true,
       memoryLimit,
-      [WITH_IO_THREADS]: wantsIoThreads(config, memoryLimit?.bytes),
+      [WITH_IO_THREADS]: wantsIoThreads(config, logger, memoryLimit?.bytes),
       // The member no longer acknowledges writes, and everything that it has acknowledged is on disk, so
       // there is nothing to clean up. A removed member exits with 0, so that its supervisor does not restart
       // it.
