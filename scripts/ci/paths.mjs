@@ -66,6 +66,9 @@ export const TOOLS = [
 /** What a client of any language sees of a member. */
 export const API = ["src/proto/", "src/rpc/", "src/server/api/"];
 
+/** The I/O threads, and the layers that they run or feed. */
+export const THREADS = ["src/config/io-threads.ts", "src/embed/listeners.ts", "src/rpc/"];
+
 export const CLIENT = ["src/client/", "src/compat/", "src/proto/", "src/rpc/", "examples/"];
 
 /** What keeps one client from harming the others. */

@@ -7,12 +7,12 @@ import { COMMON } from "./paths.mjs";
 /** A regular run plans to end by this minute, which leaves a margin within the hour. */
 export const RUN_MINUTES = 56;
 /** What the steps of every commit take on the machine on which the steps' `minutes` were measured. */
-export const EVERY_COMMIT_MINUTES = 42;
+export const EVERY_COMMIT_MINUTES = 43;
 /**
  * The minutes that the long suites may add on any machine. The short forms of all suites fit into the first
  * limit, which a test asserts. Suites that are not due stay within the second.
  */
-export const DUE_MINUTES_MAX = 35;
+export const DUE_MINUTES_MAX = 36;
 export const TURN_MINUTES_MAX = 10;
 /** However late it is, the suite that comes first runs. A test asserts that each short form fits. */
 const MINUTES_MIN = 3.5;

@@ -1,7 +1,7 @@
 // The steps of CI. They start in this order, each as soon as what it needs has passed and its cores are free.
 
 import { commandOf } from "../suites.mjs";
-import { API, CLIENT, FORMATS, LIFECYCLE, PACKAGING, SETUP, SHARES, TOOLS } from "./paths.mjs";
+import { API, CLIENT, FORMATS, LIFECYCLE, PACKAGING, SETUP, SHARES, THREADS, TOOLS } from "./paths.mjs";
 
 /**
  * @typedef {object} Step
@@ -43,6 +43,15 @@ const DIAGNOSIS = [
   "tools/alert-rules.ts",
   "test/e2e/diagnosis/",
 ];
+/** The quick tests of what I/O threads take over: gRPC, JSON, WebSockets, TLS, reloads, CRLs and the shutdown. */
+const TESTS_OF_THREADS = [
+  "test/compatibility/contract",
+  "test/e2e/server/{flags-tls,ended-credentials,process}",
+  "test/e2e/proxy/with-tls",
+  "src/embed/gateway.test.ts",
+];
+/** The floods that fill the memory with input. */
+const INPUT_FLOODS = "largePuts,jsonPuts,manyConnections,largeCampaigns";
 const BUILT = ["build", "etcd-3.5", "conda-packages"];
 
 /**
@@ -71,6 +80,10 @@ const ifChanged = (minutes, paths, options) => ({ when: "if changed", minutes, p
 const retried = (command) => `${command} || ${command}`;
 const against = (version) =>
   `REFERENCE_ETCD_BIN="$(scripts/reference-etcd-${version})"; export REFERENCE_ETCD_BIN`;
+
+/** On two cores, the members of all other steps have no I/O threads. */
+const withThreads = (...commands) => ["export IO_THREADS=on TARGETS=process", ...commands].join("; ");
+const shortForms = (...names) => names.map((name) => commandOf(name, ["--short"]));
 
 /** @type {readonly Step[]} */
 export const STEPS = [
@@ -120,6 +133,7 @@ export const STEPS = [
   short("etcd-common", 1, { needs: ["etcd-3.7"], lock: "ports" }),
   // It rejects a run with fewer than 100 requests a second.
   short("etcd-robustness", 2, { needs: ["etcd-3.7"], lock: "ports" }),
+  check("threads", 1, withThreads(`${MAIN} ${TESTS_OF_THREADS.join(" ")}`)),
   short("faults", 1.5),
   short("crash", 1),
   whole("permissions", 0.7),
@@ -226,6 +240,7 @@ export const STEPS = [
   short("attack", ALONE),
   short("failover", ALONE),
   short("memory", ALONE),
+  check("threads-memory", ALONE, withThreads(commandOf("memory", ["--short", "--only", INPUT_FLOODS]))),
   short("capacity", ALONE, { needs: ["etcd-3.7"] }),
   short("honest", ALONE, { needs: ["etcd-3.7"] }),
   short("deployments", ALONE, { needs: ["etcd-3.7", "drivers"] }),
@@ -239,6 +254,22 @@ export const STEPS = [
   // A list of twenty pages must end between two compactions.
   check("api-server", ALONE, `${APPLICATIONS} kubernetes/kube-apiserver`, { needs: ["kube-apiserver"] }),
   short("tenants", ALONE, ifChanged(3.5, [...SHARES, "test/reliability/tenants/"], { needs: ["etcd-3.7"] })),
+  check(
+    "threads-load",
+    ALONE,
+    withThreads(...shortForms("honest", "deployments")),
+    ifChanged(2, THREADS, { needs: ["etcd-3.7", "drivers"] }),
+  ),
+  check(
+    "all-threads-load",
+    ALONE,
+    withThreads(
+      ...shortForms("honest", "deployments", "memory", "crash", "tenants", "attack"),
+      commandOf("attack", ["--short", "--port", "tls"]),
+      `${MAIN} test/e2e/{server,client,proxy} test/security/advisories`,
+    ),
+    { when: "release", minutes: 20, needs: ["etcd-3.7", "drivers"], includes: ["threads-load"] },
+  ),
   // On a starved machine, doctor rightly reports stalled members that the test has not planted.
   short("diagnosis", ALONE, ifChanged(2, DIAGNOSIS)),
   check("all-diagnosis", ALONE, commandOf("diagnosis", []), {

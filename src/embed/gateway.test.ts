@@ -5,6 +5,8 @@ import { type IncomingMessage, type RequestOptions, request } from "node:http";
 import { connect } from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { WebSocket } from "ws";
+import { ioThreadsSwitch } from "../../test/support/io-threads.js";
+import { type StartOptions, WITH_IO_THREADS } from "./embed-options.js";
 import { Etcd } from "./etcd.js";
 
 let etcd: Etcd;
@@ -18,9 +20,10 @@ beforeEach(async () => {
 afterEach(() => etcd.stop());
 
 function startWith(settings: Parameters<typeof Etcd.start>[0]): Promise<Etcd> {
+  const options: StartOptions = { memory: true, [WITH_IO_THREADS]: ioThreadsSwitch() === true };
   return Etcd.start(
     { logLevel: "error", listenPeerUrls: [], listenClientUrls: ["http://127.0.0.1:0"], ...settings },
-    { memory: true },
+    options,
   );
 }
 

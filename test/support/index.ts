@@ -4,6 +4,7 @@ export * from "./client.js";
 export * from "./cluster.js";
 export * from "./etcd-process.js";
 export * from "./eventually.js";
+export { ioThreadsSwitch } from "./io-threads.js";
 export * from "./member.js";
 export * from "./needs.js";
 export { runInOwnNetwork } from "./network-namespace.js";

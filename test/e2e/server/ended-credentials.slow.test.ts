@@ -10,11 +10,11 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { Certificates } from "#certificates";
 import { Client, type ClientConfig } from "#client";
 import { defaultConfig, type EtcdSettings } from "#config";
-import { Etcd } from "#embed";
+import { Etcd, type StartOptions, WITH_IO_THREADS } from "#embed";
 import { ZapShapedLogger } from "#observability";
 import { startGateway, startGrpcProxy } from "#proxy";
 import { testDirectory, until } from "#testing";
-import { freePort, have, referenceBin } from "../../support/index.js";
+import { freePort, have, ioThreadsSwitch, referenceBin } from "../../support/index.js";
 import { Authority, type Identity } from "../client/certificates.js";
 
 const [KEPT, LEAVING] = await Promise.all(["kept", "leaving"].map((name) => Authority.create(name)));
@@ -62,6 +62,7 @@ async function tlsFiles(directory: string, { cert, key }: Identity) {
 }
 
 async function startMember(settings: EtcdSettings): Promise<Etcd> {
+  const options: StartOptions = { logger, [WITH_IO_THREADS]: ioThreadsSwitch() === true };
   const etcd = await Etcd.start(
     {
       dataDir: join(testDirectory(), "data"),
@@ -70,7 +71,7 @@ async function startMember(settings: EtcdSettings): Promise<Etcd> {
       bcryptCost: 4,
       ...settings,
     },
-    { logger },
+    options,
   );
   onTestFinished(() => etcd.stop());
   return etcd;
