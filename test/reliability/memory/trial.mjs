@@ -58,7 +58,8 @@ async function judge(trial, member, cgroup, port) {
   let hasEnded = false;
   const floods = new Floods(port, () => hasEnded || member.child === undefined, trial.scale);
   floods[flood]().catch((error) => {
-    if (!floods.isOver()) floods.unexpected.add(error.message);
+    if (!floods.isOver())
+      floods.unexpected.add([error.message, error.cause?.message].filter(Boolean).join(": "));
   });
   const peak = { anonymous: 0, sockets: 0 };
   for (; !floods.isOver(); await sleep(SAMPLE_MS)) {
