@@ -2,9 +2,11 @@
 
 /** With the main thread, they fill four cores. Handshakes need three to keep up with it. */
 export const IO_THREADS = 3;
+/** Their memory without load: 15 MiB each. */
+export const IO_THREADS_BYTES = IO_THREADS * 15 * 1024 ** 2;
 /** With fewer cores, the threads would only take CPU time from the main thread and its helpers. */
 const CORES_MIN = 4;
-/** The memory plan (memory-plan.ts) has no share for the threads, so they must be a small part of the memory. */
+/** The threads take their memory from what requests may use, so they must be a small part of the memory. */
 const MEMORY_BYTES_MIN = 1024 ** 3;
 
 /** What the process may use, after the limits of its cgroup. */

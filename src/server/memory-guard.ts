@@ -35,6 +35,8 @@ const SOCKET_BYTES = 4096;
 export interface MemoryLimit {
   /** It may change while the member runs, and is Infinity while there is no limit. */
   readonly bytes: number;
+  /** The part of it that I/O threads take, and that requests therefore cannot count on. */
+  readonly threadBytes?: number;
   /** Returns the size of this thread's heap and buffers in bytes, including garbage. */
   used(): number;
   /** Returns the resident memory of the process. Without `anonymous`, it caps the estimate from `used`. */
@@ -208,7 +210,7 @@ export class MemoryGuard {
   private resize(limitBytes: number): void {
     const { connections, mayReject, requestBytesMax } = this.member;
     this.limitBytes = limitBytes;
-    this.plan = planMemory(limitBytes, requestBytesMax);
+    this.plan = planMemory(limitBytes - (this.limit.threadBytes ?? 0), requestBytesMax);
     const waitingBytes = mayReject ? this.plan.waitingRequestBytes : Number.POSITIVE_INFINITY;
     connections.memory.resize(this.plan.requestBytes, waitingBytes);
     const fields = { "limit-bytes": limitBytes, "request-bytes-max": connections.memory.serving.limit };

@@ -4,7 +4,7 @@
 //                           [--haproxy]
 //
 // With IO_THREADS=on, the default limit is higher by the fixed memory of the threads. A member would not start them
-// by itself at such a limit, and its memory plan has no share for them.
+// by itself at such a limit.
 
 import { parseArgs } from "node:util";
 import { ioThreadsSwitch } from "../../support/harness.mjs";
