@@ -67,7 +67,12 @@ export const TOOLS = [
 export const API = ["src/proto/", "src/rpc/", "src/server/api/"];
 
 /** The I/O threads, and the layers that they run or feed. */
-export const THREADS = ["src/config/io-threads.ts", "src/embed/listeners.ts", "src/rpc/"];
+export const THREADS = [
+  "src/config/io-threads.ts",
+  "src/embed/io-threads.ts",
+  "src/embed/listeners.ts",
+  "src/rpc/",
+];
 
 export const CLIENT = ["src/client/", "src/compat/", "src/proto/", "src/rpc/", "examples/"];
 

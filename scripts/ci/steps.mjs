@@ -268,7 +268,7 @@ export const STEPS = [
       commandOf("attack", ["--short", "--port", "tls"]),
       `${MAIN} test/e2e/{server,client,proxy} test/security/advisories`,
     ),
-    { when: "release", minutes: 20, needs: ["etcd-3.7", "drivers"], includes: ["threads-load"] },
+    { when: "release", needs: ["etcd-3.7", "drivers"], includes: ["threads-load"] },
   ),
   // On a starved machine, doctor rightly reports stalled members that the test has not planted.
   short("diagnosis", ALONE, ifChanged(2, DIAGNOSIS)),
