@@ -291,22 +291,6 @@ test("the response to a half-sent body is not followed by an immediate reset", a
   client.destroy();
 });
 
-test("the wait for a handshake's turn does not count against its deadline, but the handshake has one", async () => {
-  const clock = new ManualClock();
-  const waiting: (() => boolean)[] = [];
-  const paceHandshake = (begin: () => boolean) => void waiting.push(begin);
-  const { port } = await listen({ http: httpServer(), tls: tlsServer, clock, paceHandshake });
-  const response = speak(port, GET, ["http/1.1"]);
-  const stalled = connect(port, "127.0.0.1").resume();
-  stalled.write(Buffer.of(0x16));
-  await until(() => waiting.length === 2);
-  clock.advance(2 * BUDGETS.handshakeMs);
-  expect(waiting.map((begin) => begin())).toEqual([true, true]);
-  expect(await response).toContain("GET /version");
-  clock.advance(2 * BUDGETS.handshakeMs);
-  await until(() => stalled.destroyed);
-});
-
 test("headers of 60 KB are accepted over HTTP/1.1 and HTTP/2", async () => {
   const web = httpServer();
   const { port } = await listen({ rpc: rpcServer(), http: web, tls: tlsServer, alsoPlain: true });

@@ -108,7 +108,7 @@ export class RpcListener {
 
   /** Reads until the first bytes reveal the protocol. A silent connection costs only its socket. */
   private sniff(socket: Socket, tls: ServerTls | undefined): void {
-    const { alsoPlain = false } = this.options;
+    const { alsoPlain = false, paceHandshake = (begin) => begin() } = this.options;
     let seen: Buffer = Buffer.alloc(0);
     const onData = (chunk: Buffer): void => {
       seen = seen.length === 0 ? chunk : Buffer.concat([seen, chunk]);
@@ -128,7 +128,7 @@ export class RpcListener {
       }
       socket.pause();
       socket.unshift(request);
-      if (isTls) this.scheduleTls(socket, tls);
+      if (isTls) paceHandshake(() => this.startTls(socket, tls));
       else this.toHttp(socket);
     };
     socket.on("data", onData);
@@ -140,20 +140,8 @@ export class RpcListener {
     socket.end(speaksHttp2 ? goaway(TLS_EXPECTED) : HTTP_TO_HTTPS);
   }
 
-  private scheduleTls(socket: Socket, rules: ServerTls): void {
-    const { paceHandshake } = this.options;
-    if (paceHandshake === undefined) return this.startTls(socket, rules);
-    // The wait is not the client's fault, so its deadline begins again afterwards.
-    this.undecided.settle(socket);
-    paceHandshake(() => {
-      if (socket.destroyed) return false;
-      this.undecided.add(socket);
-      this.startTls(socket, rules);
-      return true;
-    });
-  }
-
-  private startTls(socket: Socket, rules: ServerTls): void {
+  private startTls(socket: Socket, rules: ServerTls): boolean {
+    if (socket.destroyed) return false;
     const remote = remoteName(socket);
     const protocols = this.handover.hasRpc ? ["h2", "http/1.1"] : ["http/1.1"];
     beginHandshake(socket, rules, protocols, {
@@ -169,6 +157,7 @@ export class RpcListener {
           .then((rejection) => this.onChecked(secured, rules, rejection));
       },
     });
+    return true;
   }
 
   private onChecked(socket: TLSSocket, rules: ServerTls, fault: string | undefined): void {

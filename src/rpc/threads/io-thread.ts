@@ -32,7 +32,7 @@ export class IoThread {
   private readonly listeners = new Map<number, RpcListener>();
   private readonly relays = new Map<number, SocketRelay>();
   private lastId = 0;
-  /** The handshakes that wait. Each iteration also accepts at most one connection per port, so they do not pile up. */
+  /** The handshakes that wait. Their sockets count as undecided, which limits their number and their wait. */
   private readonly handshakes = new Ring<() => boolean>();
 
   /** @param parent receives the orders, and takes the log lines */
