@@ -14,7 +14,7 @@ import { BUDGETS } from "../budgets.js";
 import { ErrorCode, Setting } from "../http2/protocol.js";
 import { recordedLog } from "../testing/scripted-connections.js";
 import { ScriptedPeer } from "../testing/scripted-peer.js";
-import { commonNameOf } from "../x509/certificate-names.js";
+import { commonNameOf, noteCommonName } from "../x509/certificate-names.js";
 import { tiedPair } from "./http-bridge.js";
 import { RpcServer } from "./server.js";
 
@@ -266,12 +266,13 @@ test.each<[string, (near: Duplex, far: Duplex) => unknown]>([
   expect(pair.map((end) => end.destroyed)).toEqual([true, true]);
 });
 
-test("the far end of a tied pair reports the real client's address and certificate, if it has one", () => {
+test("the far end of a tied pair reports the real client's address and verified name, if it has one", () => {
   const client = { remoteAddress: "192.0.2.1", remotePort: 7, encrypted: true, authorized: true };
-  const secure = Object.assign(new PassThrough(), client, { getPeerX509Certificate: () => "certificate" });
+  const secure = Object.assign(new PassThrough(), client);
+  noteCommonName(secure as never, "alice");
   const [far, plain] = [secure, new PassThrough()].map((socket) => tiedPair(socket)[1] as TLSSocket);
   expect(far).toMatchObject(client);
-  expect([far.getPeerX509Certificate(), plain.getPeerX509Certificate()]).toEqual(["certificate", undefined]);
+  expect([far, plain].map(commonNameOf)).toEqual(["alice", undefined]);
 });
 
 test("padding alone, which the HTTP server never sees, frees its window at once", async () => {
