@@ -29,7 +29,7 @@ export function cgroupMemoryLimit(read: (path: string) => string = textOf): numb
 
 /** Returns the lowest CPU quota of cgroup v1 in cores, or Infinity. `os.availableParallelism` knows only those of v2. */
 export function cgroupV1Cores(read: (path: string) => string = textOf): number {
-  const own = /^\d+:(?:[^:\n]*,)?cpu(?:,[^:\n]*)?:(\/.*)$/m.exec(read("/proc/self/cgroup"))?.[1];
+  const own = v1PathOf("cpu", read("/proc/self/cgroup"));
   const quotas = ancestry(own).map(
     (path) =>
       Number(read(`${V1_CPU_ROOT}${path}/cpu.cfs_quota_us`)) /
@@ -67,10 +67,15 @@ export function socketQueues(
 /** Finds the process's memory cgroup and its ancestors. A container often has its own mounted at the root. */
 function cgroupsOf(read: (path: string) => string): { isV1: boolean; directories: string[] } {
   const cgroups = read("/proc/self/cgroup");
-  const v1 = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(\/.*)$/m.exec(cgroups)?.[1];
+  const v1 = v1PathOf("memory", cgroups);
   const isV1 = v1 !== undefined;
   const paths = ancestry(v1 ?? /^0::(\/.*)$/m.exec(cgroups)?.[1]);
   return { isV1, directories: paths.map((path) => (isV1 ? V1_ROOT : V2_ROOT) + path) };
+}
+
+/** Returns the process's cgroup in the v1 hierarchy that has this controller, from the text of /proc/self/cgroup. */
+function v1PathOf(controller: "cpu" | "memory", cgroups: string): string | undefined {
+  return new RegExp(String.raw`^\d+:(?:[^:\n]*,)?${controller}(?:,[^:\n]*)?:(/.*)$`, "m").exec(cgroups)?.[1];
 }
 
 /** Returns a cgroup's path and those of its ancestors. The root is "". */
