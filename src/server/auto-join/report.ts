@@ -110,7 +110,7 @@ export function unlistedReport(name: string): string {
     name,
     list: [],
     founders: [],
-    // Nobody reads these IDs, but 0 would make the report invalid.
+    // These IDs are unused, but 0 would make the report invalid.
     reservedId: 1n,
     newClusterId: 1n,
     backups: "unknown",

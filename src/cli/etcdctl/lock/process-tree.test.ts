@@ -24,7 +24,7 @@ function put(pid: number, parent: number, { state = "S", startTime = 100 } = {})
 test.runIf(process.platform === "linux").each([
   ["a listed orphan stays in the tree, with its new child", {}, [STEP, CHILD]],
   ["another process with its pid is not in the tree", { startTime: 101 }, []],
-  ["an orphan that nobody waits for leaves the tree when it exits", { state: "Z" }, []],
+  ["an orphan that has become a zombie leaves the tree", { state: "Z" }, []],
 ])("%s", (_, status, expected) => {
   const tree = new ProcessTree();
   const pids = () => tree.list().map(({ pid }) => pid);
