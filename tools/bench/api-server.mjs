@@ -3,7 +3,7 @@
 
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { cpuSeconds, mainThreadSeconds, memory } from "./endpoints.mjs";
+import { cpuSeconds, memory, timeThreads } from "./endpoints.mjs";
 import { MEBIBYTE } from "./report.mjs";
 
 /** The size of a pod. */
@@ -26,17 +26,17 @@ export class ApiServer {
   }
 
   /**
-   * Runs a step of api-server/main.go. `cpu` is the sum over the members in seconds, `mainCpu` that of their main
-   * threads, `ownCpu` that of the API server, and `mebibytes` the anonymous memory of the largest member afterwards.
+   * Runs a step of api-server/main.go. `cpu` is the sum over the members in seconds, `threadCpu` that of their busiest
+   * thread, `ownCpu` that of the API server, and `mebibytes` the anonymous memory of the largest member afterwards.
    * @param {object} step
-   * @returns {Promise<{seconds: number, cpu: number, mainCpu: number, ownCpu: number, mebibytes: number}>} with the step's own result
+   * @returns {Promise<{seconds: number, cpu: number, threadCpu: number, ownCpu: number, mebibytes: number}>} with the step's own result
    */
   async run(step) {
     const pids = this.members.all.map(({ pid }) => pid);
     const cpu = () => pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
-    const mainCpu = () => pids.reduce((sum, pid) => sum + mainThreadSeconds(pid), 0);
+    const busiest = pids.map(timeThreads);
     const began = performance.now();
-    const [before, mainBefore, ownBefore] = [cpu(), mainCpu(), cpuSeconds(this.child.pid)];
+    const [before, ownBefore] = [cpu(), cpuSeconds(this.child.pid)];
     this.child.stdin.write(`${JSON.stringify(step)}\n`);
     const { value, done } = await this.results.next();
     if (done) throw new Error(`${this.members.name}: the API server failed in ${JSON.stringify(step)}`);
@@ -44,7 +44,7 @@ export class ApiServer {
       ...JSON.parse(value),
       seconds: (performance.now() - began) / 1000,
       cpu: cpu() - before,
-      mainCpu: mainCpu() - mainBefore,
+      threadCpu: Math.max(...busiest.map((since) => since())),
       ownCpu: cpuSeconds(this.child.pid) - ownBefore,
       mebibytes: Math.max(...pids.map((pid) => memory(pid).anonymous)) / MEBIBYTE,
     };

@@ -34,9 +34,11 @@ export function cpuSeconds(pid) {
   return pid === undefined ? Number.NaN : seconds(pid, 11);
 }
 
-/** The same for the main thread alone, whose ID is that of the process. @param {number} pid @returns {number} */
-export function mainThreadSeconds(pid) {
-  return seconds(`${pid}/task/${pid}`, 11);
+/** @param {number} pid @returns {() => number} the CPU time that the busiest thread has taken since this call */
+export function timeThreads(pid) {
+  const read = () => readdirSync(`/proc/${pid}/task`).map((id) => [id, seconds(`${pid}/task/${id}`, 11)]);
+  const before = new Map(read());
+  return () => Math.max(...read().map(([id, total]) => total - (before.get(id) ?? 0)));
 }
 
 /** Returns the CPU time of all child processes that have exited, in seconds. */

@@ -17,7 +17,7 @@ const RESTART_CALLS_PER_SECOND = 500;
 const BARE_SERVER = [process.execPath, join(import.meta.dirname, "bare-https.mjs")];
 
 /**
- * @typedef {{rate: number, cpuMs: number, mainMs: number, failed: number}} Sample
+ * @typedef {{rate: number, cpuMs: number, threadMs: number, failed: number}} Sample
  * @typedef {{name: string, rounds: Sample[][]}} Result each round has a sample of each cluster
  */
 
@@ -225,8 +225,8 @@ function addSummary(report, results, target) {
 }
 
 /**
- * Divides the other's CPU time per call by that of our main thread. With that many cores the other could draw
- * level, if it scaled perfectly. Node does TLS handshakes on the main thread, so those are compared with Node.
+ * Divides the other's CPU time per call by that of our busiest thread. With that many cores the other could draw
+ * level, if it scaled perfectly. TLS handshakes are the work of Node, so those are compared with Node.
  * @param {Result[]} results
  * @param {Result | undefined} bare the new connections of our member and of a bare HTTPS server
  */
@@ -234,7 +234,7 @@ function addCores(report, setting, results, bare, isWhole) {
   const shown = { unit: "CPU ms", better: "lower", isShown: true };
   report.begin(`Cores, ${setting}`);
   const ratios = results.map((result) => {
-    const [ours] = mediansOf(result, "mainMs");
+    const [ours] = mediansOf(result, "threadMs");
     const [, other] = mediansOf(result, "cpuMs");
     const target = result.name.includes("new connection") ? undefined : CORES_TARGETS.each;
     report.add({ ...shown, name: result.name, ours, other, target });

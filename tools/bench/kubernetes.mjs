@@ -217,10 +217,10 @@ async function raiseRate(bench, server) {
     const results = [];
     for (let i = 0; i < bench.rounds; i++) results.push(await server.run(bench.steady(gets)));
     const p99 = median(results.map(p99Of));
-    const [member, main, own] = ["cpu", "mainCpu", "ownCpu"].map((field) =>
+    const [member, thread, own] = ["cpu", "threadCpu", "ownCpu"].map((field) =>
       Math.round(median(results.map((result) => (100 * result[field]) / result.seconds))),
     );
-    const note = `the member takes ${member} % of a core, its main thread ${main} %, and the API server ${own} %`;
+    const note = `the member takes ${member} % of a core, its busiest thread ${thread} %, and the API server ${own} %`;
     bench.report.add({ name: `${rateName(gets)}: p99`, unit: "ms", better: "lower", ours: p99, note });
     if (p99 >= P99_MS_MAX) return;
   }

@@ -43,10 +43,10 @@ var (
 
 // A sample is one round of a workload on one cluster. The CPU times are those of all members for one call, including the warm-up's calls.
 type sample struct {
-	Rate   float64 `json:"rate"`
-	CPUMs  float64 `json:"cpuMs"`
-	MainMs float64 `json:"mainMs"` // The part of the main threads.
-	Failed int64   `json:"failed"`
+	Rate     float64 `json:"rate"`
+	CPUMs    float64 `json:"cpuMs"`
+	ThreadMs float64 `json:"threadMs"` // The part of the first member's busiest thread.
+	Failed   int64   `json:"failed"`
 }
 
 func main() {
@@ -129,10 +129,14 @@ func measure(w workload, c *cluster) sample {
 	if *first {
 		c.restartAll()
 	}
-	before, mainBefore := c.cpuSeconds(), c.mainThreadSeconds()
+	before, threadsBefore := c.cpuSeconds(), c.threadSeconds()
 	rate := w.run(c)
+	busiest := 0.0
+	for thread, seconds := range c.threadSeconds() {
+		busiest = max(busiest, seconds-threadsBefore[thread])
+	}
 	msPerCall := 1000 / float64(max(1, successes.Swap(0)))
-	return sample{rate, (c.cpuSeconds() - before) * msPerCall, (c.mainThreadSeconds() - mainBefore) * msPerCall, failures.Swap(0)}
+	return sample{rate, (c.cpuSeconds() - before) * msPerCall, busiest * msPerCall, failures.Swap(0)}
 }
 
 func inParallel(count int, work func(number int)) {
