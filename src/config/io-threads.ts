@@ -2,7 +2,7 @@
 
 /** With the main thread, they fill four cores. Handshakes need three to keep up with it. */
 export const IO_THREADS = 3;
-/** Their memory without load: 15 MiB each. */
+/** What the memory plan sets aside for them. They take two thirds of it without load. */
 export const IO_THREADS_BYTES = IO_THREADS * 15 * 1024 ** 2;
 /** With fewer cores, the threads would only take CPU time from the main thread and its helpers. */
 const CORES_MIN = 4;

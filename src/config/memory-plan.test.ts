@@ -43,6 +43,16 @@ test.each([
   expect(waitingRequestBytes / BUDGETS.competingCallBytes).toBeGreaterThan(calls);
 });
 
+test.each(LIMITS)("I/O threads take their memory from the shares, above a limit of %d", (limit) => {
+  const plain = planMemory(limit, REQUEST_BYTES);
+  const threadBytes = 45 * MIB;
+  expect(planMemory(limit + threadBytes, REQUEST_BYTES, true)).toEqual({
+    ...plain,
+    threadBytes,
+    limitBytesMin: plain.limitBytesMin + threadBytes,
+  });
+});
+
 test("the largest request always fits", () => {
   expect(planMemory(MEMORY_LIMIT_MIN, 50 * MIB).requestBytes).toBeGreaterThan(50 * MIB);
 });

@@ -9,6 +9,8 @@
 // The shares bound what piles up under load. They do not bound a single write, which is applied as a whole, nor
 // keys or files on a tmpfs. fairness/ledger.ts bounds leases, watchers and connections.
 
+import { IO_THREADS_BYTES } from "./io-threads.js";
+
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
@@ -23,6 +25,8 @@ const WRITE_RESERVE_BYTES = 100 * MIB;
 const REQUEST_COPIES = 48;
 
 export interface MemoryPlan {
+  /** The part of the limit that I/O threads take. A member with them needs that much more. */
+  readonly threadBytes: number;
   /**
    * The lowest limit that leaves room for a flood of the largest requests. Below it, a few writers of such
    * requests can get every member killed.
@@ -68,11 +72,13 @@ export interface MemoryPlan {
 }
 
 /** @param requestBytesMax the size of the largest request, which must always fit */
-export function planMemory(limitBytes: number, requestBytesMax: number): MemoryPlan {
-  const available = Math.max(limitBytes, MEMORY_LIMIT_MIN) - RUNTIME_BYTES;
+export function planMemory(limitBytes: number, requestBytesMax: number, hasIoThreads = false): MemoryPlan {
+  const threadBytes = hasIoThreads ? IO_THREADS_BYTES : 0;
+  const available = Math.max(limitBytes - threadBytes, MEMORY_LIMIT_MIN) - RUNTIME_BYTES;
   const share = (divisor: number): number => Math.floor(available / divisor);
   return {
-    limitBytesMin: RUNTIME_BYTES + REQUEST_COPIES * requestBytesMax,
+    threadBytes,
+    limitBytesMin: RUNTIME_BYTES + threadBytes + REQUEST_COPIES * requestBytesMax,
     requestBytes: Math.max(share(12), 2 * requestBytesMax),
     waitingRequestBytes: Math.min(share(2), available - WRITE_RESERVE_BYTES),
     pipelinedRequests: share(16 * KIB),

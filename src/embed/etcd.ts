@@ -148,9 +148,9 @@ export class Etcd {
     let guard: MemoryGuard | undefined;
     const { memoryLimit } = options;
     const limitBytes = memoryLimit?.bytes ?? Number.POSITIVE_INFINITY;
-    const plan = Number.isFinite(limitBytes)
-      ? planMemory(limitBytes, config.maxRequestBytes + GRPC_OVERHEAD_BYTES)
-      : undefined;
+    const planFor = (bytes: number): MemoryPlan =>
+      planMemory(bytes, config.maxRequestBytes + GRPC_OVERHEAD_BYTES, options[WITH_IO_THREADS]);
+    const plan = Number.isFinite(limitBytes) ? planFor(limitBytes) : undefined;
     try {
       const loaded = await loadCertificates(config, logger);
       certificates = loaded;
@@ -168,7 +168,7 @@ export class Etcd {
       if (bound.peerError !== undefined && parts.server.state.members.list().length > 1)
         throw bound.peerError;
       const etcd = new Etcd(config, logger, parts, listeners, auditLog);
-      if (memoryLimit !== undefined) guard = etcd.guardMemory(memoryLimit);
+      if (memoryLimit !== undefined) guard = etcd.guardMemory(memoryLimit, planFor);
       await unlessAborted(etcd.startServing(autoJoin, plan), options.signal);
       return etcd;
     } catch (error) {
@@ -242,7 +242,7 @@ export class Etcd {
     return this.stop();
   }
 
-  private guardMemory(limit: MemoryLimit): MemoryGuard {
+  private guardMemory(limit: MemoryLimit, planFor: (limitBytes: number) => MemoryPlan): MemoryGuard {
     const connections = this.rpc.group;
     const { leases, store, watch } = this.server.state;
     const { listeners } = this;
@@ -254,7 +254,7 @@ export class Etcd {
       listeners,
       ledger: this.server.services.resources.ledger,
       gauge: this.server.memory,
-      requestBytesMax: this.rpc.options.maxReceiveBytes,
+      planFor,
       mayReject: featureEnabled(this.config, "MemoryRejections"),
     };
     this.memoryGuard = new MemoryGuard(limit, member, BACKGROUND_CLOCK, this.logger);

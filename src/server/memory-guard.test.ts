@@ -11,7 +11,13 @@ import { KEYS_WARNING_RATIO } from "./memory-warnings.js";
 const MIB = 1024 * 1024;
 
 /** Starts a guard over a model of a process. Closing connections frees `output`, but not `fixed`. */
-function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, requestMib = 2, mayReject = true) {
+function guarded(
+  limitMib = 256,
+  heapLimitMib = Number.POSITIVE_INFINITY,
+  requestMib = 2,
+  mayReject = true,
+  hasIoThreads = false,
+) {
   const heap = {
     fixed: 20 * MIB,
     /** What only the kernel counts, or 0 if it reports nothing. */
@@ -28,7 +34,8 @@ function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, reques
   const leases = { keyBytes: 0 };
   const warnings: string[] = [];
   const clock = new ManualClock();
-  const plan = planMemory(limitMib * MIB, requestMib * MIB);
+  const planFor = (bytes: number) => planMemory(bytes, requestMib * MIB, hasIoThreads);
+  const plan = planFor(limitMib * MIB);
   const limit = {
     bytes: limitMib * MIB,
     used: () => heap.fixed + heap.output + heap.unread + heap.garbage,
@@ -67,7 +74,7 @@ function guarded(limitMib = 256, heapLimitMib = Number.POSITIVE_INFINITY, reques
       connections,
       listeners,
       ledger,
-      requestBytesMax: requestMib * MIB,
+      planFor,
       mayReject,
     },
     clock,
@@ -428,6 +435,12 @@ test("warns about a limit that is too low for the largest request", () => {
   const remedy = /at least 576 MiB, or lower --max-request-bytes$/;
   expect(guarded(512, undefined, 10).warnings).toEqual([expect.stringMatching(remedy)]);
   expect(guarded(576, undefined, 10).warnings).toEqual([]);
+});
+
+test("a member with I/O threads needs their memory too", () => {
+  const warningsAt = (limitMib: number) => guarded(limitMib, undefined, undefined, undefined, true).warnings;
+  expect(warningsAt(256)).toEqual([expect.stringMatching(/too low.*at least 301 MiB$/)]);
+  expect(warningsAt(301)).toEqual([]);
 });
 
 test("does nothing after it was stopped", () => {

@@ -7,7 +7,7 @@
 
 import type { Socket } from "node:net";
 import type { Clock, Logger, Timer } from "#base";
-import { type MemoryPlan, planMemory, RUNTIME_BYTES } from "#config";
+import { type MemoryPlan, RUNTIME_BYTES } from "#config";
 import {
   collectionFills,
   decide,
@@ -35,8 +35,6 @@ const SOCKET_BYTES = 4096;
 export interface MemoryLimit {
   /** It may change while the member runs, and is Infinity while there is no limit. */
   readonly bytes: number;
-  /** The part of it that I/O threads take, and that requests therefore cannot count on. */
-  readonly threadBytes?: number;
   /** Returns the size of this thread's heap and buffers in bytes, including garbage. */
   used(): number;
   /** Returns the resident memory of the process. Without `anonymous`, it caps the estimate from `used`. */
@@ -66,7 +64,7 @@ export interface GuardedMember {
   readonly watch: { releaseUnread(): void };
   readonly listeners: { limitConnections(count: number): void };
   readonly ledger: Pick<Ledger, "connections">;
-  readonly requestBytesMax: number;
+  readonly planFor: (limitBytes: number) => MemoryPlan;
   /** The feature gate MemoryRejections. */
   readonly mayReject: boolean;
 }
@@ -88,7 +86,7 @@ export class MemoryGuard {
     private readonly clock: Clock,
     private readonly logger: Logger,
   ) {
-    this.plan = planMemory(this.limitBytes, member.requestBytesMax);
+    this.plan = member.planFor(this.limitBytes);
     this.warnings = new MemoryWarnings(logger, clock);
   }
 
@@ -208,9 +206,9 @@ export class MemoryGuard {
   }
 
   private resize(limitBytes: number): void {
-    const { connections, mayReject, requestBytesMax } = this.member;
+    const { connections, mayReject, planFor } = this.member;
     this.limitBytes = limitBytes;
-    this.plan = planMemory(limitBytes - (this.limit.threadBytes ?? 0), requestBytesMax);
+    this.plan = planFor(limitBytes);
     const waitingBytes = mayReject ? this.plan.waitingRequestBytes : Number.POSITIVE_INFINITY;
     connections.memory.resize(this.plan.requestBytes, waitingBytes);
     const fields = { "limit-bytes": limitBytes, "request-bytes-max": connections.memory.serving.limit };

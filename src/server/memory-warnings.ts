@@ -43,7 +43,7 @@ export class MemoryWarnings {
   }
 
   onKeys({ keys, keyBytes, ratio }: KeyMemory, limitBytes: number, plan: MemoryPlan): void {
-    const neededForKeys = memoryNeeded(keyBytes);
+    const neededForKeys = memoryNeeded(keyBytes) + plan.threadBytes;
     const needed = Math.max(neededForKeys, plan.limitBytesMin);
     const raise = `raise the memory limit to at least ${Math.ceil(needed / MIB)} MiB`;
     if (needed > limitBytes && needed >= this.neededBytes * GROWTH_FACTOR) {

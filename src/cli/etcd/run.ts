@@ -4,7 +4,7 @@
 
 import { availableParallelism, totalmem } from "node:os";
 import { errorStack, NODE_CLOCK, withDeadline } from "#base";
-import { IO_THREADS_BYTES, usesIoThreads } from "#config";
+import { usesIoThreads } from "#config";
 import { Etcd, type EtcdConfig, RemovedError, type StartOptions, WITH_IO_THREADS } from "#embed";
 import { logFiles, ZapShapedLogger } from "#observability";
 import { cgroupV1Cores, hasLibc } from "#storage";
@@ -97,15 +97,12 @@ function wantsIoThreads(
 async function startOrExit(config: EtcdConfig, logger: ZapShapedLogger, signal: AbortSignal) {
   try {
     const memoryLimit = findMemoryLimit(config.memoryLimitBytes, logger);
-    const hasThreads = wantsIoThreads(config, logger, memoryLimit?.bytes);
-    if (hasThreads && memoryLimit !== undefined)
-      Object.assign(memoryLimit, { threadBytes: IO_THREADS_BYTES });
     const options: StartOptions = {
       logger,
       signal,
       requirePeerPort: true,
       memoryLimit,
-      [WITH_IO_THREADS]: hasThreads,
+      [WITH_IO_THREADS]: wantsIoThreads(config, logger, memoryLimit?.bytes),
       // The member no longer acknowledges writes, and everything that it has acknowledged is on disk, so
       // there is nothing to clean up. A removed member exits with 0, so that its supervisor does not restart
       // it.

@@ -2,6 +2,7 @@
 // product's. The memory itself is a model: live bytes, and garbage that stays until the guard collects it.
 
 import { type Clock, type SeededRandom, SILENT, type Timer } from "#base";
+import { planMemory } from "#config";
 import { LEVELS, Ledger, MemoryGauge } from "#fairness";
 import { ConnectionGroup } from "#rpc";
 import { MemoryGuard } from "#server";
@@ -47,7 +48,7 @@ export class LimitedProcess implements Clock {
       leases: { keyBytes: 0 },
       watch: { releaseUnread: () => {} },
       listeners: { limitConnections: () => {} },
-      requestBytesMax: 2 * MIB,
+      planFor: (bytes: number) => planMemory(bytes, 2 * MIB),
       mayReject: true,
     };
     this.guard = new MemoryGuard(limit, member, this, SILENT);
