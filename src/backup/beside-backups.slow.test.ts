@@ -147,9 +147,11 @@ test.each(["new", "existing"] as const)(
   async (initialClusterState) => {
     const { starting } = await startBeforeQuorum({ initialClusterState });
     // The others compare their hashes with every member before they serve, so a silent port would delay them.
-    expect((await fetch(`${urls[2]}/members/hashkv`, { signal: AbortSignal.timeout(5000) })).status).toBe(
-      503,
-    );
+    await expect(fetch(`${urls[2]}/members/hashkv`)).rejects.toMatchObject({
+      cause: { code: "ECONNREFUSED" },
+    });
+    // So a restore can follow even after SIGKILL.
+    expect(readdirSync(join(root, "d2"))).toEqual([]);
     await start(1);
     expect((await (await starting).client().kv.get("k")).count).toBe(1);
   },
@@ -163,7 +165,7 @@ test("a member that waits for a quorum prevents no restore or recovery, unlike t
     () => ({}),
     async (ask) => {
       expect(await runningMembers(ask, list, 1n)).toEqual([{ ...list[0], failure: undefined }]);
-      expect(await identify(ask, [urls[2]])).toEqual({ state: "waiting" });
+      expect(await identify(ask, [urls[2]])).toMatchObject({ state: "unreachable" });
       // A leader with --auto-join would replace a member that it sees as empty.
       expect((await pollListed(ask, list[2], list)).state).toBe("unreachable");
     },
@@ -175,6 +177,13 @@ test("a member that waits for a quorum can be stopped, and leaves its directory 
   stopping.abort(new Error("stopped by the test"));
   await expect(starting).rejects.toThrow("stopped by the test");
   expect(readdirSync(join(root, "d2"))).toEqual([]);
+});
+
+test("a member that is restored while it waits starts with that data", async () => {
+  const { starting } = await startBeforeQuorum({});
+  await restore(2);
+  await start(1);
+  expect((await (await starting).client().kv.get("k")).count).toBe(1);
 });
 
 test("a member that no other responds to does not wait", async () => {

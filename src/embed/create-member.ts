@@ -20,18 +20,9 @@ import { dialOptionsOf } from "#certificates";
 import { ConfigError, dataDirOf, type EtcdConfig, type MemoryPlan } from "#config";
 import { discoverCluster } from "#discovery";
 import type { ZapShapedLogger } from "#observability";
-import { Ask, AUTO_JOIN_PATH, PeerHttpClient, Peers } from "#peer";
+import { Ask, PeerHttpClient, Peers } from "#peer";
 import { ETCD_VERSION } from "#proto";
-import {
-  type AuditQueue,
-  boot,
-  openServer,
-  RemovedError,
-  respond,
-  respondWithError,
-  type Server,
-  unlistedReport,
-} from "#server";
+import { type AuditQueue, boot, openServer, RemovedError, type Server } from "#server";
 import {
   BboltBackend,
   dataDirPaths,
@@ -92,13 +83,6 @@ export async function createMember(
     ...environment,
     disk,
     ask,
-    signal: options.signal,
-    onWaiting: () =>
-      listeners.serveInterim("peers", ({ url }, response) =>
-        url === AUTO_JOIN_PATH
-          ? respond(response, 200, "application/json", unlistedReport(config.name))
-          : respondWithError(response, 503, "this member is starting"),
-      ),
     onForcing: (members) => serveWhileForcing(listeners, members),
     discover: (described) => discoverCluster(described, logger, options.signal),
     // A server in memory is meant to start empty.

@@ -23,7 +23,14 @@ import { createLogger, SpanExporter, traceCalls, type ZapShapedLogger } from "#o
 import type { Peers } from "#peer";
 import { inProcessConnector } from "#proxy";
 import { RpcServer } from "#rpc";
-import { type Identity, MemoryGuard, type MemoryLimit, registerMethods, type Server } from "#server";
+import {
+  EarlyStartError,
+  type Identity,
+  MemoryGuard,
+  type MemoryLimit,
+  registerMethods,
+  type Server,
+} from "#server";
 import { GRPC_OVERHEAD_BYTES } from "#state";
 import type { ClusterOptions, EtcdCluster } from "#test-cluster";
 import { type OpenAuditLog, openAuditLog } from "./audit-log.js";
@@ -184,7 +191,8 @@ export class Etcd {
       // After a fatal error, `error` only says that the server has stopped. Throw the root cause instead.
       const cause = parts?.failure.error ?? error;
       const identity = autoJoin?.outdatedBy(cause);
-      if (identity === undefined) throw cause;
+      const mayJoin = cause instanceof EarlyStartError && (await cause.awaitServed(options.signal));
+      if (identity === undefined && !mayJoin) throw cause;
       return Etcd.attempt(config, settings, options, logger, auditLog, identity);
     }
   }

@@ -10,7 +10,7 @@ export const IDENTIFY_TIMEOUT_MS = 3000;
 
 export type Occupant =
   | ({ readonly state: "member" } & MembersResponse)
-  /** A member that has no usable data, and waits for its cluster. */
+  /** A member with --auto-join that has no usable data, and waits for its cluster. */
   | { readonly state: "waiting" }
   /** Something runs there, but does not say what it is. It may be a member that rejects our certificate. */
   | { readonly state: "unidentified"; readonly reason: string }

@@ -12,8 +12,9 @@ export { admitsLogin, BCRYPT_COST_DEFAULT, isBcryptCost, PasswordHasher } from "
 export { RivalError } from "./auto-join/guard.js";
 export { type Identity, Joiner } from "./auto-join/joiner.js";
 export { pollListed, whyUnidentified } from "./auto-join/poll.js";
-export { listText, sharesUrl, unlistedReport } from "./auto-join/report.js";
+export { listText, sharesUrl } from "./auto-join/report.js";
 export { waitText } from "./auto-join/wait-texts.js";
+export { EarlyStartError } from "./boot/beside-backups.js";
 export { type Booted, type BootOptions, boot } from "./boot/boot.js";
 export { completeDatabase } from "./boot/complete-database.js";
 export type { FirstCluster } from "./boot/first-start.js";

@@ -4,7 +4,7 @@
 
 import { type Member, quorumOf } from "#cluster";
 import type { MemberId } from "#proto";
-import { arrayOf, decode, encode, flag, id, objectOf, oneOf, orElse, type Reader, text } from "../json.js";
+import { arrayOf, decode, flag, id, objectOf, oneOf, orElse, type Reader, text } from "../json.js";
 import { claim, type Lineage } from "./lineage.js";
 
 /** One entry of --initial-cluster. */
@@ -98,25 +98,6 @@ const READERS: readonly Reader<Report>[] = [
 /** Returns undefined if the string is not a valid report. Unknown fields are ignored. */
 export function parseReport(json: string): Report | undefined {
   return decode(json, (value) => READERS.map((read) => read(value)).find((report) => report !== undefined));
-}
-
-/**
- * Returns the report of an empty member that waits without --auto-join. It tells a restore or a recovery that the
- * member has no data. Its list is empty, so `poll` discards it, and no member with --auto-join adds or replaces the sender.
- */
-export function unlistedReport(name: string): string {
-  return encode({
-    state: "empty",
-    name,
-    list: [],
-    founders: [],
-    // These IDs are unused, but 0 would make the report invalid.
-    reservedId: 1n,
-    newClusterId: 1n,
-    backups: "unknown",
-    hasSeenCluster: true,
-    isJoinOnly: true,
-  } satisfies EmptyReport);
 }
 
 /** Returns the sender's entry in its own list. */

@@ -19,6 +19,20 @@ const PATIENCE_ELECTION_TIMEOUTS = 30;
 const POLL_MS = 1000;
 
 /**
+ * Rejects a start while the other members respond, but have not served yet. The caller closes its ports and files
+ * before it waits, so to those members and to a restore, a member that waits is one that does not run.
+ */
+export class EarlyStartError extends ConfigError {
+  /** @param awaitServed resolves to whether the cluster has served in time, so that another start can succeed */
+  constructor(
+    message: string,
+    readonly awaitServed: (signal: AbortSignal | undefined) => Promise<boolean>,
+  ) {
+    super(message);
+  }
+}
+
+/**
  * Returns the cluster as the member must enter it. A member that does not start leaves its data directory empty,
  * because a restore needs that.
  * @throws ConfigError if the cluster has not served, and the location has backups or cannot be listed
@@ -51,27 +65,30 @@ async function admit(
       `it cannot check whether the cluster has backups: ${errorText(error)}. Remedy: make the backup location available, and let this member list all of it`,
   );
   if (objection === undefined) return cluster;
+  const progress = await progressOf(parts, cluster);
   // A founder's first entries equal those of a restored log, so the leader would not send it the restored keys.
-  if (await awaitServed(parts, cluster)) return { ...cluster, isNew: false };
-  throw new ConfigError(`this member has no data, and ${objection}`);
+  if (progress === "served") return { ...cluster, isNew: false };
+  const message = `this member has no data, and ${objection}`;
+  if (progress === "unavailable") throw new ConfigError(message);
+  throw new EarlyStartError(message, (signal) => awaitServed(parts, cluster, signal));
 }
 
-/** Resolves to whether the cluster has served. It waits for a while if members respond, but have not served yet. */
-async function awaitServed(parts: BootContext, cluster: FirstCluster): Promise<boolean> {
-  const { clock, config, logger, onWaiting, signal } = parts;
+async function awaitServed(
+  parts: BootContext,
+  cluster: FirstCluster,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const { clock, config, logger } = parts;
   const patienceMs = PATIENCE_ELECTION_TIMEOUTS * config.electionTimeoutMs;
   const deadline = clock.now() + patienceMs;
-  for (let isFirst = true; ; isFirst = false) {
-    const progress = await progressOf(parts, cluster);
-    if (progress !== "starting" || clock.now() > deadline) return progress === "served";
-    if (isFirst) {
-      onWaiting?.();
-      logger.warn("waiting for the other members to serve, because this member has no data", {
-        timeout: `${patienceMs / 1000}s`,
-      });
-    }
+  logger.warn("waiting for the other members to serve, because this member has no data", {
+    timeout: `${patienceMs / 1000}s`,
+  });
+  for (;;) {
     await sleep(clock, POLL_MS);
     signal?.throwIfAborted();
+    const progress = await progressOf(parts, cluster);
+    if (progress !== "starting" || clock.now() > deadline) return progress === "served";
   }
 }
 

@@ -35,7 +35,7 @@ const MEBIBYTE = 1024 * 1024;
 
 export interface BootOptions
   extends ClusterSources,
-    Pick<BootContext, "onForcing" | "onWaiting" | "signal">,
+    Pick<BootContext, "onForcing">,
     Pick<Environment, "config" | "clock" | "logger" | "failure" | "bounds" | "random"> {
   readonly disk: Disk;
   readonly openBackend: (snapDirectory: string) => Promise<StorageBackend>;
@@ -97,7 +97,7 @@ export async function openFiles(
 }
 
 async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<Booted> {
-  const { ask, config, disk, logger, clock, failure, onForcing, onWaiting, signal } = options;
+  const { ask, config, disk, logger, clock, failure, onForcing } = options;
   const statistics = new ReplicaStatistics(clock);
   const parts = await openFiles(options, files, {
     segmentBytes: options.bounds?.walSegmentBytes,
@@ -111,7 +111,7 @@ async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<
   const { backend, dataDir, historyFile, removalMark, snapshotter } = parts;
   const { memberDirectory, snapDirectory } = dataDir;
   await defragmentIfWorthwhile(backend, config.bootstrapDefragThresholdMegabytes, logger);
-  const log = await openOrCreateLog({ ...parts, ask, onForcing, onWaiting, signal }, options);
+  const log = await openOrCreateLog({ ...parts, ask, onForcing }, options);
   await dataDir.pinWal();
   const { clusterId, localId, learned, isForced, parentIndex } = log;
   const { bbolt } = databasePaths(snapDirectory);

@@ -56,10 +56,6 @@ export interface BootContext extends MemberFiles {
   readonly ask: BootQuestions;
   /** Called before a new cluster is forced. From then on, the peer port must give this response to `ask.members`. */
   readonly onForcing?: ((members: MembersResponse) => void) | undefined;
-  /** Called before a wait for other members. From then on, the peer port must respond, or they would wait too. */
-  readonly onWaiting?: (() => void) | undefined;
-  /** Cancels a start that waits for other members. */
-  readonly signal?: AbortSignal | undefined;
 }
 
 /** This member's IDs and its open WAL. */
