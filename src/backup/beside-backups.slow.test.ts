@@ -180,9 +180,9 @@ test("a member that waits for a quorum can be stopped, and leaves its directory 
 });
 
 test("a member that is restored while it waits starts with that data", async () => {
-  const { starting } = await startBeforeQuorum({});
+  const { starting } = await startBeforeQuorum({ heartbeatIntervalMs: 20, electionTimeoutMs: 200 });
+  // Without m1, there is a quorum only if m2 has its restored log.
   await restore(2);
-  await start(1);
   expect((await (await starting).client().kv.get("k")).count).toBe(1);
 });
 

@@ -6,7 +6,7 @@ export const IO_THREADS = 3;
 export const IO_THREADS_BYTES = IO_THREADS * 15 * 1024 ** 2;
 /** With fewer cores, the threads would only take CPU time from the main thread and its helpers. */
 const CORES_MIN = 4;
-/** The threads take their memory from what requests may use, so they must be a small part of the memory. */
+/** The threads take their memory from what requests and caches may use, so they must be a small part of the memory. */
 const MEMORY_BYTES_MIN = 1024 ** 3;
 
 /** What the process may use, after the limits of its cgroup. */

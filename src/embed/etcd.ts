@@ -129,7 +129,12 @@ export class Etcd {
     let auditLog: OpenAuditLog | undefined;
     try {
       auditLog = await openAuditLog(config, options.memory === true, logger);
-      const etcd = await Etcd.attempt(config, settings, options, logger, auditLog);
+      const attempt = (): Promise<Etcd> => Etcd.attempt(config, settings, options, logger, auditLog);
+      const etcd = await attempt().catch(async (error: unknown) => {
+        if (!(error instanceof EarlyStartError)) throw error;
+        await error.awaitOthers(options.signal);
+        return attempt();
+      });
       etcd.closeLog = closeLog;
       return etcd;
     } catch (error) {
@@ -191,8 +196,7 @@ export class Etcd {
       // After a fatal error, `error` only says that the server has stopped. Throw the root cause instead.
       const cause = parts?.failure.error ?? error;
       const identity = autoJoin?.outdatedBy(cause);
-      const mayJoin = cause instanceof EarlyStartError && (await cause.awaitServed(options.signal));
-      if (identity === undefined && !mayJoin) throw cause;
+      if (identity === undefined) throw cause;
       return Etcd.attempt(config, settings, options, logger, auditLog, identity);
     }
   }

@@ -20,21 +20,22 @@ const POLL_MS = 1000;
 
 /**
  * Rejects a start while the other members respond, but have not served yet. The caller closes its ports and files
- * before it waits, so to those members and to a restore, a member that waits is one that does not run.
+ * before it waits, so to those members and to a restore, a member that waits is one that does not run. It then starts
+ * once more, whatever the wait has found, because the member may have been restored meanwhile.
  */
 export class EarlyStartError extends ConfigError {
-  /** @param awaitServed resolves to whether the cluster has served in time, so that another start can succeed */
+  /** @param awaitOthers resolves when they are no longer starting, or have taken too long */
   constructor(
     message: string,
-    readonly awaitServed: (signal: AbortSignal | undefined) => Promise<boolean>,
+    readonly awaitOthers: (signal: AbortSignal | undefined) => Promise<void>,
   ) {
     super(message);
   }
 }
 
 /**
- * Returns the cluster as the member must enter it. A member that does not start leaves its data directory empty,
- * because a restore needs that.
+ * Returns the cluster as the member must enter it. A member that does not start removes its empty database, because
+ * a restore needs an empty directory.
  * @throws ConfigError if the cluster has not served, and the location has backups or cannot be listed
  */
 export async function admitBesideBackups(
@@ -70,26 +71,24 @@ async function admit(
   if (progress === "served") return { ...cluster, isNew: false };
   const message = `this member has no data, and ${objection}`;
   if (progress === "unavailable") throw new ConfigError(message);
-  throw new EarlyStartError(message, (signal) => awaitServed(parts, cluster, signal));
+  throw new EarlyStartError(message, (signal) => awaitOthers(parts, cluster, signal));
 }
 
-async function awaitServed(
+async function awaitOthers(
   parts: BootContext,
   cluster: FirstCluster,
   signal: AbortSignal | undefined,
-): Promise<boolean> {
+): Promise<void> {
   const { clock, config, logger } = parts;
   const patienceMs = PATIENCE_ELECTION_TIMEOUTS * config.electionTimeoutMs;
   const deadline = clock.now() + patienceMs;
   logger.warn("waiting for the other members to serve, because this member has no data", {
     timeout: `${patienceMs / 1000}s`,
   });
-  for (;;) {
+  do {
     await sleep(clock, POLL_MS);
     signal?.throwIfAborted();
-    const progress = await progressOf(parts, cluster);
-    if (progress !== "starting" || clock.now() > deadline) return progress === "served";
-  }
+  } while (clock.now() < deadline && (await progressOf(parts, cluster)) === "starting");
 }
 
 /**
