@@ -36,7 +36,16 @@ export function cpuSeconds(pid) {
 
 /** @param {number} pid @returns {() => number} the CPU time that the busiest thread has taken since this call */
 export function timeThreads(pid) {
-  const read = () => readdirSync(`/proc/${pid}/task`).map((id) => [id, seconds(`${pid}/task/${id}`, 11)]);
+  const read = () =>
+    readdirSync(`/proc/${pid}/task`).flatMap((id) => {
+      try {
+        return [[id, seconds(`${pid}/task/${id}`, 11)]];
+      } catch (error) {
+        // The thread has ended meanwhile.
+        if (error.code === "ENOENT" || error.code === "ESRCH") return [];
+        throw error;
+      }
+    });
   const before = new Map(read());
   return () => Math.max(...read().map(([id, total]) => total - (before.get(id) ?? 0)));
 }
