@@ -77,8 +77,7 @@ export class Listeners {
     ];
     const rows: Row[] = [];
     const clientsMax = connectionsMax(withThreads ? IO_THREAD_FILES : 0);
-    // They start now, so that they are ready when the member is.
-    const threads = withThreads ? startIoThreads(logger) : undefined;
+    let threads: IoThreads | undefined;
     const reusePort = config.socketReusePort && canReusePort(logger);
     try {
       for (const [audience, urls] of wanted)
@@ -87,8 +86,10 @@ export class Listeners {
           const most = audience === "peers" ? Number.POSITIVE_INFINITY : clientsMax;
           let bound = twin?.bound ?? (await bindUrl(url, reusePort, logger, most));
           // Closing the main thread's copy of a Unix socket would remove its file.
-          if (threads && isForClients(audience) && bound instanceof BoundPort && bound.port !== 0)
+          if (withThreads && isForClients(audience) && bound instanceof BoundPort && bound.port !== 0) {
+            threads ??= startIoThreads(logger);
             bound = threads.take(bound, most);
+          }
           rows.push({ audience, url, bound });
         }
     } catch (error) {
