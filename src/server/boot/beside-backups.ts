@@ -89,6 +89,7 @@ async function awaitOthers(
     await sleep(clock, POLL_MS);
     signal?.throwIfAborted();
   } while (clock.now() < deadline && (await progressOf(parts, cluster)) === "starting");
+  signal?.throwIfAborted();
 }
 
 /**
