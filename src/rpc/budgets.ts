@@ -211,6 +211,8 @@ export const BUDGETS = {
   threadHttpInputWindowBytes: 64 * KIB,
   /** A thread frees chunks of this size at once. Smaller ones go with the minor collections that their objects cause. */
   threadFreedChunkBytes: 1 * KIB,
+  /** A chunk that shares its buffer cannot be freed. After this much of them, a thread collects its young garbage. */
+  threadGarbageBytes: 2 * MIB,
 
   // -- output buffers -----------------------------------------------------------------------------------
 

@@ -112,12 +112,19 @@ export class SocketRelay {
   };
 }
 
+/** The input that this thread could not free since its last collection. */
+let garbageBytes = 0;
+
 /**
  * Frees a chunk that a socket has read. V8 would wait until each thread has tens of MiB of them, and the memory guard
  * can collect only the main thread's garbage.
  */
 function free({ buffer, length }: Buffer): void {
-  // A chunk that is only a part of its buffer shares that with others.
-  if (length >= BUDGETS.threadFreedChunkBytes && length === buffer.byteLength)
-    (buffer as ArrayBuffer).transfer(0);
+  if (buffer.byteLength < BUDGETS.threadFreedChunkBytes) return;
+  if (length === buffer.byteLength) return void (buffer as ArrayBuffer).transfer(0);
+  // Without TLS, the reads of a burst share buffers, so only a collection can free them. `gc` exists in the `etcd` process.
+  garbageBytes += length;
+  if (garbageBytes < BUDGETS.threadGarbageBytes) return;
+  garbageBytes = 0;
+  globalThis.gc?.({ type: "minor" });
 }
