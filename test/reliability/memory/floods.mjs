@@ -14,6 +14,7 @@ const LARGEST = Buffer.alloc(1400 * KIB, "v");
 const POD = Buffer.alloc(15 * KIB, "p");
 const PODS = 500;
 const CALL_MS = 20_000;
+const DIAL_MS = 2000;
 /** How long a caller of the Lock and Election services waits. */
 const WAIT_MS = 4000;
 /** With the default, resending rejected megabytes would use up the CPU of this process. */
@@ -82,7 +83,8 @@ export class Floods {
   async largeLists() {
     const writer = this.client();
     for (let i = 0; i < PODS; i++) await writer.kv.put(`pods/${i}`, POD);
-    await times(60, (i) => {
+    // The slow readers of ten connections still ask for more than the limit.
+    await times(Math.max(10, 60 * this.scale), (i) => {
       const client = this.client({ isSlow: i % 10 !== 0 });
       return times(4, () => this.repeat(() => client.kv.get("pods/", { prefix: true })));
     });
@@ -242,6 +244,7 @@ export class Floods {
     const client = new Client({
       endpoints: [`127.0.0.1:${this.port}`],
       callTimeoutMs: CALL_MS / this.scale,
+      dialTimeoutMs: DIAL_MS / this.scale,
       backoffWaitMs: BACKOFF_MS,
       onAttemptFailed: () => this.isOver() || this.failedAttempts++,
       connector: isSlow ? rpcConnector(() => this.slowSocket()) : undefined,
