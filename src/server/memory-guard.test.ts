@@ -25,6 +25,8 @@ function guarded(
     sockets: 0,
     unread: 0,
     output: 0,
+    /** Whether the output is spread over connections that each hold little. */
+    isSpread: false,
     garbage: 0,
     collections: 0,
     pauseMs: 0,
@@ -48,7 +50,8 @@ function guarded(
       clock.standStill(heap.pauseMs);
     },
   };
-  const shed = (bytes: number, sparedBytes: number): number => {
+  const shed = (bytes: number, sparedBytes: number, _: unknown, isLastResort = false): number => {
+    if (heap.isSpread && !isLastResort) return 0;
     const freed = Math.max(0, Math.min(bytes, heap.output - sparedBytes));
     heap.output -= freed;
     heap.garbage += freed;
@@ -251,6 +254,23 @@ test("closes no connection in vain when something else fills the memory", () => 
   heap.output = 30 * MIB;
   clock.advance(1000);
   expect(Math.round(heap.output / MIB)).toBe(10);
+});
+
+test("closes connections that each hold little only from a step above the last level", () => {
+  const { heap, clock, fillTo, limit } = guarded();
+  [heap.output, heap.isSpread] = [0.25 * limit.bytes, true];
+  expect([fillTo(0.6), heap.closed]).toEqual(["critical", 0]);
+  heap.output += 0.05 * limit.bytes;
+  clock.advance(1000);
+  expect(heap.output).toBeLessThan(0.2 * limit.bytes);
+});
+
+test("closes no such connection for a full old generation", () => {
+  const { heap, clock, gauge, limit } = guarded();
+  [heap.output, heap.isSpread] = [30 * MIB, true];
+  limit.heapFill = () => 0.95;
+  clock.advance(2000);
+  expect([gauge.pressure.level, heap.closed]).toEqual(["critical", 0]);
 });
 
 test("closes no connection for garbage that has grown since the last collection", () => {

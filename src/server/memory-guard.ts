@@ -202,6 +202,8 @@ export class MemoryGuard {
       // If they hold less than this together, they are not what fills the memory.
       STEP * bytesPerFill,
       ({ heldBytes, remoteSocket }) => heldBytes + (queuedFor?.(remoteSocket) ?? 0),
+      // Thousands of connections can fill the memory with the first part of one request each.
+      live.memory >= LEVELS.critical.fill + STEP,
     );
   }
 

@@ -82,6 +82,16 @@ test.each([
   expect(events).toEqual(names.map((name) => `${name} cut for queued-bytes: the server is short of memory`));
 });
 
+test("as a last resort, light connections are closed too, but only for their waiting requests", () => {
+  const { events, group, join } = newGroup();
+  join("uploading", { heldBytes: BUDGETS.frameBytes, waitingBytes: BUDGETS.frameBytes });
+  join("small request", { heldBytes: UNIT - 1, waitingBytes: BUDGETS.frameBytes - 1 });
+  join("idle, with TLS buffers", { heldBytes: UNIT - 1, waitingBytes: 0 });
+  const shed = (isLastResort: boolean) => group.shed(UNIT, 0, ({ heldBytes }) => heldBytes, isLastResort);
+  expect([shed(false), shed(true)]).toEqual([0, 1]);
+  expect(events).toEqual(["uploading cut for queued-bytes: the server is short of memory"]);
+});
+
 test("when too much output is queued, the sweep closes enough of the connections that do not read", () => {
   const { clock, group, join, log } = newGroup();
   join("a", { account: { client: "reader" }, unread: false, sender: { queuedBytes: 9 * UNIT } });

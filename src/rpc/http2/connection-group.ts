@@ -35,6 +35,8 @@ export interface GroupedConnection {
   readonly remoteSocket: Socket;
   readonly unread: boolean;
   readonly heldBytes: number;
+  /** The part of that which is requests that arrive or wait. Only the connections of a server have it. */
+  readonly waitingBytes?: number;
   flush(): void;
   sweep(second: number): void;
   cut(reason: CutReason, detail: string): void;
@@ -106,15 +108,24 @@ export class ConnectionGroup {
 
   /**
    * Frees about `bytes` of memory by closing connections, and returns their number. Each time it takes the
-   * heaviest one of the heaviest client. A connection that holds less than one stream may queue is never closed.
+   * heaviest one of the heaviest client. It spares a connection that holds less than one stream may queue.
    * @param sparedBytes no more connections are closed once the remaining ones hold at most this together
    * @param heldBy returns what closing a connection frees
+   * @param isLastResort whether those are closed too, if a frame's worth of their requests arrives or waits
    */
-  shed(bytes: number, sparedBytes: number, heldBy: (connection: GroupedConnection) => number): number {
+  shed(
+    bytes: number,
+    sparedBytes: number,
+    heldBy: (connection: GroupedConnection) => number,
+    isLastResort = false,
+  ): number {
     const heldByClient = new Map<string | undefined, number>();
     const heavy = [...this.members]
       .map((connection) => ({ connection, held: heldBy(connection) }))
-      .filter(({ held }) => held >= BUDGETS.streamQueueHighBytes)
+      .filter(
+        ({ connection: { waitingBytes = 0 }, held }) =>
+          held >= BUDGETS.streamQueueHighBytes || (isLastResort && waitingBytes >= BUDGETS.frameBytes),
+      )
       .sort((a, b) => a.held - b.held)
       .map(({ connection, held }) => {
         // This is what its client still holds once the heavier connections are closed.
