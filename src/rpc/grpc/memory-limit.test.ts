@@ -102,6 +102,16 @@ test("100 messages of 1 MB that are sent in turns on one connection are all serv
   expect(peak).toBeLessThan(50_000_000);
 });
 
+test("as a last resort, a light connection with a waiting call is closed, and an idle one is not", async () => {
+  const [waiter, idle] = [await open(), await open()];
+  const outcome = waiter.unary("/t.S/Lock", SMALL).catch(() => "failed");
+  await until(() => held.length === 1, "the call");
+  expect(shed(1_000_000)).toBe(0);
+  expect(server.group.shed(1_000_000, 0, ({ heldBytes }) => heldBytes, true)).toBe(1);
+  expect(await outcome).toBe("failed");
+  expect(await idle.unary("/t.S/Echo", SMALL)).toHaveLength(SMALL.length);
+});
+
 test("large calls wait for memory, while small calls, streams and other clients go on", async () => {
   const { serving, waiting } = server.group.memory;
   [serving.limit, waiting.limit] = [950_000, 9_000_000];
