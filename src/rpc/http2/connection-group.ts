@@ -111,7 +111,7 @@ export class ConnectionGroup {
    * heaviest one of the heaviest client. It spares a connection that holds less than one stream may queue.
    * @param sparedBytes no more connections are closed once the remaining ones hold at most this together
    * @param heldBy returns what closing a connection frees
-   * @param isLastResort whether those are closed too, if a frame's worth of their requests arrives or waits
+   * @param isLastResort whether a lighter connection is closed too, if a frame's worth of its requests arrives or waits
    */
   shed(
     bytes: number,
