@@ -144,7 +144,7 @@ test.each([
   const output = await beside(0, respond, () => restore(1, true, ...snapshot));
   expect(output).toMatch(isRestored ? /exit 0$/ : /may be running on m0.*exit 1$/s);
   // No step may advise stopping the cluster from which a copy was made.
-  expect(output.includes("m0")).toBe(!isRestored);
+  expect(/\bm0\b/.test(output), output).toBe(!isRestored);
 });
 
 test("a voter that only the replaced data lists is not left out silently", async () => {

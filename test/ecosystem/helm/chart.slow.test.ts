@@ -343,7 +343,7 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     expect(spec.affinity).toEqual({ nodeAffinity: { x: "y" } });
     expect(spec.volumes).toContainEqual({ name: "ca" });
     expect(spec.containers[0].volumeMounts).toContainEqual({ name: "ca", mountPath: "/ca" });
-    expect(JSON.stringify(objects)).not.toContain("1001");
+    expect(JSON.stringify(objects)).not.toMatch(/\b1001\b/);
     expect(objects["ServiceAccount/db-etcd"].metadata.annotations).toEqual({ role: "r" });
     expect(objects["Service/db-etcd"]).toMatchObject({
       metadata: { annotations: { a: "b" } },
