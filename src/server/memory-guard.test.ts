@@ -25,7 +25,7 @@ function guarded(
     sockets: 0,
     unread: 0,
     output: 0,
-    /** Whether `output` stands for waiting requests, spread over connections that each hold little. */
+    /** Whether `output` stands for unfinished uploads, spread over connections that each hold little. */
     isSpread: false,
     garbage: 0,
     collections: 0,

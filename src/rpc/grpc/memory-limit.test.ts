@@ -102,13 +102,23 @@ test("100 messages of 1 MB that are sent in turns on one connection are all serv
   expect(peak).toBeLessThan(50_000_000);
 });
 
-test("as a last resort, a light connection with a waiting call is closed, and an idle one is not", async () => {
+test("as a last resort, a light connection is closed for an unfinished upload, but not for a waiting lock", async () => {
   const [waiter, idle] = [await open(), await open()];
-  const outcome = waiter.unary("/t.S/Lock", SMALL).catch(() => "failed");
+  const locking = waiter.unary("/t.S/Lock", SMALL);
   await until(() => held.length === 1, "the call");
+  const lockBytes = server.group.memory.waiting.bytes;
+  const uploader = http2.connect(`http://127.0.0.1:${listener.port}`).on("error", () => {});
+  const closed = new Promise((resolve) => uploader.on("close", resolve));
+  uploader
+    .request({ ":method": "POST", ":path": "/t.S/Echo", "content-type": "application/grpc" })
+    .on("error", () => {})
+    .write(message(Buffer.alloc(100_000)).subarray(0, BUDGETS.smallMessageBytes));
+  await until(() => server.group.memory.waiting.bytes > lockBytes, "the upload");
   expect(shed(1_000_000)).toBe(0);
   expect(server.group.shed(1_000_000, 0, ({ heldBytes }) => heldBytes, true)).toBe(1);
-  expect(await outcome).toBe("failed");
+  await closed;
+  held.pop()!.reply(SMALL);
+  expect(await locking).toHaveLength(SMALL.length);
   expect(await idle.unary("/t.S/Echo", SMALL)).toHaveLength(SMALL.length);
 });
 

@@ -297,12 +297,12 @@ export class ServerConnection extends Http2Connection {
     return this.awaitsTurn;
   }
 
-  get waitingBytes(): number {
-    return this.memory.waiting.bytes;
+  get isUploading(): boolean {
+    return this.uploadControl.uploads.size > 0;
   }
 
   override get heldBytes(): number {
-    let bytes = super.heldBytes + this.waitingBytes + (this.relay?.outputBytes ?? 0);
+    let bytes = super.heldBytes + this.memory.waiting.bytes + (this.relay?.outputBytes ?? 0);
     for (const stream of this.streams.all())
       if (stream instanceof ServerCall) bytes += stream.observer?.backlogBytes ?? 0;
     return bytes;

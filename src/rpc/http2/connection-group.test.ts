@@ -82,11 +82,10 @@ test.each([
   expect(events).toEqual(names.map((name) => `${name} cut for queued-bytes: the server is short of memory`));
 });
 
-test("as a last resort, light connections are closed too, but only for their waiting requests", () => {
+test("as a last resort, light connections are closed too, but only for an unfinished upload", () => {
   const { events, group, join } = newGroup();
-  join("uploading", { heldBytes: BUDGETS.frameBytes, waitingBytes: BUDGETS.frameBytes });
-  join("small request", { heldBytes: UNIT - 1, waitingBytes: BUDGETS.frameBytes - 1 });
-  join("idle, with TLS buffers", { heldBytes: UNIT - 1, waitingBytes: 0 });
+  join("uploading", { heldBytes: BUDGETS.frameBytes, isUploading: true });
+  join("idle, with TLS buffers", { heldBytes: UNIT - 1, isUploading: false });
   const shed = (isLastResort: boolean) => group.shed(UNIT, 0, ({ heldBytes }) => heldBytes, isLastResort);
   expect([shed(false), shed(true)]).toEqual([0, 1]);
   expect(events).toEqual(["uploading cut for queued-bytes: the server is short of memory"]);

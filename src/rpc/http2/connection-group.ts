@@ -35,8 +35,8 @@ export interface GroupedConnection {
   readonly remoteSocket: Socket;
   readonly unread: boolean;
   readonly heldBytes: number;
-  /** The part of that which is requests that arrive or wait. Only the connections of a server have it. */
-  readonly waitingBytes?: number;
+  /** Whether a large request has arrived only in part. Only the connections of a server have this. */
+  readonly isUploading?: boolean;
   flush(): void;
   sweep(second: number): void;
   cut(reason: CutReason, detail: string): void;
@@ -111,7 +111,7 @@ export class ConnectionGroup {
    * heaviest one of the heaviest client. It spares a connection that holds less than one stream may queue.
    * @param sparedBytes no more connections are closed once the remaining ones hold at most this together
    * @param heldBy returns what closing a connection frees
-   * @param isLastResort whether a lighter connection is closed too, if a frame's worth of its requests arrives or waits
+   * @param isLastResort whether a lighter connection is closed too, if it has an unfinished upload
    */
   shed(
     bytes: number,
@@ -123,8 +123,8 @@ export class ConnectionGroup {
     const heavy = [...this.members]
       .map((connection) => ({ connection, held: heldBy(connection) }))
       .filter(
-        ({ connection: { waitingBytes = 0 }, held }) =>
-          held >= BUDGETS.streamQueueHighBytes || (isLastResort && waitingBytes >= BUDGETS.frameBytes),
+        ({ connection, held }) =>
+          held >= BUDGETS.streamQueueHighBytes || (isLastResort && connection.isUploading),
       )
       .sort((a, b) => a.held - b.held)
       .map(({ connection, held }) => {
