@@ -33,8 +33,9 @@ const LOGS = ".cache/ci";
 /** Steps use their cores in bursts, so a plan for exactly the machine's cores would leave them idle. */
 const CAPACITY = 1.25 * availableParallelism();
 /**
- * These limits only end a step that hangs. The whole suites of a release take up to half an hour each, and a step at
- * the lowest priority may get little CPU time until the others have ended.
+ * These limits only end a step that hangs. `npm test` takes up to 40 minutes on a slow machine, the whole suites of a
+ * release take up to half an hour each, and a step at the lowest priority may get little CPU time until the others
+ * have ended.
  */
 const STEP_MINUTES_MAX = 35;
 const LONG_STEP_MINUTES_MAX = 70;
@@ -100,7 +101,7 @@ async function runAll(steps, results, interruption) {
     console.log(
       `=== ${step.name} starts at ${process.uptime().toFixed()} s; its output is in ${logPathOf(step)}`,
     );
-    const isLong = step.when === "release" || step.cores === 0;
+    const isLong = step.isLong || step.when === "release" || step.cores === 0;
     const minutes = isLong ? LONG_STEP_MINUTES_MAX : STEP_MINUTES_MAX;
     const controller = new AbortController();
     const timer = setTimeout(() => controller.abort("timed out"), minutes * 60_000);

@@ -13,6 +13,7 @@ import { API, CLIENT, FORMATS, LIFECYCLE, PACKAGING, SETUP, SHARES, THREADS, TOO
  * @property {readonly string[]} [paths] of a step that runs `if changed`: the beginnings of the paths that it tests
  * @property {number} [minutes] what such a step adds to a run on two cores of 2 GHz. A `release` step that has it is the
  *   whole form of the step that it includes, and replaces that step if there is time.
+ * @property {boolean} [isLong] whether a regular step needs the time limit of the longest suites
  * @property {string} [lock] steps with the same lock never run at the same time
  * @property {readonly string[]} [includes] the steps whose tests this one runs too, so that `--all` leaves them out
  */
@@ -107,7 +108,7 @@ export const STEPS = [
   provide("kube-apiserver", SPARE, retried("scripts/kube-apiserver"), ["etcd-3.7"]),
 
   // The manual's examples and etcd's own suites listen on fixed ports.
-  check("npm-test", 2, "npm test", { lock: "ports" }),
+  check("npm-test", 2, "npm test", { lock: "ports", isLong: true }),
   check(
     "mixed",
     1.2,
