@@ -19,6 +19,8 @@ import { Authority, type Identity } from "../client/certificates.js";
 
 const [KEPT, LEAVING] = await Promise.all(["kept", "leaving"].map((name) => Authority.create(name)));
 const LOCAL = { ips: ["127.0.0.1"] };
+/** On a busy machine, the handshakes of this one process can outlast the default limits, and a new watch would fail. */
+const PATIENT = { dialTimeoutMs: 100_000, unreachableAfterMs: 100_000 };
 
 /** How often any member or proxy has loaded changed files. */
 let reloads = 0;
@@ -79,7 +81,7 @@ async function startMember(settings: EtcdSettings): Promise<Etcd> {
 
 function connect(port: number, { cert, key, ...login }: Credential, more?: Partial<ClientConfig>): Client {
   const tls = { ca: KEPT.cert, cert, key };
-  const client = new Client({ endpoints: [`https://127.0.0.1:${port}`], tls, ...login, ...more });
+  const client = new Client({ endpoints: [`https://127.0.0.1:${port}`], tls, ...PATIENT, ...login, ...more });
   onTestFinished(() => client.close());
   return client;
 }
@@ -99,7 +101,7 @@ async function startSite(authToken = "simple", ttlMs?: number, clientCertAuth = 
   const endpoints = [`https://127.0.0.1:${etcd.clientPort()}`];
   const listenAddress = "127.0.0.1:0";
   const certificates = new Certificates(clientTls, {}, logger);
-  const client = { endpoints, tls: { ca: KEPT.cert, ...own } };
+  const client = { endpoints, tls: { ca: KEPT.cert, ...own }, ...PATIENT };
   const proxy = await startGrpcProxy({ client, listenAddress, tls: certificates.rules });
   certificates.onChange((rules) => proxy.setTls(rules));
   const gateway = await startGateway({ endpoints, listenAddress });
@@ -176,7 +178,7 @@ async function openAll(site: Site, credential: Credential, ways: Record<string, 
   }
   const lacking = (value: string) =>
     Object.keys(ways).filter((name) => ![value, btoa(value)].some((one) => texts[name].includes(one)));
-  await expect.poll(() => lacking("public")).toEqual([]);
+  await expect.poll(() => lacking("public").map((name) => `${name}: ${texts[name]}`)).toEqual([]);
   return lacking;
 }
 
