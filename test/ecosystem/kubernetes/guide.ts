@@ -4,10 +4,14 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { eventually } from "../../support/eventually.js";
 import type { ClusterNode, Variables } from "./node.js";
 
 /** @param variables those that the guide tells the reader to set */
 export type Step = (node: ClusterNode, variables?: Variables) => Promise<string>;
+
+/** How the output of kubectl or kubeadm ends while the API server restarts. kubeadm adds a line of advice. */
+const API_IS_DOWN = /:6443\b.*refused.*(?:\nTo see .*)?\s*$/;
 
 export class Guide {
   /** The variables that "Before you start" has left in each node's shell. */
@@ -24,13 +28,24 @@ export class Guide {
   /** @param count how many steps the caller knows, so that a step that is added to the guide fails the test */
   steps(heading: string, count: number): Step[] {
     return scriptsOf(this.file, heading, count).map(
-      (script) => (node, variables) => this.run(node, script, variables),
+      (script) => (node, variables) => repeatWhileApiIsDown(() => this.run(node, script, variables)),
     );
   }
 
   run(node: ClusterNode, script: string, variables: Variables = {}): Promise<string> {
     return node.run(script, { ...this.shells.get(node), ...variables });
   }
+}
+
+/** Repeats a step as "Before you start" tells the reader to. Any other failure stands. */
+async function repeatWhileApiIsDown(step: () => Promise<string>): Promise<string> {
+  const outcome = await eventually("the API server", async () => {
+    const [result] = await Promise.allSettled([step()]);
+    if (result.status === "rejected" && API_IS_DOWN.test(result.reason.message)) throw result.reason;
+    return result;
+  });
+  if (outcome.status === "rejected") throw outcome.reason;
+  return outcome.value;
 }
 
 /** Returns the steps under a heading of any of the Helm chart's guides in the directory `docs`. */
